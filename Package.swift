@@ -16,12 +16,25 @@ let strict: [SwiftSetting] = [
 /// For targets with types of their own that hold or return spans.
 let returnsSpans: [SwiftSetting] = [.enableExperimentalFeature("Lifetimes")]
 
-/// Test code may use what it likes of the standard library without marking each use.
-let forTests: [SwiftSetting] = [
+/// Tests, examples and tools may use unsafe parts of the standard library without marking each use.
+let relaxed: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
+
+/// Most of `swift test` is spent compiling tests and the simulator. As one job without the compiler's self-checks, a target
+/// takes a quarter less. No library or node is built with these flags.
+let quickDebugBuild: [SwiftSetting] = [
+    .unsafeFlags(
+        [
+            "-whole-module-optimization", "-num-threads", "2", "-no-emit-module-separately-wmo",
+            "-disable-batch-mode", "-index-ignore-system-modules", "-Xfrontend", "-sil-verify-none", "-Xfrontend",
+            "-disable-llvm-verify", "-Xfrontend", "-disable-round-trip-debug-types",
+        ], .when(configuration: .debug))
+]
+
+let forTests = relaxed + quickDebugBuild
 
 /// The pure targets, lowest first: each may import those before it and nothing else.
 let pure: [Target] = [
@@ -41,16 +54,30 @@ let pure: [Target] = [
     .target(
         name: "LeaseholdClientCore", dependencies: ["LeaseholdBase", "LeaseStateMachine", "LeaseholdWire"],
         swiftSettings: strict + returnsSpans),
+    .target(
+        name: "LeaseholdReports",
+        dependencies: ["LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore"],
+        swiftSettings: strict),
+    .target(
+        name: "LeaseholdHTTP",
+        dependencies: [
+            "CLeaseholdPage", "LeaseholdBase", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore",
+            "LeaseholdReports",
+        ], swiftSettings: strict + returnsSpans),
 ]
 
 /// C without system calls, for instructions that Swift has no name for.
 let instructions: [Target] = [.target(name: "CChecksum")]
 
+/// The page for browsers, compiled into the program.
+let page: [Target] = [.target(name: "CLeaseholdPage", exclude: ["page.html"])]
+
 /// What touches the kernel, and what is built on it.
 let impure: [Target] = [
     .target(name: "CLeaseholdSystem"),
+    .target(name: "CLeaseholdTLS"),
     .target(
-        name: "LeaseholdSystem", dependencies: ["CLeaseholdSystem", "LeaseholdBase"],
+        name: "LeaseholdSystem", dependencies: ["CLeaseholdSystem", "CLeaseholdTLS", "LeaseholdBase"],
         swiftSettings: strict + returnsSpans),
     .target(
         name: "LeaseholdServer",
@@ -65,6 +92,13 @@ let impure: [Target] = [
         ],
         swiftSettings: strict),
     .target(
+        name: "LeaseholdGateway",
+        dependencies: [
+            "LeaseholdBase", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore", "LeaseholdReports",
+            "LeaseholdHTTP", "LeaseholdSystem", "Leasehold",
+        ],
+        swiftSettings: strict),
+    .target(
         name: "LeaseholdTesting",
         dependencies: [
             "LeaseholdBase", "LeaseholdJournal", "LeaseholdReplica", "LeaseholdSystem", "Leasehold",
@@ -76,13 +110,14 @@ let impure: [Target] = [
         name: "LeaseholdCommand",
         dependencies: [
             "CommandLineToolkit", "LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
-            "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdSystem", "LeaseholdServer", "Leasehold",
+            "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdReports", "LeaseholdSystem", "LeaseholdServer",
+            "Leasehold", "LeaseholdGateway",
         ], path: "Tools/leasehold", swiftSettings: strict),
     .executableTarget(
-        name: "LeaseholdExamples", dependencies: ["Leasehold"], path: "Tools/examples", exclude: ["worker"],
-        swiftSettings: forTests),
+        name: "LeaseholdExamples", dependencies: ["Leasehold"], path: "Tools/examples", exclude: ["worker", "server"],
+        swiftSettings: relaxed),
     .executableTarget(
-        name: "LeaseholdWorker", dependencies: ["Leasehold"], path: "Tools/examples/worker", swiftSettings: forTests),
+        name: "LeaseholdWorker", dependencies: ["Leasehold"], path: "Tools/examples/worker", swiftSettings: relaxed),
 ]
 
 let everyPureTarget: [Target.Dependency] = [
@@ -92,11 +127,12 @@ let everyPureTarget: [Target.Dependency] = [
 
 let simulation: [Target] = [
     .target(
-        name: "Simulator", dependencies: everyPureTarget, path: "Simulation/Simulator", swiftSettings: strict),
+        name: "Simulator", dependencies: everyPureTarget, path: "Simulation/Simulator",
+        swiftSettings: strict + quickDebugBuild),
     .executableTarget(
         name: "simulate", dependencies: ["CommandLineToolkit", "LeaseholdBase", "LeaseholdSystem", "Simulator"],
         path: "Simulation/simulate",
-        swiftSettings: forTests + [.enableUpcomingFeature("InternalImportsByDefault")]),
+        swiftSettings: relaxed + [.enableUpcomingFeature("InternalImportsByDefault")]),
 ]
 
 let tests: [Target] = [
@@ -125,6 +161,12 @@ let tests: [Target] = [
         dependencies: ["LeaseholdBase", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore"],
         swiftSettings: forTests),
     .testTarget(
+        name: "LeaseholdHTTPTests",
+        dependencies: [
+            "LeaseholdBase", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore", "LeaseholdReports",
+            "LeaseholdHTTP",
+        ], swiftSettings: forTests),
+    .testTarget(
         name: "LeaseholdSystemTests", dependencies: ["LeaseholdBase", "LeaseholdSystem"], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdServerTests",
@@ -138,7 +180,9 @@ let tests: [Target] = [
     .testTarget(name: "SimulatorTests", dependencies: everyPureTarget + ["Simulator"], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdCommandTests",
-        dependencies: everyPureTarget + ["CommandLineToolkit", "LeaseholdSystem", "LeaseholdCommand"],
+        dependencies: everyPureTarget + [
+            "CommandLineToolkit", "LeaseholdReports", "LeaseholdSystem", "LeaseholdCommand",
+        ],
         swiftSettings: forTests),
     .testTarget(
         name: "SimulateCommandTests", dependencies: ["CommandLineToolkit", "LeaseholdBase", "Simulator", "simulate"],
@@ -148,6 +192,7 @@ let tests: [Target] = [
 
 let package = Package(
     name: "leasehold",
+    // `Array.span` and `InlineArray` need macOS 26. All other features work from macOS 15 on.
     platforms: [.macOS(.v26)],
     products: [
         .library(name: "Leasehold", targets: ["Leasehold"]),
@@ -158,4 +203,4 @@ let package = Package(
         .executable(name: "leasehold-worker", targets: ["LeaseholdWorker"]),
         .executable(name: "simulate", targets: ["simulate"]),
     ],
-    targets: instructions + pure + impure + simulation + tests)
+    targets: instructions + page + pure + impure + simulation + tests)

@@ -66,6 +66,11 @@ int64_t leasehold_size(int32_t descriptor) {
     return status.st_size;
 }
 
+int32_t leasehold_is_private(int32_t descriptor) {
+    struct stat status;
+    return fstat(descriptor, &status) == 0 && (status.st_mode & (S_IRGRP | S_IROTH)) == 0;
+}
+
 int32_t leasehold_rename(const char *from, const char *to) { return (int32_t)checked(rename(from, to)); }
 
 int32_t leasehold_rename_at(int32_t directory, const char *from, const char *to) {

@@ -15,6 +15,8 @@
 
 #ifdef __linux__
 #include <sys/prctl.h>
+#else
+#include <sys/resource.h>
 #endif
 
 extern char **environ;
@@ -158,6 +160,16 @@ long leasehold_write_nonblocking(int32_t descriptor, const void *bytes, size_t c
 void leasehold_set_process_name(const char *name) {
 #ifdef __linux__
     prctl(PR_SET_NAME, name);
+#endif
+}
+
+void leasehold_disable_core_files(void) {
+#ifdef __linux__
+    // Unlike a limit on the size, this also applies if the kernel passes core files to a program.
+    prctl(PR_SET_DUMPABLE, 0);
+#else
+    struct rlimit none = {0, 0};
+    setrlimit(RLIMIT_CORE, &none);
 #endif
 }
 

@@ -55,6 +55,22 @@ int32_t leasehold_address_is_any(const leasehold_address *address) {
     return IN6_IS_ADDR_UNSPECIFIED(&internet.sin6_addr) || (IN6_IS_ADDR_V4MAPPED(&internet.sin6_addr) && last == 0);
 }
 
+int32_t leasehold_address_is_local(const leasehold_address *address) {
+    if (is_local(address)) return 1;
+    const uint8_t *last = NULL;
+    struct sockaddr_in internet4;
+    struct sockaddr_in6 internet6;
+    if (raw(address)->sa_family == AF_INET) {
+        memcpy(&internet4, address->bytes, sizeof internet4);
+        last = (const uint8_t *)&internet4.sin_addr.s_addr;
+    } else if (raw(address)->sa_family == AF_INET6) {
+        memcpy(&internet6, address->bytes, sizeof internet6);
+        if (IN6_IS_ADDR_LOOPBACK(&internet6.sin6_addr)) return 1;
+        if (IN6_IS_ADDR_V4MAPPED(&internet6.sin6_addr)) last = internet6.sin6_addr.s6_addr + 12;
+    }
+    return last != NULL && last[0] == 127;
+}
+
 int32_t leasehold_address_unix(const char *path, leasehold_address *address) {
     struct sockaddr_un local = {.sun_family = AF_UNIX};
     size_t length = strlen(path);
@@ -191,6 +207,46 @@ int32_t leasehold_accept(int32_t listener) {
     return descriptor;
 }
 
+uint64_t leasehold_remote_network(int32_t descriptor) {
+    struct sockaddr_storage name = {0};
+    socklen_t length = sizeof name;
+    uint64_t network = 0;
+    if (getpeername(descriptor, (struct sockaddr *)&name, &length) < 0) return 0;
+    if (name.ss_family == AF_INET) {
+        network = ((const struct sockaddr_in *)(const void *)&name)->sin_addr.s_addr;
+    } else if (name.ss_family == AF_INET6) {
+        memcpy(&network, ((const struct sockaddr_in6 *)(const void *)&name)->sin6_addr.s6_addr, sizeof network);
+    }
+    return network;
+}
+
+int32_t leasehold_remote_is_local(int32_t descriptor) {
+    struct sockaddr_storage name = {0};
+    socklen_t length = sizeof name;
+    if (getpeername(descriptor, (struct sockaddr *)&name, &length) < 0) return 0;
+    leasehold_address address;
+    copy_address(&address, (const struct sockaddr *)&name, sizeof name);
+    return leasehold_address_is_local(&address);
+}
+
+void leasehold_remote_address(int32_t descriptor, char *buffer, size_t capacity) {
+    struct sockaddr_storage name = {0};
+    socklen_t length = sizeof name;
+    char host[64], port[8];
+    if (getpeername(descriptor, (struct sockaddr *)&name, &length) < 0) {
+        snprintf(buffer, capacity, "an unknown address");
+    } else if (name.ss_family != AF_INET && name.ss_family != AF_INET6) {
+        snprintf(buffer, capacity, "this machine");
+    } else if (
+        getnameinfo(
+            (const struct sockaddr *)&name, length, host, sizeof host, port, sizeof port,
+            NI_NUMERICHOST | NI_NUMERICSERV) == 0) {
+        snprintf(buffer, capacity, name.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
+    } else {
+        snprintf(buffer, capacity, "an unknown address");
+    }
+}
+
 int32_t leasehold_connect(const leasehold_address *address, int32_t *pending) {
     int descriptor = open_socket(raw(address)->sa_family);
     if (descriptor < 0) return -errno;
@@ -220,6 +276,12 @@ int32_t leasehold_connect_result(int32_t descriptor) {
 }
 
 int32_t leasehold_shutdown_writing(int32_t descriptor) { return (int32_t)checked(shutdown(descriptor, SHUT_WR)); }
+
+int32_t leasehold_is_closed_by_peer(int32_t descriptor) {
+    char byte;
+    ssize_t result = recv(descriptor, &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+    return result == 0 || (result < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR);
+}
 
 long leasehold_receive(int32_t descriptor, void *buffer, size_t count) {
     return checked(recv(descriptor, buffer, count, 0));

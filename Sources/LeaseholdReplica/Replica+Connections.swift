@@ -15,13 +15,53 @@ extension Replica {
     // MARK: Events of the driver
 
     /// Reports that a connection was accepted.
-    public mutating func accepted(_ connection: ConnectionID, on listener: ListenerKind, now: TimeReading) {
+    /// - Parameter principal: Who is at the other end, as the driver has verified it: from a certificate, or
+    ///   ``Principal/anonymous`` in plaintext. It is valid for the life of the connection.
+    public mutating func accepted(
+        _ connection: ConnectionID, on listener: ListenerKind, as principal: Principal, now: TimeReading
+    ) {
         let role: Session.Role = listener == .client ? .newClient : .newPeer
-        sessions.insert(Session(connection: connection, role: role, openedAt: now.monotonic))
-        if listener == .client, sessions.clientCount > ReplicaLimits.clientConnections {
-            refuseConnection(
-                connection, .tooManyConnections, "this node holds as many connections as it may; try another")
+        sessions.insert(
+            Session(connection: connection, role: role, principal: principal, openedAt: now.monotonic))
+        if listener == .client, let reason = connectionLimitReason(for: principal) {
+            refuseConnection(connection, .tooManyConnections, reason)
         }
+        if isBlocked(principal) { return refuseBlocked(connection, principal) }
+        if listener == .peer, !principal.mayBePeer {
+            refuseConnection(connection, .authentication, "\(principal) is no node: clients use the client port")
+        }
+    }
+
+    /// Reports that a client was accepted over TLS and has not proved who it is. Only a bearer token can still identify it.
+    /// - Parameter problem: Why its certificate does not identify it, or that there is none.
+    public mutating func acceptedClient(
+        _ connection: ConnectionID, withoutIdentity problem: String, now: TimeReading
+    ) {
+        sessions.insert(
+            Session(connection: connection, role: .newClient, identityProblem: problem, openedAt: now.monotonic))
+        if let reason = connectionLimitReason(for: nil) {
+            refuseConnection(connection, .tooManyConnections, reason)
+        }
+    }
+
+    /// Why a new client cannot stay connected. Nil if it can.
+    /// - Parameter principal: Nil while it is unknown.
+    func connectionLimitReason(for principal: Principal?) -> String? {
+        let (count, limit) = (sessions.clientCount, configuration.maxClientConnections)
+        if count > limit { return "this node holds as many connections as it may; try another" }
+        switch principal?.kind {
+        // Without identities, all clients are one.
+        case .anonymous, .administrator, .node: return nil
+        case .client, .other, nil: break
+        }
+        if count > limit - ReplicaLimits.reservedConnections {
+            return "the last connections of this node are reserved for administrators; try another"
+        }
+        // No principal can have more connections than there are.
+        guard let principal, count > ReplicaLimits.connectionsPerPrincipal,
+            sessions.connectionCount(of: principal) > ReplicaLimits.connectionsPerPrincipal
+        else { return nil }
+        return "\(principal) has as many connections to this node as one principal may have"
     }
 
     /// Reports received bytes: all that have arrived on a connection and were not consumed before.
@@ -97,7 +137,8 @@ extension Replica {
             case (.peer(let sender), .bootstrap): try handleBootstrapMessage(body, from: sender, now: now)
             case (.peer(let sender), .snapshot): try handleSnapshotMessage(body, from: sender, now: now)
             case (.peer, .ping): try handlePeerPing(body, session, now: now)
-            case (.peer, .addressNotice): try handleAddressNotice(body, now: now)
+            case (.peer(let sender), .addressNotice):
+                if !raft.isRemoved(sender.node) { try handleAddressNotice(body, now: now) }
             case (.peer, .forwardedRequest): try handleForwardedRequest(body, session, now: now)
             case (.link, .response): try handleForwardedResponse(body, session, now: now)
             case (.link(let node), .ping): try handlePingResponse(body, from: node, session.connection, now: now)
@@ -148,6 +189,16 @@ extension Replica {
         for (connection, code) in late {
             output.hit(code == .handshakeTimeout ? .incomingHandshakeTimedOut : .frameTimedOut)
             refuseConnection(connection, code, "what was begun was not finished in time")
+        }
+    }
+}
+
+extension Principal {
+    /// Whether another node can have this principal. In plaintext it has none.
+    fileprivate var mayBePeer: Bool {
+        switch kind {
+        case .anonymous, .node: true
+        case .client, .administrator, .other: false
         }
     }
 }

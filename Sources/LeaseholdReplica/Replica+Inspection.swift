@@ -24,6 +24,10 @@ extension Replica {
     package var oldestWatchPosition: EventPosition { watches.log.floor }
     /// The number of nodes to which this one keeps a link, connected or not.
     package var linkCount: Int { peers.links.count }
+    /// This node's ID and incarnation, as it names them in its messages.
+    package var directory: NodeIdentity { identity }
+    /// The connection over which messages are sent to a node.
+    package func peerConnection(to node: NodeID) -> ConnectionID? { peers.connection(to: node) }
     /// The nodes to which messages can be sent.
     package var connectedPeers: [NodeID] { peers.connected }
     /// The number of data directories whose newest batch is known.
@@ -36,6 +40,9 @@ extension Replica {
     package static var maxPendingDownloads: Int { SnapshotDownloads.maxQueuedPieces + 1 }
     /// The nodes whose clocks were found to be faster or slower than this one's.
     package var clockEvidence: [(node: NodeID, evidence: ClockComparison.Evidence)] {
-        peers.links.compactMap { link in link.clock.evidence.map { (link.id, $0) } }
+        // Indices, not links: an iterator copies each link, and this runs after every turn.
+        peers.links.indices.compactMap { index in
+            peers.links[index].clock.evidence.map { (peers.links[index].id, $0) }
+        }
     }
 }

@@ -1,4 +1,5 @@
 internal import LeaseStateMachine
+internal import LeaseholdBase
 internal import Raft
 
 extension Replica {
@@ -18,13 +19,14 @@ extension Replica {
             }
         }
         let isLeader = raft.currentRole == .leader
-        found += proposals.violations(isLeader: isLeader)
-        found += reads.violations(isLeader: isLeader)
-        found += forwarded.violations()
-        found += peers.violations()
-        found += snapshots.violations(isLeader: isLeader)
-        found += operations.violations()
-        found += watches.violations()
+        found.appendViolations(proposals.violations(isLeader: isLeader))
+        found.appendViolations(reads.violations(isLeader: isLeader))
+        found.appendViolations(forwarded.violations())
+        found.appendViolations(peers.violations())
+        found.appendViolations(snapshots.violations(isLeader: isLeader))
+        found.appendViolations(operations.violations())
+        found.appendViolations(watches.violations())
+        found.appendViolations(audit?.violations() ?? [])
         if !turn.raftEffects.isEmpty { found.append("effects of consensus outlive their turn") }
         return found
     }

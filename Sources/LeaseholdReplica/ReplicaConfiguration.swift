@@ -37,6 +37,8 @@ public struct ReplicaConfiguration: Sendable {
     public var joinsExistingCluster = false
     /// The process ID, shown in status responses.
     public var processID: Int32 = 0
+    /// Client connections, at most ``ReplicaLimits/clientConnections``. Lower if the process may have few open files.
+    public var maxClientConnections = ReplicaLimits.clientConnections
     /// How often a leader sends heartbeats.
     public var heartbeat: Nanoseconds = .milliseconds(50)
     /// The shortest election timeout. The longest is twice as long.
@@ -64,6 +66,8 @@ public struct ReplicaConfiguration: Sendable {
     public var retainedTailBytes: Int?
     /// The memory for recent events. A watch that resumes after older events were discarded must resync.
     public var eventLogBytes = 16 << 20
+    /// Where the audit file of the node ends. Nil if it has none.
+    public var auditPosition: AuditPosition?
     /// How many unacknowledged bytes of events a client is sent.
     public var watchWindowBytes = 192 << 10
     /// The average time between two frames of events. The default limits them to 5,000 per second.

@@ -7,6 +7,13 @@ public enum ReplicaEffect: Sendable {
     case send(ConnectionID, Range<Int>)
     /// Send what is queued on a connection, then close it.
     case close(ConnectionID)
+    /// Hash the bearer token in these bytes of ``Replica/outgoing`` with SHA-256, and report the result with
+    /// ``Replica/bearerTokenHashed(_:_:)``. If the network could have read the token, or there is no OpenSSL, report
+    /// ``Replica/bearerTokenRefused(_:_:_:)``.
+    case hashBearerToken(ConnectionID, Range<Int>)
+    /// Write to the operator's log that a client was refused, with its address. Any client can cause this, so limit the
+    /// number of lines.
+    case logRefusal(ConnectionID, String)
     /// Connect to a node, and report the result with `dialed` or `dialFailed`.
     case dial(NodeID, address: String)
     /// Read or write the journal's files. Send what is queued for peers before a sync that blocks.

@@ -7,8 +7,14 @@ public enum ReplicaLimits {
 
     /// Client connections. Further ones are closed with `too_many_connections`.
     public static let clientConnections = 10_000
+    /// Client connections of one principal. Further ones are closed with `too_many_connections`.
+    public static let connectionsPerPrincipal = 2_500
+    /// The last client connections are reserved for administrators and nodes.
+    public static let reservedConnections = 64
     /// Connections to and from other nodes. Further ones are closed.
     public static let peerConnections = 128
+    /// Clients whose unknown bearer tokens are being checked. Further ones are refused with `not_ready`.
+    public static let unknownBearerTokens = 1_024
     /// File descriptors reserved for other nodes, files, and connections that are being refused.
     public static let reservedDescriptors = 384
 

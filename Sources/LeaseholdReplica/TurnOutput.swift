@@ -14,6 +14,8 @@ struct TurnOutput: Sendable {
     var diskEffects: [DiskEffect] = []
     /// Counters of refused, dropped and completed work.
     var counters = ReplicaCounters()
+    /// The counters for Prometheus.
+    var metrics = Boxed(ReplicaMetrics())
     /// The coverage marks that were hit.
     private(set) var marks = MarkSet<ReplicaMark>()
 
@@ -42,12 +44,14 @@ struct TurnOutput: Sendable {
 
     /// Moves the effects of the journal behind the others.
     mutating func flushDiskEffects() {
+        guard !diskEffects.isEmpty else { return }
         for effect in diskEffects { effects.append(.disk(effect)) }
         diskEffects.removeAll(keepingCapacity: true)
     }
 
     /// Removes all effects and bytes that the driver has seen.
     mutating func clear() {
+        guard !effects.isEmpty || !bytes.isEmpty else { return }
         effects.removeAll(keepingCapacity: true)
         bytes.removeAll(keepingCapacity: true)
     }

@@ -1,3 +1,4 @@
+public import LeaseholdBase
 public import LeaseholdReplica
 public import LeaseholdSystem
 
@@ -11,8 +12,22 @@ public struct ServerConfiguration: Sendable {
     public var clientEndpoint: Endpoint
     /// The endpoint for other nodes.
     public var peerEndpoint: Endpoint
+    /// The folder with the node's certificate. Nil: the node does not use TLS.
+    public var certificateFolder: String?
+    /// Whether a node with a certificate also accepts connections without TLS, and opens them to nodes without it.
+    public var acceptsPlaintext = false
+    /// Whether a node without a certificate listens where other machines can connect.
+    public var isUnprotected = false
+    /// The file of the audit log. Nil: the node has none.
+    public var auditFile: String?
     /// Peers that another thread discovers, if any.
     public var knownPeers: KnownPeers?
+    /// File descriptors that other threads of the process need. Fewer clients can connect then.
+    public var reservedDescriptors = 0
+    /// Called once, when the node has read its data and listens.
+    public var whenServing: (@Sendable () -> Void)?
+    /// Called once a second with the node's metrics, on the node's thread. It must not block.
+    public var publishMetrics: (@Sendable (MetricsPage) -> Void)?
 
     /// Creates an instance from its fields.
     public init(

@@ -18,6 +18,9 @@ internal import LeaseholdSystem
 /// ```
 /// The time stands still between calls of ``advance(by:)``. A call that waits, for example for a lease that another
 /// client holds, returns only when the test advances the time far enough.
+///
+/// If a test forgets that, the time advances by itself, so that the test does not hang: after a second if the test only
+/// waits for a client, after three seconds if it polls a lease or the cluster, and after five seconds if it uses neither.
 public final class InMemoryCluster: Sendable {
     private let state: Monitor<InMemoryClusterState>
 
@@ -31,14 +34,15 @@ public final class InMemoryCluster: Sendable {
     /// Creates a client of this cluster.
     /// - Parameters:
     ///   - holder: The label of the client.
-    ///   - eventHandler: Receives the events of its leases.
+    ///   - eventHandlers: Receive the events of the client.
     public func client(
-        holder: String = "test", eventHandler: (any LeaseClient.EventHandler)? = nil
+        holder: String = "test", eventHandlers: [any LeaseClient.EventHandler] = []
     ) -> LeaseClient {
         var configuration = LeaseClient.Configuration(endpoints: [InMemoryClusterState.address])
         configuration.holder = holder
         let environment = InMemoryEnvironment(state: state, client: state.withLock { $0.addClient() })
-        return LeaseClient(configuration: configuration, eventHandler: eventHandler, in: environment)
+        StuckTestWatchdog.start(for: state)
+        return LeaseClient(configuration: configuration, eventHandlers: eventHandlers, in: environment)
     }
 
     /// Advances the time of the cluster and all clients. When this returns, everything that was due has happened:
@@ -58,12 +62,20 @@ public final class InMemoryCluster: Sendable {
     }
 
     private func advance(by time: Nanoseconds) {
-        let end = state.withLock { $0.now + max(.zero, time) }
+        let end = state.withLock { state in
+            state.recordActivity()
+            state.isAdvancing = true
+            return state.now + max(.zero, time)
+        }
         var hasArrived = false
         while !hasArrived {
             hasArrived = state.wait { state in state.isIdle ? !state.step(upTo: end) : nil }
         }
         state.wait { state in state.isIdle ? () : nil }
+        state.withLock { state in
+            state.recordActivity()
+            state.isAdvancing = false
+        }
     }
 
     /// Isolates a client from the cluster. All messages are lost, and neither side gets an error.
@@ -81,10 +93,10 @@ public final class InMemoryCluster: Sendable {
     /// Revokes a lease immediately, as an administrator can. Others can get it at once. Its holder learns of the loss
     /// with the next renewal, when the test has advanced the time.
     /// - Throws: `.refused(.ended)` if the tenure has already ended.
-    public func revoke(_ lease: Lease) async throws(LeaseholdError) {
+    public func revoke(_ lease: Lease) async throws {
         let client = client(holder: "test")
-        let result: Result<Duration, LeaseholdError>
-        do throws(LeaseholdError) {
+        let result: Result<Duration, any Error>
+        do {
             let administrator = client.administrator(named: "test")
             result = .success(try await administrator.revoke(lease.name, claim: lease.claimID, immediately: true))
         } catch { result = .failure(error) }
@@ -103,7 +115,7 @@ private final class InMemoryEnvironment: ClientEnvironment {
         self.client = client
     }
 
-    var now: MonotonicTime { state.withLock { $0.now } }
+    var now: MonotonicTime { state.withLock { $0.readClock() } }
     func attach(_ wakeUp: WakeUp) { state.withLockAndNotify { $0.attach(client, wakeUp) } }
     func dial(_ address: String) -> ConnectionID? {
         address == InMemoryClusterState.address ? state.withLockAndNotify { $0.dial(client) } : nil
@@ -117,5 +129,7 @@ private final class InMemoryEnvironment: ClientEnvironment {
     func takeEvents(waitingUntil time: MonotonicTime) -> [EnvironmentEvent] {
         state.withLockAndNotify { $0.takeEvents(of: client, waitingUntil: time) }
     }
+    func beginWait() { state.withLock { $0.addWaitingTasks(1) } }
+    func endWait() { state.withLock { $0.addWaitingTasks(-1) } }
     func detach() { state.withLockAndNotify { $0.detach(client) } }
 }

@@ -30,6 +30,19 @@ struct InMemoryClusterState: @unchecked Sendable {
     private var generation: UInt32 = 0
     /// Incomplete frames that the replica has not consumed.
     private var unconsumed: [ConnectionID: [UInt8]] = [:]
+    /// Changes whenever the test has done something, or a client has done something for it. While this stands still, the
+    /// test does nothing but wait.
+    private(set) var activityCount = 0
+    /// Tasks of the test that wait for a client, or work under its leases.
+    private var waitingTaskCount = 0
+    /// Whether the test is advancing the time.
+    var isAdvancing = false { didSet { pollingLooks = 0 } }
+    /// Whether a client or a lease has read the clock since the watchdog's last look.
+    private var wasClockRead = false
+    /// How often the watchdog has seen that the test polls, since the test last advanced the time.
+    private var pollingLooks = 0
+    /// Whether a thread watches for tests that wait for the time to advance.
+    var hasWatchdog = false
 
     /// The only address of the cluster.
     static let address = "127.0.0.1:1"
@@ -41,7 +54,8 @@ struct InMemoryClusterState: @unchecked Sendable {
         let node = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:2", clientAddress: Self.address)
         var configuration = ReplicaConfiguration(id: node.id, listed: [node])
         configuration.heartbeat = Self.heartbeat
-        configuration.electionTimeout = Self.heartbeat * 10
+        // This is also the shortest TTL that the cluster allows.
+        configuration.electionTimeout = Self.heartbeat * 2
         configuration.takeSnapshots(afterLogBytes: 1 << 20)
         configuration.snapshots.age = .seconds(86_400 * 365)
         // Watched events are sent at once, because the time stands still.
@@ -63,6 +77,36 @@ struct InMemoryClusterState: @unchecked Sendable {
 
     /// Whether all clients have handled their events, and wait.
     var isIdle: Bool { clients.allSatisfy { $0.waitsUntil != nil || $0.wakeUp == nil } }
+
+    /// Whether all clients wait for the time to advance, and the test does not advance it.
+    var isStuck: Bool { !isAdvancing && isIdle }
+
+    /// Whether a task of the test waits for a client, or works under a lease.
+    var isAwaited: Bool { waitingTaskCount > 0 }
+
+    /// Returns the time to a client or a lease. All calls of clients, and all checks of leases, need it.
+    mutating func readClock() -> MonotonicTime {
+        wasClockRead = true
+        return now
+    }
+
+    /// Counts a look of the watchdog, if the test has used a client or a lease since the last one. Returns how many such
+    /// looks there were since the test last advanced the time; zero if the test is not polling.
+    mutating func countPollingLook() -> Int {
+        defer { wasClockRead = false }
+        guard wasClockRead, isStuck else { return 0 }
+        pollingLooks += 1
+        return pollingLooks
+    }
+
+    /// Records that the test has done something.
+    mutating func recordActivity() { activityCount &+= 1 }
+
+    /// Records that tasks of the test begin or end to wait for a client.
+    mutating func addWaitingTasks(_ count: Int) {
+        waitingTaskCount += count
+        recordActivity()
+    }
 
     /// Advances the time to the next deadline, or to the limit if that is earlier. Returns false at the limit.
     mutating func step(upTo limit: MonotonicTime) -> Bool {
@@ -89,6 +133,7 @@ struct InMemoryClusterState: @unchecked Sendable {
     mutating func attach(_ client: Int, _ wakeUp: WakeUp) { clients[client].wakeUp = wakeUp }
 
     mutating func detach(_ client: Int) {
+        recordActivity()
         for connection in clients[client].connections { close(connection, of: client) }
         clients[client] = Client()
     }
@@ -121,7 +166,7 @@ struct InMemoryClusterState: @unchecked Sendable {
         clients[client].connections.append(connection)
         // The dial of an isolated client times out.
         guard !clients[client].isIsolated else { return connection }
-        replica.accepted(connection, on: .client, now: reading)
+        replica.accepted(connection, on: .client, as: .anonymous, now: reading)
         deliver(.connected(connection), to: client)
         return connection
     }
@@ -151,10 +196,14 @@ struct InMemoryClusterState: @unchecked Sendable {
     }
 
     /// Drops all messages between a client and the cluster from now on, without telling either side.
-    mutating func isolate(_ client: Int) { clients[client].isIsolated = true }
+    mutating func isolate(_ client: Int) {
+        clients[client].isIsolated = true
+        recordActivity()
+    }
 
     /// Closes the old connections of an isolated client. New ones work again.
     mutating func reconnect(_ client: Int) {
+        recordActivity()
         guard clients[client].isIsolated else { return }
         clients[client].isIsolated = false
         for connection in clients[client].connections {
@@ -211,7 +260,7 @@ struct InMemoryClusterState: @unchecked Sendable {
             } else {
                 completions.append((completion, nil))
             }
-        case .dial, .log, .stop: break
+        case .hashBearerToken, .logRefusal, .dial, .log, .stop: break
         }
     }
 }

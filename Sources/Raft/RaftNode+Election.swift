@@ -150,7 +150,7 @@ extension RaftNode {
         termLeader = id
         let leader = LeaderState(
             id: id, membership: membership, log: log, heartbeat: configuration.heartbeatInterval, at: now)
-        role = .leader(leader)
+        role = .leader(Boxed(leader))
         appendAsLeader(.empty, payload: RawSpan(), logTime: leader.logClock.logTime, wallTime: reading.wall)
     }
 }

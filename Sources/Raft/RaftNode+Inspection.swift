@@ -7,8 +7,10 @@ extension RaftNode {
     /// The indices of the membership entries that may still matter: the one in effect at the last applied entry, and all
     /// later ones.
     package var membershipIndices: [LogIndex] { memberships.versions.map(\.index) }
+    /// The index of the newest membership entry. Zero if there is none.
+    package var newestMembershipIndex: LogIndex { memberships.currentIndex }
     /// The newest membership in the log, committed or not. ``membership`` must be the same.
-    package var membershipInLog: Membership { memberships.current }
+    package var membershipInLog: Membership { _read { yield memberships.current } }
     /// Whether a leader would give up leadership now if its clock was found to be the outlier.
     package var canStepDownForClock: Bool { now >= ownClock.nextStepDownAt && role.leaderState?.transfer == nil }
     /// The term and vote on disk.
@@ -29,7 +31,9 @@ extension RaftNode {
     /// The upper bound of ``uncommittedBytes``: the configured limit, the overhead of the first and the last entry, and a
     /// membership change, which is not subject to the limit.
     package var uncommittedBytesLimit: Int {
-        let change = membershipChangeInProgress == nil ? 0 : membership.encoded().count + RaftLog.entryOverheadBytes
+        // The entry may also name who has requested the change.
+        let changeBytes = membership.encoded().count + 256 + RaftLog.entryOverheadBytes
+        let change = membershipChangeInProgress == nil ? 0 : changeBytes
         return configuration.maxUncommittedBytes + 2 * RaftLog.entryOverheadBytes + change
     }
 

@@ -5,7 +5,8 @@ extension RaftNode {
     ///
     /// Tests and the simulator call this after every step. It checks boundaries and does not scan the log.
     public func violations() -> [String] {
-        var found = log.violations() + persistQueue.violations(lastIndex: log.lastIndex)
+        var found = log.violations()
+        found.appendViolations(persistQueue.violations(lastIndex: log.lastIndex))
         func check(_ holds: Bool, _ violation: @autoclosure () -> String) { if !holds { found.append(violation()) } }
         check(commitIndex <= log.lastIndex, "commit index \(commitIndex) is after the last index \(log.lastIndex)")
         check(appliedIndex <= commitIndex, "applied index \(appliedIndex) is after the commit index \(commitIndex)")
@@ -17,7 +18,7 @@ extension RaftNode {
             check(votedFor == vote, "the vote on disk was forgotten")
         }
         check(memberships.currentIndex <= log.lastIndex, "the current membership is after the last index")
-        found += memberships.violations()
+        found.appendViolations(memberships.violations())
         switch role {
         case .follower(let follower):
             check(termLeader != id || follower.leader == nil, "follows another leader in a term that it leads")
@@ -36,8 +37,8 @@ extension RaftNode {
         case .leader(let leader):
             check(termLeader == id && isVoteDurable(for: id), "leads without its own durable vote")
             check(log.lastTerm == term, "leads without an entry of its term at the end of the log")
-            found += leader.violations(lastIndex: log.lastIndex)
-            found += membershipViolations(of: leader)
+            found.appendViolations(leader.value.violations(lastIndex: log.lastIndex))
+            found.appendViolations(membershipViolations(of: leader.value))
         case .stopped: break
         }
         return found

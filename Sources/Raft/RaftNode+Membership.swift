@@ -12,8 +12,11 @@ extension RaftNode {
     ///     commit anything until the unresponsive voters are back.
     ///   - heardSince: Only voters that responded after this time, and within an election timeout, count as available. A
     ///     caller that retries with the time of its first attempt detects a voter that crashed just before.
+    ///   - principal: The verified identity of the requester, at most 255 bytes. The entry contains it. Leave it empty
+    ///     if a member may run an older program, which cannot read it.
     public mutating func proposeMembershipChange(
-        _ change: MembershipChange, isForced: Bool = false, heardSince: MonotonicTime = .zero, now: TimeReading
+        _ change: MembershipChange, isForced: Bool = false, heardSince: MonotonicTime = .zero,
+        requestedBy principal: String = "", now: TimeReading
     ) -> MembershipResult {
         advanceClock(to: now)
         do throws(MembershipRefusal) {
@@ -21,7 +24,7 @@ extension RaftNode {
             let next = try membership.applying(change)
             try checkVoters(of: next, isForced: isForced, heardSince: heardSince)
             marks.hit(next.isJoint ? .jointMembershipEntered : .membersChanged)
-            appendMembership(next, wallTime: now.wall)
+            appendMembership(next, requestedBy: principal, wallTime: now.wall)
             return .appended(log.lastIndex, term)
         } catch {
             marks.hit(.membershipChangeRefused)
@@ -56,7 +59,7 @@ extension RaftNode {
     }
 
     private func checkCanStartChange() throws(MembershipRefusal) {
-        guard case .leader(let leader) = role else { throw .notLeader }
+        guard let leader = role.leaderState else { throw .notLeader }
         guard leader.transfer == nil, !leader.isRemoved else { throw .transferring }
         // Two successive leaders could each start a change without knowing of the other's. An entry committed in this
         // leader's term decides which earlier changes count (trap 27).
@@ -87,9 +90,9 @@ extension RaftNode {
         }
     }
 
-    private mutating func appendMembership(_ next: Membership, wallTime: WallTime) {
+    private mutating func appendMembership(_ next: Membership, requestedBy principal: String = "", wallTime: WallTime) {
         guard let logTime = leaderLogTime else { return }
-        let payload = next.encoded()
+        let payload = next.payload(requestedBy: principal)
         let (previous, id, now, timeout) = (membership, id, now, configuration.electionTimeout)
         unsafe appendAsLeader(.membership, payload: payload.span.bytes, logTime: logTime, wallTime: wallTime)
         let index = log.lastIndex
@@ -101,7 +104,7 @@ extension RaftNode {
 
     /// Continues a membership change at the end of a leader's turn.
     mutating func advanceMembershipChange(_ reading: TimeReading, into effects: inout [RaftEffect]) {
-        guard case .leader(let leader) = role else { return }
+        guard let leader = role.leaderState else { return }
         if memberships.isJoint { leaveJointMembership(reading) }
         if !leader.removedPeers.isEmpty {
             let (commitIndex, now, log) = (commitIndex, now, log)
@@ -143,19 +146,27 @@ extension RaftNode {
     /// Describes each violated invariant between a leader's membership and its peers.
     func membershipViolations(of leader: LeaderState) -> [String] {
         var found: [String] = []
-        if hasCommittedInTerm, memberships.versions.count(where: { $0.index > commitIndex }) > 1 {
+        if memberships.versions.count > 1, hasCommittedInTerm,
+            memberships.versions.count(where: { $0.index > commitIndex }) > 1
+        {
             found.append("leads with more than one uncommitted membership")
         }
-        for member in membership.members where member.id != id && leader.peerIndex(of: member.id) == nil {
-            found.append("member \(member.id) gets no entries")
-        }
-        for peer in leader.peers where membership.member(peer.id) == nil {
-            if !leader.removedPeers.contains(where: { $0.member.id == peer.id }) {
-                found.append("peer \(peer.id) is neither a member nor a removed one")
+        // Indices, not elements: an iterator copies each member and each peer, and this runs after every turn.
+        let (members, peers) = (membership.members, leader.peers)
+        for index in members.indices where members[index].id != id {
+            let member = members[index].id
+            if !peers.indices.contains(where: { peers[$0].id == member }) {
+                found.append("member \(member) gets no entries")
             }
         }
-        for (left, right) in zip(leader.peers, leader.peers.dropFirst()) where left.id >= right.id {
-            found.append("peers are out of order at \(right.id)")
+        for index in peers.indices {
+            let peer = peers[index].id
+            if index > 0, peers[index - 1].id >= peer { found.append("peers are out of order at \(peer)") }
+            if !members.indices.contains(where: { members[$0].id == peer }),
+                !leader.removedPeers.contains(where: { $0.member.id == peer })
+            {
+                found.append("peer \(peer) is neither a member nor a removed one")
+            }
         }
         return found
     }

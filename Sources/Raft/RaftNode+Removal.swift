@@ -1,4 +1,4 @@
-import LeaseholdBase
+public import LeaseholdBase
 
 /// A node's role in the membership that is in effect, as far as its own log shows.
 public enum MembershipRole: Hashable, Sendable {
@@ -19,7 +19,7 @@ public struct ContactsVersion: Hashable, Sendable {
     let removedPeers: [NodeID]
 }
 
-/// Removed nodes must not disrupt the cluster (thesis §4.2.3; trap 10).
+/// Removed nodes must not disrupt the cluster (thesis §4.2.3; trap 10), not even if somebody else controls them by now.
 ///
 /// The leader keeps sending entries to a removed node until the node knows that its removal is committed. After that it
 /// does not campaign. A node that was unreachable during its removal asks for pre-votes when it returns. These change
@@ -34,6 +34,35 @@ extension RaftNode {
 
     /// Whether this node received a removal notice for an entry that its own log has not reached yet.
     public var wasToldRemoved: Bool { !hasReachedRemoval }
+
+    /// Whether a node was a member, and is none according to the newest committed membership that this node knows.
+    ///
+    /// IDs are never reused, so this cannot change any more. A node with a higher ID is not removed: a lagging node does
+    /// not know later members yet (trap 34).
+    public func isRemoved(_ node: NodeID) -> Bool {
+        guard membership.member(node) == nil else { return false }
+        let committed = committedMembership
+        return node <= committed.highestID && committed.member(node) == nil
+    }
+
+    /// Handles a message of a removed node. It may acknowledge what it receives and ask for pre-votes, so that it learns
+    /// about its removal. Nothing that it sends changes this node's term, vote or log.
+    mutating func handleMessageOfRemovedNode(
+        _ message: RaftMessage, from sender: NodeID, into effects: inout [RaftEffect]
+    ) {
+        switch message.body {
+        case .requestPreVote:
+            send(.preVoteResponse(granted: false), to: sender, into: &effects)
+            sendRemovalNotice(to: sender, into: &effects)
+        case .appendEntriesResponse(let response, let round) where message.term <= term:
+            handleAppendEntriesResponse(response, in: message.term, round: round, from: sender, into: &effects)
+        // A leader that has committed its own removal asks for a successor (trap 33). The others may know about the
+        // commit by then.
+        case .timeoutNow where message.term == term && termLeader == sender:
+            handleTimeoutNow(in: message.term, from: sender)
+        default: marks.hit(.removedNodeIgnored)
+        }
+    }
 
     /// The nodes that this node may have messages for: the other members and, on a leader, removed members that do not
     /// know about their removal yet.

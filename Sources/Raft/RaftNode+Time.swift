@@ -6,8 +6,9 @@ extension RaftNode {
         switch role {
         case .follower, .preCandidate, .candidate: return electionDeadline
         case .leader(let leader):
-            var deadline = min(leader.heartbeatDeadline, leader.confirmedAt + configuration.electionTimeout)
-            if let transfer = leader.transfer { deadline = min(deadline, transfer.deadline) }
+            var deadline = min(
+                leader.value.heartbeatDeadline, leader.value.confirmedAt + configuration.electionTimeout)
+            if let transfer = leader.value.transfer { deadline = min(deadline, transfer.deadline) }
             if let stall = diskStallDeadline { deadline = min(deadline, stall) }
             return deadline
         case .stopped: return .never

@@ -124,7 +124,7 @@ public struct RaftNode: Sendable {
             return .appended(log.lastIndex, term)
         }
         #endif
-        guard case .leader(let leader) = role else { return .notLeader }
+        guard let leader = role.leaderState else { return .notLeader }
         guard leader.transfer == nil else {
             marks.hit(.proposalRefusedDuringTransfer)
             return .transferring
@@ -152,9 +152,10 @@ public struct RaftNode: Sendable {
 
     /// Advances this node's clock, and the log clock of a leader.
     mutating func advanceClock(to reading: TimeReading) {
-        let latest = max(now, reading.monotonic)
-        now = latest
-        role.updateLeaderState { $0.logClock.advance(to: latest) }
+        // Most calls of a turn pass the same reading.
+        guard reading.monotonic > now else { return }
+        now = reading.monotonic
+        role.updateLeaderState { $0.logClock.advance(to: reading.monotonic) }
     }
 
     /// Reports the role, term and leader if any of them has changed.
@@ -187,33 +188,37 @@ extension RaftNode {
     public var durableIndex: LogIndex { persistQueue.durableIndex }
     /// The membership in effect: the newest in the log, committed or not.
     public var membership: Membership {
-        #if PLANTED_BUGS
-        if planted(.membershipAtCommit) {
-            return memberships.version(at: commitIndex)?.membership ?? memberships.current
+        _read {
+            #if PLANTED_BUGS
+            if planted(.membershipAtCommit) {
+                yield memberships.version(at: commitIndex)?.membership ?? memberships.current
+                return
+            }
+            #endif
+            yield memberships.current
         }
-        #endif
-        return memberships.current
     }
     /// A leader's log time as of its latest clock reading. Nil on any other node.
     public var leaderLogTime: LogTime? {
-        if case .leader(let leader) = role { leader.logClock.logTime } else { nil }
+        role.leaderState?.logClock.logTime
     }
     /// The time up to which this leader knows that no other leader was elected, because a quorum has acknowledged a
     /// heartbeat sent then. Nil on any other node.
     public func leadershipConfirmedAt(now: TimeReading) -> MonotonicTime? {
-        guard case .leader(let leader) = role else { return nil }
-        return Quorum.isSoleVoter(id, in: membership) ? now.monotonic : leader.confirmedAt
+        guard let confirmedAt = role.leaderState?.confirmedAt else { return nil }
+        return Quorum.isSoleVoter(id, in: membership) ? now.monotonic : confirmedAt
     }
     /// Whether a leadership transfer is in progress.
     public var isTransferring: Bool {
-        if case .leader(let leader) = role { leader.transfer != nil } else { false }
+        role.leaderState?.transfer != nil
     }
     /// Whether this leader has committed an entry of its own term. Only then may it serve reads (trap 20).
     public var hasCommittedInTerm: Bool {
         #if PLANTED_BUGS
         if planted(.readBeforeOwnCommit) { return isLeader }
         #endif
-        return if case .leader(let leader) = role { commitIndex >= leader.termStartIndex } else { false }
+        guard let start = role.leaderState?.termStartIndex else { return false }
+        return commitIndex >= start
     }
     /// The header of an entry in memory.
     public func header(at index: LogIndex) -> EntryHeader? { log.header(at: index) }

@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// Forced ends by administrators, and transfers.
-@Suite struct AdministrationTests {
+struct AdministrationTests {
     private let note = EndNote(by: "ops", note: "why")
 
     @Test func brokenClaimEndsAfterItsGracePeriodAndCannotBeRenewed() {
@@ -84,7 +84,7 @@ import Testing
         log.acquireWithOptions("a", 2)
         log.acquireWithOptions("a", 3, ttl: .seconds(20))
         #expect(log.transfer(1, to: 3, 1) == .transferred(to: ClaimID(3), token: FencingToken(4)))
-        #expect(log.events == ["handedOver a 1", "granted a 3"])
+        #expect(log.events == ["transferred a 1", "granted a 3"])
         #expect(
             log.renew(1, 2, 3) == [
                 .ended(.transferred, note: EndNote(successor: ClaimID(3))), .waiting(position: 1),

@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// Leases that are granted only while enough members of a service are available.
-@Suite struct BudgetTests {
+struct BudgetTests {
     /// A service `s` with this many members, whose claim IDs start at 1.
     private func service(_ members: UInt64, ttl: Nanoseconds = .seconds(600), lockDelay: Nanoseconds = .zero) -> TestLog
     {
@@ -271,14 +271,14 @@ import Testing
             let command = Command.acquire(
                 log.header(client),
                 Acquire(
-                    name: "d/\(client)", holder: "h", ttl: .seconds(60), wait: .forever,
+                    name: "d", holder: "h", ttl: .seconds(60), wait: .forever,
                     budget: BudgetRule(of: "s", .maxUnavailable(.count(1)))))
             log.index += 1
             try? log.machine.apply(command.bytes.span.bytes, at: log.stamp, into: &log.output)
         }
         #expect(log.drain("more", 5_000, .maxUnavailable(.count(1))) == .refused(.overloaded))
         log.release(3, 1)
-        #expect(log.events == ["released d/1 3", "granted d/2 4"])
+        #expect(log.events == ["released d 3", "granted d 4"])
         #expect(log.violations == [])
     }
 

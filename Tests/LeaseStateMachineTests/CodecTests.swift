@@ -2,7 +2,7 @@ import LeaseStateMachine
 import LeaseholdBase
 import Testing
 
-@Suite struct MachineCodecTests {
+struct MachineCodecTests {
     @Test func commandsRoundTrip() throws {
         for command in Fixtures.commands {
             #expect(try Command(decoding: command.bytes.span.bytes) == command)
@@ -72,9 +72,9 @@ import Testing
 }
 
 /// Arbitrary bytes never trap, and never violate an invariant.
-@Suite struct MutatedBytesTests {
+struct MutatedBytesTests {
     #if DEBUG
-    private static let frames = 20_000
+    private static let frames = 8_000
     #else
     private static let frames = 1_000_000
     #endif

@@ -2,7 +2,7 @@ import LeaseStateMachine
 import LeaseholdBase
 import Testing
 
-@Suite struct CommandSemanticsTests {
+struct CommandSemanticsTests {
     @Test func tokenOfAnAcquireIsItsIndex() {
         var log = TestLog()
         log.pulse(after: .seconds(3))

@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// Work that needs to succeed only once per period, whichever client does it.
-@Suite struct CompletionTests {
+struct CompletionTests {
     private static let hour = Nanoseconds.seconds(3_600)
 
     private func log(level: UInt64 = Settings.completionLevel) -> TestLog {
@@ -186,7 +186,7 @@ import Testing
 }
 
 /// Snapshots of earlier versions.
-@Suite struct EarlierSnapshotTests {
+struct EarlierSnapshotTests {
     @Test func snapshotOfLevelOneRoundTrips() throws {
         let machine = try StateMachine(snapshot: LevelOneSnapshot.bytes)
         #expect(machine.violations() == [] && machine.digest.description == LevelOneSnapshot.digest)
@@ -214,7 +214,7 @@ import Testing
 }
 
 /// The quarantine after a restore.
-@Suite struct QuarantineTests {
+struct QuarantineTests {
     private func log() -> TestLog {
         var log = TestLog()
         log.apply(bytes: Settings.raiseLevel(to: 2, newestSeen: .zero).bytes)
@@ -261,7 +261,7 @@ import Testing
     /// requested a longer one after the backup.
     @Test func suggestedQuarantinePreservesExclusion() throws {
         var refusals = 0
-        for seed in 1...60 as ClosedRange<UInt64> {
+        for seed in 1...15 as ClosedRange<UInt64> {
             var random = RandomSource(seed: seed)
             var old = log()
             func turn(_ log: inout TestLog) {

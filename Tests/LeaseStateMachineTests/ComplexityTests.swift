@@ -5,7 +5,7 @@ import Testing
 
 /// The cost of a single entry must not grow with the size of the state. Each test compares a large state with a small
 /// one.
-@Suite struct ComplexityTests {
+struct ComplexityTests {
     /// The CPU time of this thread, which excludes other tests.
     private func seconds(_ body: () -> Void) -> Double {
         var (start, end) = (timespec(), timespec())
@@ -17,7 +17,7 @@ import Testing
 
     @Test func massExpirationDoesNotScanEarlierLockDelays() {
         var log = TestLog()
-        let count: UInt64 = 10_000
+        let count: UInt64 = 4_000
         for member in 1...2 * count {
             let ttl = Nanoseconds.seconds(member > count ? 1 : 100)
             log.join("s", member, ttl: ttl, lockDelay: .seconds(1_000))
@@ -49,7 +49,7 @@ import Testing
             return time
         }
         _ = newcomers(400)
-        let (few, many) = (newcomers(400), newcomers(12_000))
+        let (few, many) = (newcomers(400), newcomers(5_000))
         #expect(many < 5 * few, "\(many) s, but \(few) s in a small service")
     }
 

@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// Past tenures, the validity of tokens, and quotas.
-@Suite struct HistoryAndQuotaTests {
+struct HistoryAndQuotaTests {
     private func history(_ log: TestLog, _ name: String) -> [TenureView] {
         let bytes = Array(name.utf8)
         return log.machine.history(ofLeaseNamed: bytes.span.bytes)
@@ -25,8 +25,9 @@ import Testing
         #expect(
             past.map(\.claimID) == [ClaimID(2), ClaimID(1)] && past.map(\.token) == [FencingToken(3), FencingToken(1)])
         #expect(past.map(\.reason) == [.revoked, .expired] && past.map(\.holder) == ["h2", "h1"])
-        #expect(past[1].logTimes == .zero..<(.zero + .seconds(10)))
-        #expect(past[0].logTimes == .zero + .seconds(12)..<(.zero + .seconds(12)))
+        let (deadline, pulse) = (LogTime(10_000_000_000), LogTime(12_000_000_000))
+        #expect(past[1].logTimes == LogTime.zero..<deadline)
+        #expect(past[0].logTimes == pulse..<pulse)
         #expect(past[0].note == EndNote(by: "ops", note: "why") && past[1].note == nil)
         // The lease is gone, but its history remains, also in a snapshot.
         #expect(log.machine.leaseCount == 0)
@@ -39,6 +40,25 @@ import Testing
         let first = try TenureView(decoding: &reader)
         let second = try TenureView(decoding: &reader)
         #expect([first, second] == past && reader.remaining == 0)
+    }
+
+    @Test(arguments: [2, 3] as [UInt64]) func historyNamesVerifiedPrincipalsFromLevelThreeOn(level: UInt64) throws {
+        var settings = Settings.initial
+        settings.level = level
+        var log = TestLog(settings: settings)
+        var (worker, admin) = (log.header(1), log.header(2))
+        (worker.principal, admin.principal) = ("client/worker", "admin/ana")
+        log.apply(.acquire(worker, Acquire(name: "a", holder: "h", ttl: .seconds(10))))
+        log.apply(
+            .forceEnd(
+                admin, ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: .revokedNow, by: "Ana", note: "why")))
+        let tenure = try #require(history(log, "a").first)
+        #expect(tenure.principal == (level == 3 ? "client/worker" : ""))
+        let verified = EndNote(by: "admin/ana", note: "Ana: why")
+        #expect(tenure.note == (level == 3 ? verified : EndNote(by: "Ana", note: "why")))
+        let copy = try StateMachine(snapshot: log.machine.snapshotBytes())
+        #expect(copy.history(ofLeaseNamed: Array("a".utf8).span.bytes) == [tenure] && copy.digest == log.machine.digest)
+        #expect(log.violations == [])
     }
 
     @Test func historyIsLimitedAndDropsTheOldestTenures() {

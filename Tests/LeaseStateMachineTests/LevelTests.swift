@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// The cluster raises the level of commands itself.
-@Suite struct LevelTests {
+struct LevelTests {
     /// A state machine of a version that supports commands up to `level`.
     private func log(knowing level: UInt64) -> TestLog {
         var log = TestLog()

@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// What limits refuse, and what they never refuse.
-@Suite struct LimitTests {
+struct LimitTests {
     private let note = EndNote(by: "ops", note: "why")
 
     private func update(_ log: inout TestLog, _ claim: UInt64, _ client: UInt64, to bytes: Int) -> Outcome? {
@@ -143,5 +143,33 @@ import Testing
         #expect(update(&log, 4, 1, to: 2) == .updated(claim: ClaimID(4)))
         #expect(log.events == ["expired c 3", "updated d 4"])
         #expect(log.violations == [])
+    }
+
+    /// Otherwise one client could take the space from all others.
+    @Test func principalUsesAQuarterOfTheStoredRequests() throws {
+        for limitsInstances in [true, false] {
+            var settings = Settings.initial
+            settings.level = Settings.rightsLevel
+            if limitsInstances { settings.instances = 8 } else { settings.requests = 8 }
+            var log = TestLog(settings: settings)
+            func acquire(_ name: String, _ client: UInt64, _ principal: String) -> Outcome? {
+                var header = log.header(client)
+                header.principal = principal
+                return log.apply(.acquire(header, Acquire(name: name, holder: "h", ttl: .seconds(10))))
+            }
+            #expect(acquire("a", 1, "client/a") == granted(1) && acquire("b", 2, "client/a") == granted(2))
+            #expect(acquire("c", 3, "client/a") == .refused(.overloaded))
+            #expect(acquire("c", 3, "client/b") == granted(4))
+            // Clients without an identity share all of the space, and releases need none.
+            for client in 4...6 as ClosedRange<UInt64> {
+                #expect(acquire("d\(client)", client, "") == granted(log.index))
+            }
+            var header = log.header(9)
+            header.principal = "client/a"
+            let release = Command.release(header, ClaimReference(id: ClaimID(1)))
+            #expect(log.apply(release) == .released(claim: ClaimID(1), .released))
+            log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+            #expect(acquire("c", 10, "client/a") == .refused(.overloaded) && log.violations == [])
+        }
     }
 }

@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// Queues, leases with several slots, and lock-delays.
-@Suite struct QueueTests {
+struct QueueTests {
     @Test func waitersAreGrantedInTheOrderOfTheirClaimIDs() {
         var log = TestLog()
         #expect(log.acquireWithOptions("a", 1) == granted(1))

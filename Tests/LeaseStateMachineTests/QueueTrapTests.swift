@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// Known failures of lock queues that concern the state machine.
-@Suite struct QueueTrapTests {
+struct QueueTrapTests {
     @Test func trap47_leaderChangeDoesNotRestartWaitsOrLockDelays() {
         var log = TestLog()
         log.acquireWithOptions("a", 1, ttl: .seconds(2), lockDelay: .seconds(8))

@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// Nested restores, and restores of older backups. No token is ever issued twice.
-@Suite struct RestoreChainTests {
+struct RestoreChainTests {
     /// A wall-clock time in milliseconds after 2025-06-15.
     private static func clock(_ milliseconds: UInt64) -> WallTime {
         WallTime((1_750_000_000_000 + milliseconds) * 1_000_000)

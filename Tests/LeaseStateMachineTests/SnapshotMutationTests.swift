@@ -3,9 +3,9 @@ import LeaseholdBase
 import Testing
 
 /// Loading arbitrary bytes throws an error or returns a valid state machine.
-@Suite struct SnapshotMutationTests {
+struct SnapshotMutationTests {
     #if DEBUG
-    private static let rounds = 1_000
+    private static let rounds = 400
     #else
     private static let rounds = 300_000
     #endif

@@ -2,7 +2,7 @@ import LeaseStateMachine
 import LeaseholdBase
 import Testing
 
-@Suite struct SnapshotTrapTests {
+struct SnapshotTrapTests {
     @Test func trap38_restartedSnapshotContainsTheNewState() throws {
         var log = TestLog.varied
         var half: [UInt8] = []

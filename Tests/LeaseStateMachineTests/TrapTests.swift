@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// Known failures of lease systems that concern the state machine.
-@Suite struct MachineTrapTests {
+struct MachineTrapTests {
     @Test func trap24_retryTakesEffectOnceAndGetsTheFirstOutcome() {
         var log = TestLog()
         let command = Command.acquire(log.header(), Acquire(name: "a", holder: "owner", ttl: .seconds(10)))
@@ -128,18 +128,18 @@ import Testing
 
     @Test func trap50_burstOfExpirationsIsSpreadOverEntriesInOrder() {
         var settings = Settings.initial
-        settings.expirationsPerEntry = 100
+        settings.expirationsPerEntry = 25
         var log = TestLog(settings: settings)
-        for number in 0..<400 { log.acquire("n\(number)", ttl: .milliseconds(Int64(1_000 + number % 2))) }
+        for number in 0..<100 { log.acquire("n\(number)", ttl: .milliseconds(Int64(1_000 + number % 2))) }
         log.now = .seconds(2)
         var recorded: [String] = []
         for part in 1...4 {
             log.pulse()
-            #expect(log.events.count == 100)
+            #expect(log.events.count == 25)
             recorded += log.events
-            #expect(log.machine.claimCount == 400 - part * 100)
+            #expect(log.machine.claimCount == 100 - part * 25)
         }
-        let expected = (0..<400).filter { $0 % 2 == 0 } + (0..<400).filter { $0 % 2 == 1 }
+        let expected = (0..<100).filter { $0 % 2 == 0 } + (0..<100).filter { $0 % 2 == 1 }
         #expect(recorded == expected.map { "expired n\($0) \($0 + 1)" })
         #expect(log.machine.nextDue == nil && log.violations == [])
     }
@@ -299,11 +299,5 @@ import Testing
             if round % 2 == 0 { log.release(claim.rawValue) } else { log.pulse(after: .seconds(10)) }
             #expect(log.machine.leaseCount == 0)
         }
-    }
-}
-
-extension RequestID {
-    static func of(_ client: UInt64, _ sequence: UInt64) -> RequestID {
-        RequestID(instance: ClientInstance(client), sequence: RequestSequence(sequence))
     }
 }

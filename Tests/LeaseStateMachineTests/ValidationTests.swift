@@ -3,7 +3,7 @@ import LeaseholdBase
 import Testing
 
 /// Refused commands and their codes. The check before the proposal and the one in the state machine must agree.
-@Suite struct ValidationTests {
+struct ValidationTests {
     private static let long = String(repeating: "n", count: 256)
 
     private static func acquire(_ change: (inout Acquire) -> Void) -> Command {
@@ -157,7 +157,7 @@ import Testing
             0x61, 0x7E, 0x80, 0x8F, 0x90, 0x9F, 0xA0, 0xBF, 0xC2, 0xDF, 0xE0, 0xE1, 0xED, 0xEF, 0xF0, 0xF1, 0xF4, 0xF5,
         ]
         var accepted = 0
-        for _ in 0..<200_000 {
+        for _ in 0..<50_000 {
             let name = (0..<random.integer(in: 1...5)).map { _ in edges[random.integer(in: 0...edges.count - 1)] }
             let text = String(validating: name, as: UTF8.self)
             let plain = text.map { !$0.unicodeScalars.contains { (0x80...0x9F).contains($0.value) } } ?? false
@@ -232,6 +232,7 @@ import Testing
                 "name_invalid", "holder_invalid", "value_too_long", "ttl_out_of_range", "capacity_mismatch",
                 "not_supported", "held", "claim_unknown", "ended", "request_expired", "request_reused", "overloaded",
                 "quarantined", "usage", "usage", "budget_exceeded", "budget_invalid", "already_done",
+                "denied", "denied",
             ])
     }
 

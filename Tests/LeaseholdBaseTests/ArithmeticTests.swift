@@ -1,7 +1,7 @@
 import LeaseholdBase
 import Testing
 
-@Suite struct ArithmeticTests {
+struct ArithmeticTests {
     @Test func typedNumbersSaturate() {
         #expect(LogIndex(.max).next == LogIndex(.max))
         #expect(LogIndex(0).previous == LogIndex(0))

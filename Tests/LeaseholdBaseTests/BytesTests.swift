@@ -1,7 +1,7 @@
 import LeaseholdBase
 import Testing
 
-@Suite struct BytesTests {
+struct BytesTests {
     @Test func writtenFieldsAreReadBack() throws {
         var bytes: [UInt8] = []
         bytes.append(7)

@@ -1,7 +1,7 @@
 import LeaseholdBase
 import Testing
 
-@Suite struct CRC32CTests {
+struct CRC32CTests {
     @Test func checksumsMatchTheRFC() {
         #expect(CRC32C.checksum([UInt8](repeating: 0, count: 32)) == 0x8A91_36AA)
         #expect(CRC32C.checksum([UInt8](repeating: 0xFF, count: 32)) == 0x62A8_AB43)

@@ -1,7 +1,7 @@
 import LeaseholdBase
 import Testing
 
-@Suite struct FlowControlTests {
+struct FlowControlTests {
     private let limits = ConnectionLimits(maxOutputBytes: 800)
 
     @Test func outputBeyondTheLimitIsRejected() {

@@ -1,7 +1,7 @@
 import LeaseholdBase
 import Testing
 
-@Suite struct JSONTests {
+struct JSONTests {
     @Test func objectsKeepTheOrderOfKeys() {
         let value = JSON.object([
             ("name", .string("a \"b\" \\ \n\t\r \u{1} \u{7F} é 🙂")), ("token", .decimalString(.max)),
@@ -39,6 +39,19 @@ import Testing
         #expect(try JSON(parsing: Array(" {\t\"a\" :\r\n[ 1 ,2 ] } ".utf8)[...]).text == #"{"a": [1, 2]}"#)
     }
 
+    @Test func charactersOutsideTheBasicPlaneCanBeEscaped() throws {
+        #expect(try JSON(parsing: Array(#""\ud83d\ude42\u00E9""#.utf8)[...]).text == #""🙂é""#)
+    }
+
+    @Test func duplicateKeysAreFoundInLargeObjects() throws {
+        let members = (0..<100).map { "\"k\($0)\": 0" }
+        #expect(throws: Never.self) { try JSON(parsing: Array("{\(members.joined(separator: ","))}".utf8)[...]) }
+        for key in [3, 16, 99] {
+            let text = "{" + (members + [members[key]]).joined(separator: ",") + "}"
+            #expect(throws: JSON.SyntaxError.self) { try JSON(parsing: Array(text.utf8)[...]) }
+        }
+    }
+
     @Test(arguments: [
         ("", "the text ends early (byte 1)"), ("[1", "expected ] (byte 3)"), ("{\"a\" 1}", "expected : (byte 6)"),
         ("{1: 2}", "expected a key (byte 2)"), ("{\"a\": 1, \"a\": 2}", "duplicate key \"a\" (byte 13)"),
@@ -46,6 +59,7 @@ import Testing
         ("nil", "expected a value (byte 1)"), ("1 2", "unexpected text after the value (byte 3)"),
         ("\"a", "a string does not end (byte 3)"), ("\"\n\"", "a string contains a control character (byte 2)"),
         (#""\q""#, "invalid escape sequence (byte 2)"), (#""\ud800""#, "invalid escape sequence (byte 2)"),
+        (#""\ud800\u0041""#, "invalid escape sequence (byte 2)"), (#""\u-001""#, "invalid escape sequence (byte 2)"),
         (#""\u12""#, "invalid escape sequence (byte 2)"),
         (String(repeating: "[", count: 100_000), "values are nested too deeply (byte 9)"),
     ])

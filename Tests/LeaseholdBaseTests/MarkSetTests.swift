@@ -1,7 +1,7 @@
 import LeaseholdBase
 import Testing
 
-@Suite struct MarkSetTests {
+struct MarkSetTests {
     enum Mark: UInt8, CoverageMark {
         case first = 0
         case second = 1

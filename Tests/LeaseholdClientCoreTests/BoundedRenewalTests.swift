@@ -4,7 +4,7 @@ import LeaseholdClientCore
 import Testing
 
 /// Leases with a limit on their renewal, which their work extends.
-@Suite struct BoundedRenewalTests {
+struct BoundedRenewalTests {
     private func holding() throws -> (harness: ClientHarness, lease: LeaseHandle) {
         var harness = ClientHarness(endpoints: ["n1:7401"]) { $0.connectsEagerly = true }
         harness.turn()

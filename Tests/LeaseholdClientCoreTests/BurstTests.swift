@@ -5,7 +5,7 @@ import LeaseholdWire
 import Testing
 
 /// Many requests at once, after a start and after a failover.
-@Suite struct BurstTests {
+struct BurstTests {
     private func ask(_ count: Int, valueBytes: Int, _ harness: inout ClientHarness) throws {
         for number in 0..<count {
             let value = [UInt8](repeating: 7, count: valueBytes)
@@ -27,6 +27,19 @@ import Testing
         #expect(harness.requests.count > first && harness.requests.count < 600)
         harness.run(.milliseconds(9))
         #expect(harness.requests.count == 600)
+    }
+
+    @Test func firstRetryAfterALeaderChangeIsFree() throws {
+        var harness = ClientHarness()
+        try ask(500, valueBytes: 0, &harness)
+        let connection = harness.lead()
+        var bytes: [UInt8] = []
+        for request in harness.takeRequests() {
+            FrameWriter.finish(at: harness.head(request, .unknown).begin(in: &bytes), in: &bytes)
+        }
+        harness.receive(connection, bytes)
+        harness.run(.milliseconds(500))
+        #expect(harness.takeRequests().count == 500)
     }
 
     @Test func trap57_firstRetryAfterADisconnectionIsFree() throws {

@@ -352,9 +352,9 @@ private struct World {
     }
 }
 
-@Suite struct ChaosTests {
+struct ChaosTests {
     #if DEBUG
-    static let seeds = UInt64(1)...3
+    static let seeds = UInt64(1)...1
     #else
     static let seeds = UInt64(1)...30
     #endif

@@ -5,7 +5,7 @@ import LeaseholdWire
 import Testing
 
 /// Clients whose cluster was replaced by another one at the same addresses.
-@Suite struct ClusterChangeTests {
+struct ClusterChangeTests {
     private static let other = ClusterID(high: 9, low: 9)
     private static let third = ClusterID(high: 5, low: 5)
 

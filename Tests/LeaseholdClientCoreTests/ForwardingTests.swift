@@ -5,7 +5,7 @@ import LeaseholdWire
 import Testing
 
 /// Clients that do not reach the leader. Followers forward their requests.
-@Suite struct ForwardingTests {
+struct ForwardingTests {
     /// A client with one address, connected to node 1, which follows node 2.
     private func follower(
         features: FeatureSet = .forwarding, _ adjust: (inout ClientConfiguration) -> Void = { _ in }

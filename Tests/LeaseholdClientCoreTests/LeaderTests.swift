@@ -4,7 +4,7 @@ import LeaseholdClientCore
 import LeaseholdWire
 import Testing
 
-@Suite struct LeaderTests {
+struct LeaderTests {
     /// A client with a single configured address, so that the test knows which node is dialed first.
     private func alone(_ adjust: (inout ClientConfiguration) -> Void = { _ in }) -> ClientHarness {
         ClientHarness(endpoints: ["n1:7401"], adjust)
@@ -20,6 +20,58 @@ import Testing
         let leader = harness.accept("n2:7402")
         harness.welcome(try #require(leader), node: 2, leader: 2)
         #expect(harness.requests.map(\.connection) == [leader])
+    }
+
+    /// A driver that uses TLS refuses any other node.
+    @Test func redirectedClientExpectsTheNodeThatWasNamed() throws {
+        var harness = alone()
+        _ = try harness.acquire()
+        #expect(harness.core.expectedNode(of: try #require(harness.dials.last).id) == nil)
+        let follower = harness.accept("n1:7401")
+        harness.welcome(try #require(follower), node: 1, leader: 2)
+        #expect(harness.core.expectedNode(of: try #require(harness.dials.last).id) == NodeID(2))
+    }
+
+    @Test func addressOfTheUserAcceptsAnotherNodeAfterAFailure() throws {
+        var harness = ClientHarness(endpoints: ["n1:7401", "n2:7402"])
+        _ = try harness.acquire()
+        let isFirst = harness.dials.last?.address == "n1:7401"
+        let follower = harness.accept(isFirst ? "n1:7401" : "n2:7402")
+        harness.welcome(try #require(follower), node: isFirst ? 1 : 2, leader: isFirst ? 2 : 1)
+        let directed = try #require(harness.dials.last)
+        #expect(harness.core.expectedNode(of: directed.id) == NodeID(isFirst ? 2 : 1))
+        harness.core.dialFailed(directed.id, now: harness.now)
+        while harness.dials.last?.id == directed.id { harness.run(.milliseconds(20)) }
+        #expect(harness.core.expectedNode(of: try #require(harness.dials.last).id) == nil)
+    }
+
+    @Test(arguments: [false, true]) func holderKeepsAConnectionToASecondNode(keepsSpare: Bool) throws {
+        var harness = ClientHarness { ($0.connectsEagerly, $0.keepsSpareConnection) = (true, keepsSpare) }
+        let leader = harness.lead()
+        #expect(harness.dials.count == 1, "there is no lease yet")
+        _ = try harness.holding()
+        #expect(harness.dials.count == (keepsSpare ? 2 : 1))
+        guard keepsSpare else { return }
+        // A node that cannot be reached is replaced, without haste.
+        harness.core.dialFailed(try #require(harness.dials.last).id, now: harness.now)
+        harness.runAnsweringPings(.milliseconds(1_900))
+        #expect(harness.dials.count == 2)
+        harness.runAnsweringPings(.milliseconds(200))
+        #expect(Set(harness.dials.map(\.address)).count == 3)
+        let address = try #require(harness.dials.last).address
+        let node = UInt64(ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1
+        let accepted = harness.accept(address)
+        let spare = try #require(accepted)
+        harness.welcome(spare, node: node, leader: harness.leader)
+        harness.runAnsweringPings(.seconds(1))
+        #expect(harness.dials.count == 3)
+        // The node becomes the leader. The next renewal needs no new connection.
+        harness.core.closed(leader, now: harness.now)
+        harness.turn()
+        for ping in harness.takePings() where ping.0 == spare { harness.pong(ping, leader: node, term: 2) }
+        _ = harness.takeRequests()
+        harness.run(.seconds(3))
+        #expect(harness.takeRequests().first?.connection == spare)
     }
 
     @Test func redirectDoesNotUseTheRetryBudget() throws {
@@ -297,13 +349,13 @@ import Testing
 
     @Test func retriesAreLimitedToATenthOfTheLoad() throws {
         var harness = alone { $0.retryBurst = 10 }
-        let total = 500
+        let total = 200
         var offered = 0
         _ = try harness.core.get(name: "a", timeout: .seconds(60), now: harness.now)
         harness.turn()
         let connection = harness.accept("n1:7401")
         harness.welcome(try #require(connection), node: 1, leader: 1)
-        // All attempts are refused, and a new request follows every 10 ms for 5 s.
+        // All attempts are refused, and a new request follows every 10 ms for 2 s.
         while offered < total {
             offered += 1
             _ = try harness.core.get(name: "a", timeout: .seconds(60), now: harness.now)

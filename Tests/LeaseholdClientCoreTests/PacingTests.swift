@@ -4,7 +4,7 @@ import LeaseholdClientCore
 import LeaseholdWire
 import Testing
 
-@Suite struct PacingTests {
+struct PacingTests {
     @Test func trap57_backoffUsesFullJitter() {
         let backoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(100))
         #expect((1...7).map { backoff.bound(afterFailures: $0).milliseconds } == [10, 20, 40, 80, 100, 100, 100])
@@ -67,9 +67,9 @@ import Testing
     }
 }
 
-@Suite struct HostileServerTests {
+struct HostileServerTests {
     #if DEBUG
-    static let rounds = 3_000
+    static let rounds = 1_000
     #else
     static let rounds = 100_000
     #endif

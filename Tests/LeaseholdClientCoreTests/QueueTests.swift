@@ -5,7 +5,7 @@ import LeaseholdWire
 import Testing
 
 /// Acquires that wait in the queue of a lease.
-@Suite struct QueueTests {
+struct QueueTests {
     /// A client of a single node.
     private func client(seed: UInt64 = 1) -> ClientHarness {
         var harness = ClientHarness(endpoints: ["n1:7401"], seed: seed) { $0.connectsEagerly = true }
@@ -26,7 +26,7 @@ import Testing
 
     private func claims(_ request: SentRequest) -> [UInt64] {
         guard case .renew(let items) = request.command else { return [] }
-        return items.map(\.claim.rawValue)
+        return items.map(\.claimID.rawValue)
     }
 
     /// Runs until the next renewal.

@@ -4,7 +4,7 @@ import LeaseholdClientCore
 import LeaseholdWire
 import Testing
 
-@Suite struct RequestTests {
+struct RequestTests {
     @Test func acquireConnectsAndHoldsTheLease() throws {
         var harness = ClientHarness()
         let handle = try harness.acquire()
@@ -513,6 +513,46 @@ import Testing
                     RenewedClaim(status: .ended(.expired), heldUntil: request.sentAt),
                 ]
             ])
+    }
+
+    /// A client that is connected as `client/worker`.
+    private static func connectedWorker(_ prepare: (inout ClientHarness) throws -> Void) throws -> ClientHarness {
+        var harness = ClientHarness()
+        try prepare(&harness)
+        harness.turn()
+        let address = try #require(harness.dials.last?.address)
+        let accepted = harness.accept(address)
+        let connection = try #require(accepted)
+        let node = UInt64((ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1)
+        harness.leader = node
+        harness.welcome(connection, node: node, leader: node, principal: "client/worker")
+        return harness
+    }
+
+    /// Nodes refuse renewals for any other principal than that of the connection.
+    @Test func renewalsNameThePrincipalThatTheNodeHasVerified() throws {
+        var harness = try Self.connectedWorker {
+            _ = try $0.core.renew([Renewal(claimID: ClaimID(5), principal: "admin/x")], now: $0.now)
+        }
+        let renewal = Command.renew([Renewal(claimID: ClaimID(5), principal: "client/worker")])
+        #expect(harness.takeRequests().map(\.command) == [renewal])
+    }
+
+    @Test func commandsNameThePrincipalThatTheNodeHasVerified() throws {
+        var harness = try Self.connectedWorker { _ = try $0.core.get(name: "jobs/a", now: $0.now) }
+        _ = harness.takeRequests()
+        let lease = try harness.holding(10, "jobs/a")
+        #expect(lease != nil)
+        _ = try harness.acquire("jobs/b")
+        guard case .acquire(let header, _)? = harness.takeRequests().first?.command else {
+            Issue.record("no acquire was sent")
+            return
+        }
+        #expect(header.principal == "client/worker")
+        harness.runAnsweringPings(.seconds(6))
+        let renewals = harness.takeRequests().compactMap(\.command).filter { $0.kind == .renew }
+        let item = Renewal(claimID: ClaimID(10), name: "jobs/a", principal: "client/worker")
+        #expect(renewals.contains(.renew([item])))
     }
 
     @Test func unreachableNodeFailsItsStatusRequestAtOnce() throws {

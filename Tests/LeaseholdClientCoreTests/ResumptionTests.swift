@@ -5,7 +5,7 @@ import LeaseholdWire
 import Testing
 
 /// Leases that the client has lost during an outage, and that the cluster still counts as held.
-@Suite struct ResumptionTests {
+struct ResumptionTests {
     private static let ttl = Nanoseconds.seconds(10)
 
     /// A client that lost its lease during an outage, and is connected again.

@@ -3,7 +3,7 @@ import LeaseholdClientCore
 import LeaseholdWire
 import Testing
 
-@Suite struct SnapshotDownloadTests {
+struct SnapshotDownloadTests {
     @Test func snapshotIsDownloadedFromAFollowerInPieces() {
         var harness = SnapshotDownloadHarness()
         harness.run()

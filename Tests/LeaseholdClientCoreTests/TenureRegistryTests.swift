@@ -22,7 +22,7 @@ private final class TestTenure: ManagedTenure {
     }
 }
 
-@Suite struct TenureRegistryTests {
+struct TenureRegistryTests {
     /// A client of a single node, with its tenures.
     private final class Client {
         var harness: ClientHarness
@@ -96,7 +96,7 @@ private final class TestTenure: ManagedTenure {
         var isDone: Bool { tenures.isDone(harness.core) }
 
         func answer(_ release: (request: SentRequest, claim: ClaimReference)) {
-            harness.answer(release.request, .released(claim: release.claim.claim, .released))
+            harness.answer(release.request, .released(claim: release.claim.id, .released))
         }
     }
 
@@ -114,7 +114,7 @@ private final class TestTenure: ManagedTenure {
             #expect((1...2).contains(releases.count))
             for release in releases {
                 client.answer(release)
-                released.insert(release.claim.claim.rawValue)
+                released.insert(release.claim.id.rawValue)
             }
             _ = client.takeTransitions()
             _ = client.sendQueuedReleases()
@@ -137,8 +137,8 @@ private final class TestTenure: ManagedTenure {
         _ = client.takeTransitions()
         let sent = client.sendQueuedReleases()
         let second = try #require(client.takeReleases().last)
-        #expect(sent == 1 && second.claim.claim != first.claim.claim)
-        #expect(second.claim.name == "jobs/\(second.claim.claim)")
+        #expect(sent == 1 && second.claim.id != first.claim.id)
+        #expect(second.claim.name == "jobs/\(second.claim.id)")
         client.harness.answer(second.request, .refused(.ended(.expired)))
         _ = client.takeTransitions()
         #expect(client.isDone && client.takeFailures().isEmpty)
@@ -158,7 +158,7 @@ private final class TestTenure: ManagedTenure {
         _ = client.takeTransitions()
         #expect(client.shutDown().isEmpty)
         let failures = client.takeFailures()
-        let others = (10..<15).filter { $0 != answered.claim.claim.rawValue }
+        let others = (10..<15).filter { $0 != answered.claim.id.rawValue }
         #expect(claims(failures) == others)
         #expect(failures.count { $0.failure == .neverSent } == 2)
         #expect(failures.count { $0.failure == .unknown } == 2)
@@ -181,6 +181,22 @@ private final class TestTenure: ManagedTenure {
         let failures = client.takeFailures()
         #expect(claims(failures) == [11, 12] && failures.allSatisfy { $0.failure == .unknown })
         #expect(failures.map(\.wasAwaited) == failures.map { $0.tenure === left })
+    }
+
+    /// A client that stops waits for the last lease, and not for the answers to releases of lost ones.
+    @Test func stoppingClientWaitsForItsLastDeadlineAtMost() throws {
+        let client = Client()
+        let lost = try client.acquire(10, ttl: .seconds(2)).tenure
+        let held = try client.acquire(11, ttl: .seconds(9)).tenure
+        #expect(client.tenures.lastDeadline == held.validity.heldUntil)
+        client.harness.run(.seconds(3))
+        #expect(client.takeTransitions().contains(.lost(.expiredLocally)))
+        client.tenures.releaseLost(lost, &client.harness.core, now: client.harness.now)
+        #expect(client.harness.core.requestsInFlight == 1)
+        _ = client.stop()
+        _ = client.takeTransitions()
+        #expect(client.harness.core.requestsInFlight == 1 && client.tenures.isReleasing(held))
+        #expect(client.tenures.lastDeadline == held.validity.heldUntil && client.takeFailures().isEmpty)
     }
 
     @Test func refusedReleaseFailsUnlessTheClaimHasEnded() throws {

@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdClientCore
 import Testing
 
-@Suite struct TenureValidityTests {
+struct TenureValidityTests {
     // `#expect` does not support mutating calls.
     private func status(_ validity: inout TenureValidity, at milliseconds: UInt64) -> TenureValidity.Status {
         validity.status(now: time(milliseconds))
@@ -38,6 +38,18 @@ import Testing
         #expect(validity.refinedReason(.expired, now: time(99)) == .expired)
         #expect(validity.refinedReason(.expired, now: time(100)) == .workStalled)
         #expect(validity.refinedReason(.restored, now: time(100)) == .restored)
+    }
+
+    @Test func releaseAfterTheDeadlineIsALoss() {
+        var (held, lost) = (
+            TenureValidity(heldUntil: time(100), now: time(0)), TenureValidity(heldUntil: time(100), now: time(0))
+        )
+        let (inTime, late) = (held.release(now: time(99)), lost.release(now: time(100)))
+        #expect(inTime && held.endReason == .released && held.isReleased)
+        #expect(!late && lost.endReason == nil)
+        lost.isDropped = true
+        #expect(lost.refinedReason(.expired, now: time(100)) == .dropped)
+        #expect(lost.refinedReason(.restored, now: time(100)) == .restored)
     }
 
     @Test func releaseIsNoLoss() {

@@ -5,7 +5,7 @@ import LeaseholdWire
 import Testing
 
 /// Transfers of leases to queued claims.
-@Suite struct TransferTests {
+struct TransferTests {
     private func transferring(
         timeout: Nanoseconds? = nil
     ) throws -> (harness: ClientHarness, lease: LeaseHandle, request: RequestHandle, sent: SentRequest) {
@@ -81,9 +81,9 @@ import Testing
         harness.answer(sent[1], .quotaChanged)
         #expect(harness.results.count == 2)
         #expect(throws: SubmissionError.invalid(.malformed)) {
-            var nameless = administration
-            nameless.by = ""
-            _ = try harness.core.administer(nameless, now: harness.now)
+            var verbose = administration
+            verbose.by = String(repeating: "a", count: Limits.noteBytes + 1)
+            _ = try harness.core.administer(verbose, now: harness.now)
         }
     }
 }

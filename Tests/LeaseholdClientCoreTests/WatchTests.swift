@@ -5,7 +5,7 @@ import LeaseholdWire
 import Testing
 
 /// Watches of a client. The test plays the nodes.
-@Suite struct WatchTests {
+struct WatchTests {
     private static func event(_ index: UInt64, _ ordinal: UInt32 = 0, name: String = "jobs/a") -> WatchedEvent {
         WatchedEvent(
             kind: .granted, position: EventPosition(index: LogIndex(index), ordinal: ordinal), name: name,

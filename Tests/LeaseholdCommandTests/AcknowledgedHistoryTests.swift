@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdCommand
 import Testing
 
-@Suite struct OperationLogTests {
+struct OperationLogTests {
     func bytes(_ line: OperationLog.Record) -> [UInt8] {
         var bytes: [UInt8] = []
         OperationLog.append(line, to: &bytes)
@@ -47,7 +47,7 @@ import Testing
     }
 }
 
-@Suite struct AcknowledgedHistoryTests {
+struct AcknowledgedHistoryTests {
     static func line(
         _ operation: OperationLog.Operation, _ name: String = "a", claim: UInt64, token: UInt64? = nil,
         _ sent: UInt64, _ replied: UInt64?, ttl: Nanoseconds = .seconds(60)

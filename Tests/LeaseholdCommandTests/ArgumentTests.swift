@@ -4,10 +4,11 @@ import LeaseholdCommand
 import LeaseholdSystem
 import Testing
 
-@Suite struct ArgumentTests {
+struct ArgumentTests {
     static let flags: [Flag] = [
         .value("ttl", "TIME", ""), .value("nodes", "N", ""), .value("output", "FORMAT", ""),
-        .value("listen-client", "A", ""), .boolean("stale", ""), .boolean("help", ""), .value("endpoints", "A", ""),
+        .value("listen-client", "A", ""), .repeated("block", "WHO", ""), .boolean("stale", ""),
+        .boolean("help", ""), .value("endpoints", "A", ""),
     ]
 
     func parse(_ line: String) throws(CommandError) -> Arguments {
@@ -28,6 +29,11 @@ import Testing
             #expect(arguments.has("stale"))
             #expect(!arguments.has("help"))
         }
+    }
+
+    @Test func someFlagsCanBeRepeated() throws {
+        #expect(try parse("--block a get --block=b").texts("block") == ["a", "b"])
+        #expect(try parse("get").texts("block") == [])
     }
 
     @Test func shortFlagsAreExpanded() throws {
@@ -131,7 +137,7 @@ import Testing
     }
 }
 
-@Suite struct RawArgumentTests {
+struct RawArgumentTests {
     static let flags: [Flag] = [.value("value", "TEXT", ""), .value("holder", "TEXT", "")]
 
     func parse(_ raw: [[UInt8]]) throws(CommandError) -> Arguments {

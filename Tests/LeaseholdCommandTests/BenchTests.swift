@@ -3,7 +3,7 @@ import LeaseholdBase
 import LeaseholdCommand
 import Testing
 
-@Suite struct LatencyHistogramTests {
+struct LatencyHistogramTests {
     @Test func quantilesAreAccurateToOnePercent() throws {
         var length: Int64 = 1
         while length < 30_000_000_000_000 {
@@ -38,7 +38,7 @@ import Testing
     }
 }
 
-@Suite struct BenchReportTests {
+struct BenchReportTests {
     static let plan = BenchOptions(.acquire, prefix: "p/")
 
     @Test func reportsHaveAllKeys() {

@@ -66,7 +66,7 @@ private final class StatusNode: Sendable {
     }
 }
 
-@Suite struct ClusterProbeTests {
+struct ClusterProbeTests {
     static func status(_ id: UInt64, at endpoint: Endpoint, knowing others: [(UInt64, Endpoint)] = []) -> NodeStatus {
         NodeStatus(
             cluster: ClusterID(high: 1, low: 2), identity: NodeIdentity(node: NodeID(id), incarnation: Incarnation(9)),

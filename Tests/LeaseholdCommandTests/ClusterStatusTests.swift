@@ -1,10 +1,12 @@
 import LeaseholdBase
 import LeaseholdCommand
+import LeaseholdReports
 import LeaseholdSystem
 import LeaseholdWire
+import Raft
 import Testing
 
-@Suite struct ClusterStatusTests {
+struct ClusterStatusTests {
     static func status(
         _ id: UInt64, _ role: NodeRole, term: UInt64 = 7, leader: UInt64? = 2, commit: UInt64 = 40,
         client: String? = nil, staleness: Nanoseconds? = .milliseconds(40), members: [UInt64] = [1, 2, 3]
@@ -17,6 +19,9 @@ import Testing
             digestLow: 0xCD, clock: .normal, levels: CommandLevels(supported: 2, active: 1),
             staleness: staleness,
             timing: NodeTiming(heartbeat: .milliseconds(50), electionTimeout: .seconds(3)),
+            protection: ProtectionStatus(
+                kind: .migration, certificateRemaining: .seconds(9 * 86_400), plaintextConnections: 3),
+            isDiskLow: true,
             members: members.map {
                 MemberStatus(
                     node: NodeID($0), isVoter: true, peerAddress: "127.0.0.1:750\($0)",
@@ -32,20 +37,24 @@ import Testing
                 {"id": 1, "role": "follower", "term": 7, "leader": 2, "last": 42, "commit": 39, "applied": 39, \
                 "pid": 4711, "client_address": "127.0.0.1:7401", "peer_address": "127.0.0.1:7501", \
                 "digest": "00000000000000ab00000000000000cd", "clock": "normal", "level": 1, "level_known": 2, \
-                "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000}, \
+                "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000, "protection": "migration", \
+                "certificate_days": 9, "plaintext_connections": 3, "disk": "low"}, \
                 {"id": 2, "role": "leader", "term": 7, "leader": 2, "last": 42, "commit": 40, "applied": 40, \
                 "pid": 4711, "client_address": "127.0.0.1:7402", "peer_address": "127.0.0.1:7502", \
                 "digest": "00000000000000ab00000000000000cd", "clock": "normal", "level": 1, "level_known": 2, \
-                "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000}, \
+                "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000, "protection": "migration", \
+                "certificate_days": 9, "plaintext_connections": 3, "disk": "low"}, \
                 {"id": 3, "role": "unreachable", "term": null, "leader": null, "last": null, "commit": null, \
                 "applied": null, "pid": null, "client_address": "127.0.0.1:7403", "peer_address": "127.0.0.1:7503", \
                 "digest": null, "clock": null, "level": null, "level_known": null, "staleness_ms": null, \
-                "heartbeat_ms": null, "election_timeout_ms": null}], \
+                "heartbeat_ms": null, "election_timeout_ms": null, "protection": null, "certificate_days": null, \
+                "plaintext_connections": null, "disk": null}], \
                 "quarantine_ms": 0}
                 """)
         #expect(cluster.table.contains("unreachable"))
         let table = cluster.table
         #expect(table.contains("normal") && table.contains("1/2") && table.contains("50/3000 ms"))
+        #expect(table.contains("migration, 9 days, 3 plaintext"))
         #expect(cluster.leader == NodeID(2))
         #expect(cluster.nodesFollowingLeader == 2)
         #expect(ClusterStatus([]) == nil)

@@ -4,7 +4,7 @@ import LeaseholdSystem
 import Testing
 
 /// Tests bash only, because it is installed everywhere. The scripts for other shells use the same lists.
-@Suite struct CompletionTests {
+struct CompletionTests {
     static let script = CompletionScript(commands: Subcommand.all)
 
     /// Runs bash. Returns its exit status and the words of its output.

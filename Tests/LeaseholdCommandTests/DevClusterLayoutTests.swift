@@ -2,7 +2,7 @@ import LeaseholdCommand
 import LeaseholdSystem
 import Testing
 
-@Suite struct DevClusterLayoutTests {
+struct DevClusterLayoutTests {
     let plan = DevClusterLayout(nodes: 3, basePort: 7400, directory: "/data")
 
     @Test func nodesHaveTheirOwnAddressesAndDirectories() {
@@ -18,14 +18,15 @@ import Testing
     @Test func serveArgumentsAreComplete() {
         #expect(
             plan.serveArguments(2).joined(separator: " ")
-                == "serve --id 2 --data /data/2 --listen-client 127.0.0.1:7402 --listen-peer 127.0.0.1:7502 --cluster "
+                == "serve --id 2 --data /data/2 --listen-client 127.0.0.1:7402 --listen-peer 127.0.0.1:7502 "
+                + "--listen-http 127.0.0.1:7602 --cluster "
                 + "1=127.0.0.1:7501/127.0.0.1:7401,2=127.0.0.1:7502/127.0.0.1:7402,3=127.0.0.1:7503/127.0.0.1:7403")
     }
 
     @Test func highestBasePortLeavesRoomForAllPorts() {
         let highest = DevClusterLayout(
             nodes: DevClusterLayout.nodesMax, basePort: DevClusterLayout.basePortMax, directory: "/data")
-        #expect(highest.peerEndpoint(DevClusterLayout.nodesMax).port == 65_535)
+        #expect(highest.httpEndpoint(DevClusterLayout.nodesMax).port == 65_535)
     }
 
     @Test func savedLayoutsSurviveARoundTrip() {

@@ -3,7 +3,7 @@ import Foundation
 import LeaseholdCommand
 import Testing
 
-@Suite struct DispatcherTests {
+struct DispatcherTests {
     static func command(_ name: String, _ parameters: [Parameter] = [], _ flags: [Flag] = []) -> Subcommand {
         Subcommand(
             name: name, parameters: parameters, flags: flags, summary: "Does \(name).", example: "leasehold \(name)"
@@ -110,7 +110,7 @@ import Testing
         let command = try #require(Subcommand.all.first { $0.name == name })
         let lines = command.example.split(separator: "\n").map(String.init)
         let line = try #require(lines.last { $0.contains("leasehold \(name)") })
-        let words = Self.words(line.components(separatedBy: " & ")[0])
+        let words = Self.words(line.split(separator: #/ [&>] /#).map(String.init)[0])
         // The other lines prepare or clean up the example.
         #expect(lines.allSatisfy { $0 == "kill $!" || $0.contains(#/^(\w+=\$\()?leasehold /#) })
         #expect(words.first == "leasehold")

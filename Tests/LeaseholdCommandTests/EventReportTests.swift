@@ -1,10 +1,11 @@
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdCommand
+import LeaseholdReports
 import LeaseholdWire
 import Testing
 
-@Suite struct EventReportTests {
+struct EventReportTests {
     static func event(_ kind: AppliedEvent.Kind, _ value: [UInt8] = [], note: EndNote? = nil) -> WatchedEvent {
         WatchedEvent(
             kind: kind, position: EventPosition(index: LogIndex(7), ordinal: 1), wallTime: WallTime(5_000_000),

@@ -6,7 +6,7 @@ import LeaseholdJournal
 import Raft
 import Testing
 
-@Suite struct JournalReportTests {
+struct JournalReportTests {
     static let identity = JournalIdentity(node: NodeID(2), incarnation: Incarnation(9))
     static let segment = JournalInspector.Item.segment(
         name: "journal/a.seg",

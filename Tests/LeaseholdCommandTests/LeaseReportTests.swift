@@ -1,10 +1,11 @@
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdCommand
+import LeaseholdReports
 import LeaseholdWire
 import Testing
 
-@Suite struct LeaseReportTests {
+struct LeaseReportTests {
     static func holder(_ value: [UInt8], remaining: Nanoseconds = .milliseconds(14_990)) -> LeaseView.Holder {
         LeaseView.Holder(
             claimID: ClaimID(5), token: FencingToken(7), label: "h:1", value: value, ttl: .seconds(15),

@@ -7,7 +7,7 @@ import LeaseholdWire
 import Raft
 import Testing
 
-@Suite struct NodeAdmissionTests {
+struct NodeAdmissionTests {
     private static let cluster = ClusterID(high: 1, low: 2)
     private static let first = member(1)
 
@@ -75,7 +75,7 @@ import Testing
     }
 }
 
-@Suite struct AdvertisedEndpointsTests {
+struct AdvertisedEndpointsTests {
     private static let flags: [Flag] = ["listen-client", "listen-peer", "advertise-client", "advertise-peer"].map {
         .value($0, "ADDRESS", "")
     }

@@ -2,7 +2,7 @@ import LeaseholdCommand
 import LeaseholdSystem
 import Testing
 
-@Suite struct NodeProcessTests {
+struct NodeProcessTests {
     @Test func killedProcessesAreRestartedUnchanged() throws {
         let directory = "/tmp/leasehold-node-process-\(try SystemRandom.next())"
         try FileSystem.makeDirectory(directory)

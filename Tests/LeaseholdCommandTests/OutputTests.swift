@@ -4,7 +4,7 @@ import LeaseholdCommand
 import LeaseholdSystem
 import Testing
 
-@Suite struct OutputTests {
+struct OutputTests {
     @Test(arguments: [
         ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("\u{FFFF}", "77+/"),
     ])
@@ -39,22 +39,25 @@ import Testing
                 64,
                 """
                 usage name_invalid holder_invalid value_too_long ttl_out_of_range capacity_mismatch \
-                budget_invalid not_supported member_unknown member_refused level_unsupported
+                budget_invalid not_supported member_unknown member_refused bearer_token_unknown level_unsupported
                 """
             ),
             (65, "journal_corrupt snapshot_corrupt"),
             (
                 69,
                 """
-                unreachable no_quorum not_ready overloaded disk_low loses_quorum not_caught_up change_in_progress \
-                snapshot_gone snapshot_in_progress quota_exceeded quarantined
+                unreachable no_quorum not_ready overloaded disk_low loses_quorum loses_holders not_caught_up \
+                change_in_progress \
+                snapshot_gone snapshot_in_progress quota_exceeded quarantined tls_unavailable
                 """
             ),
             (70, "internal"),
             (72, "directory_replaced"),
             (73, "address_in_use directory_locked"), (74, "io_error"), (75, "held budget_exceeded"),
             (76, "outcome_unknown transfer_failed"),
-            (77, "denied"), (78, "wrong_identity"), (79, "ended claim_unknown request_expired not_waiting"),
+            (77, "denied unauthenticated"),
+            (78, "wrong_identity certificate_invalid untrusted_node tls_required tls_not_spoken"),
+            (79, "ended claim_unknown request_expired not_waiting"),
             (126, "command_not_runnable"), (127, "command_not_found"),
         ]
         let pairs = expected.flatMap { status, codes in codes.split(separator: " ").map { (String($0), status) } }

@@ -4,7 +4,7 @@ import LeaseholdBase
 import LeaseholdCommand
 import Testing
 
-@Suite struct QuotaReportTests {
+struct QuotaReportTests {
     private static let report = QuotaReport(quotas: [
         QuotaUsage(quota: Quota(prefix: "jobs/", maxClaims: 1_000), claimCount: 12),
         QuotaUsage(quota: Quota(prefix: "services/", maxClaims: 50), claimCount: nil),

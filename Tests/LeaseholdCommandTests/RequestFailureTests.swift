@@ -7,7 +7,7 @@ import LeaseholdSystem
 import LeaseholdWire
 import Testing
 
-@Suite struct RequestFailureTests {
+struct RequestFailureTests {
     static let endpoints: [Endpoint] = [.internet(host: "127.0.0.1", port: 7401), .internet(host: "::1", port: 7402)]
 
     func failure(_ reason: NotDone) -> CommandError {
@@ -56,7 +56,7 @@ import Testing
             .internalError: .internal, .memberUnknown: .memberUnknown, .transferFailed: .transferFailed,
             .losesQuorum: .losesQuorum, .notCaughtUp: .notCaughtUp, .changeInProgress: .changeInProgress,
             .memberRefused: .memberRefused, .snapshotGone: .snapshotGone, .snapshotInProgress: .snapshotInProgress,
-            .levelUnsupported: .levelUnsupported, .tooManyWatches: .overloaded,
+            .levelUnsupported: .levelUnsupported, .tooManyWatches: .overloaded, .unauthenticated: .unauthenticated,
         ]
         for code in RefusalCode.allCases { #expect(failure(.refused(Refusal(code))).code == expected[code], "\(code)") }
     }
@@ -67,7 +67,7 @@ import Testing
         #expect(nobody.message.contains("within 10s at 127.0.0.1:7401,[::1]:7402"))
         #expect(failure(.unreachable(.wrongCluster)).code == .wrongIdentity)
         #expect(failure(.unreachable(.protocolUnsupported)).code == .notSupported)
-        #expect(failure(.unreachable(.authentication)).code == .denied)
+        #expect(failure(.unreachable(.authentication)).code == .unauthenticated)
         #expect(failure(.unreachable(.slowReader)).message.contains("slow_reader"))
         #expect(failure(.abandoned).code == .unreachable)
     }
@@ -86,6 +86,23 @@ import Testing
         #expect(failure.message.hasSuffix("check with leasehold get"))
         let ofMembers = CommandError.unknownOutcome(within: .seconds(1), shownBy: "leasehold member list")
         #expect(ofMembers.message.hasSuffix("check with leasehold member list"))
+    }
+
+    @Test func denialsNameWhatTheCallerMayRead() {
+        let readable = (0..<10).map { "p\($0)/" }
+        let error = CommandError(LeaseError.denied(principal: "client/a", .read, name: "", readable: readable))
+        #expect(error.message.hasPrefix("client/a may not read all leases, but it may read p0/, p1/, "))
+        #expect(error.message.contains(", p7/ and 2 others; "))
+        let unknown = CommandError(LeaseError.denied(principal: "", .hold, name: "x"))
+        #expect(unknown.message.contains("no rule allows it; "))
+    }
+
+    @Test(arguments: [
+        (0, "0ms"), (850, "850ms"), (9_000, "9s"), (59_999, "59s"), (90_000, "90s"), (750_000, "12m30s"),
+        (3_600_000, "60m"), (64_799_900, "18h"), (86_400_000, "24h"), (8_100_000, "2h15m"),
+    ])
+    func remainingTimesAreShort(milliseconds: Int64, text: String) {
+        #expect(formatRemaining(.milliseconds(milliseconds)) == text)
     }
 
     @Test(arguments: [

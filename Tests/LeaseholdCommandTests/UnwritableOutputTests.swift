@@ -1,6 +1,7 @@
 import CommandLineToolkit
 import LeaseholdBase
 import LeaseholdCommand
+import LeaseholdReports
 import LeaseholdSystem
 import Testing
 
@@ -11,7 +12,7 @@ import Darwin
 #endif
 
 /// Results that cannot be written.
-@Suite struct UnwritableOutputTests {
+struct UnwritableOutputTests {
     private static let tenure = HeldLeaseReport(
         name: "jobs/a", claim: ClaimID(7), token: FencingToken(8), holder: "h", ttl: .seconds(9), validFor: .seconds(8))
 

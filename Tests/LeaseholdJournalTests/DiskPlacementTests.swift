@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdJournal
 import Testing
 
-@Suite struct DiskPlacementTests {
+struct DiskPlacementTests {
     private func effect(_ operation: DiskEffect.Operation) -> DiskEffect {
         DiskEffect(number: DiskEffectNumber(1), operation: operation)
     }

@@ -4,7 +4,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct EntryReadTests {
+struct EntryReadTests {
     /// Reads until there is a result. `maxCount` limits the number of bytes that a read returns.
     private func read(
         _ rig: inout Rig, from index: LogIndex, maxBytes: Int, maxCount: () -> Int = { .max }
@@ -201,7 +201,8 @@ import Testing
         }
         rig.append(2, bytes: 2_000)
         rig.flush()
-        for index in 1...14 as ClosedRange<UInt64> {
+        // Single bytes take long, so only the first and the last entry are read that way.
+        for index in stride(from: UInt64(1), through: 14, by: bytes == 1 ? 13 : 1) {
             var reads = 0
             let (result, batch) = read(&rig, from: LogIndex(index), maxBytes: 300) {
                 reads += 1

@@ -5,7 +5,7 @@ import Simulator
 import Testing
 
 /// Failing system calls, full disks, and directories of other nodes.
-@Suite struct FailureTests {
+struct FailureTests {
     @Test func failedPreallocationIsNotFatal() throws {
         var rig = try Rig()
         rig.append(10, bytes: 100)
@@ -222,7 +222,7 @@ import Testing
     @Test func initializedDirectoryIsNotInitializedAgain() throws {
         var rig = try Rig()
         do throws(JournalError) {
-            try JournalDirectory.make(
+            try JournalDirectory.initialize(
                 on: &rig.disk, identity: DirectoryIdentity(node: Rig.node, incarnation: Rig.incarnation),
                 configuration: Rig.configuration(), seed: 1)
             Issue.record("the directory was created twice")

@@ -4,7 +4,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct InspectorTests {
+struct InspectorTests {
     private func lines(_ disk: SimulatedDisk) throws -> (counts: [String: Int], damage: [JournalError]) {
         var disk = disk
         var counts: [String: Int] = [:]

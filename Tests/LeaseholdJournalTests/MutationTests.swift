@@ -5,7 +5,7 @@ import Simulator
 import Testing
 
 /// Mutated input never causes a trap. Release builds test a million mutations.
-@Suite struct MutationTests {
+struct MutationTests {
     #if DEBUG
     static let rounds = 5_000
     #else

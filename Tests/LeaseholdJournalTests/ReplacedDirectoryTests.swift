@@ -5,7 +5,7 @@ import Simulator
 import Testing
 
 /// Another process deletes or replaces files that the journal writes to.
-@Suite struct ReplacedDirectoryTests {
+struct ReplacedDirectoryTests {
     private func initializedRig() throws -> Rig {
         var rig = try Rig()
         rig.append(5)

@@ -4,7 +4,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct RunningTests {
+struct RunningTests {
     @Test func appendedEntriesAreRecovered() throws {
         var rig = try Rig()
         rig.append(Request(term: Term(1), votedFor: NodeID(2)))

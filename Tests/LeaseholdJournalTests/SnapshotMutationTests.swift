@@ -5,7 +5,7 @@ import Simulator
 import Testing
 
 /// Damaged snapshots never cause a trap, whether they are read, received, or found by recovery.
-@Suite struct SnapshotMutationTests {
+struct SnapshotMutationTests {
     #if DEBUG
     private static let rounds = 5_000
     #else

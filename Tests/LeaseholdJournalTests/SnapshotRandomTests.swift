@@ -5,7 +5,7 @@ import Simulator
 import Testing
 
 /// Random operations on local and received snapshots, with power failures at any point.
-@Suite struct SnapshotRandomTests {
+struct SnapshotRandomTests {
     #if DEBUG
     private static let seeds: UInt64 = 30
     #else

@@ -4,7 +4,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct SnapshotReceivingTests {
+struct SnapshotReceivingTests {
     private func longLog(_ entries: Int = 20) throws -> Rig {
         var rig = try Rig.initialized()
         rig.append(entries)

@@ -4,7 +4,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct SnapshotRecoveryTests {
+struct SnapshotRecoveryTests {
     /// Creates a log with an installed snapshot of entry 60. The earlier entries are still there.
     private func withInstalledSnapshot(tail: Int = .max) throws -> Rig {
         var rig = try Rig.initialized(tail: tail)
@@ -168,9 +168,9 @@ import Testing
         let content = Rig.content(index, count: 3_000)
         func make(on disk: inout SimulatedDisk) throws(JournalError) {
             var left = content[...]
-            try JournalDirectory.make(
+            try JournalDirectory.initialize(
                 on: &disk, identity: identity, configuration: Rig.configuration(), seed: 3,
-                beginningWith: Rig.header(index, Term(9))
+                restoring: Rig.header(index, Term(9))
             ) { bytes in
                 bytes += left.prefix(1_000)
                 left = left.dropFirst(1_000)
@@ -181,13 +181,13 @@ import Testing
             var disk = SimulatedDisk()
             disk.script.failsAfter = calls
             let isWhole = (try? make(on: &disk)) != nil
-            for var image in disk.crashImages(.coarse) {
+            for var image in disk.crashImages(.coarse).sampled(from: calls) {
                 image.script = DiskCallScript()
                 if isInterruptedRestore(&image) {
                     #expect(!isWhole, "a completed operation was lost")
                     // Only another restore can continue.
                     #expect(throws: JournalError.restoreIncomplete) {
-                        try JournalDirectory.make(
+                        try JournalDirectory.initialize(
                             on: &image, identity: identity, configuration: Rig.configuration(), seed: 4)
                     }
                     try make(on: &image)

@@ -4,7 +4,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct SnapshotTests {
+struct SnapshotTests {
     /// Creates a log of several segments.
     private func longLog(tail: Int = 0) throws -> Rig {
         var rig = try Rig.initialized(tail: tail)
@@ -204,7 +204,7 @@ import Testing
     }
 
     @Test func snapshotIsDueBySizeAndAge() {
-        let policy = SnapshotPolicy(logBytes: 1_000, age: .seconds(60), logBytesMinimum: 100)
+        let policy = SnapshotPolicy(logBytes: 1_000, age: .seconds(60), minLogBytes: 100)
         func isDue(
             _ log: Int, _ snapshot: Int = 0, age: Int64 = 0, busy: Bool = false, sending: Bool = false,
             low: Bool = false

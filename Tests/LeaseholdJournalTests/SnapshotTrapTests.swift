@@ -4,7 +4,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct SnapshotTrapTests {
+struct SnapshotTrapTests {
     private func longLog() throws -> Rig {
         var rig = try Rig.initialized()
         for _ in 0..<100 {

@@ -4,7 +4,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct TrapTests {
+struct TrapTests {
     @Test func trap06_termVoteAndEntriesShareOneBatch() throws {
         var rig = try Rig()
         rig.append(Request(term: Term(1), votedFor: NodeID(1), entries: [Request.item(1, 1, [1])]))

@@ -4,7 +4,7 @@ import LeaseholdBase
 import LeaseholdReplica
 import Testing
 
-@Suite struct AllocationTests {
+struct AllocationTests {
     /// The hot path: 64 clients renew, and their renewals become one entry.
     @Test func renewalsDoNotAllocate() throws {
         var node = try SingleNode()

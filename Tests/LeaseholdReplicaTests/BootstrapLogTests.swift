@@ -4,7 +4,7 @@ import Simulator
 import Testing
 
 /// What a node logs while it waits for the bootstrap.
-@Suite struct BootstrapLogTests {
+struct BootstrapLogTests {
     @Test func missingNodesAreLoggedPeriodically() throws {
         let listed = (1...3 as ClosedRange<UInt64>).map {
             ListedNode(id: NodeID($0), peerAddress: "127.0.0.1:\($0)", clientAddress: "127.0.0.1:1\($0)")

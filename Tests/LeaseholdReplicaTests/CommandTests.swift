@@ -5,7 +5,7 @@ import LeaseholdWire
 import Raft
 import Testing
 
-@Suite struct CommandTests {
+struct CommandTests {
     @Test func tokenIsTheIndexOfTheAcquire() throws {
         var node = try SingleNode()
         let before = node.replica.appliedIndex

@@ -5,7 +5,7 @@ import Simulator
 import Testing
 
 /// File sizes on small volumes.
-@Suite struct DiskSizeTests {
+struct DiskSizeTests {
     private func configuration(fitting bytes: Int) -> ReplicaConfiguration {
         var configuration = ReplicaConfiguration(
             id: NodeID(1),

@@ -6,7 +6,7 @@ import Simulator
 import Testing
 
 /// Clients that connect before the bootstrap.
-@Suite struct EarlyClientTests {
+struct EarlyClientTests {
     /// Bootstraps a cluster of one, and calls `look` before and after each completion of the disk.
     private func begin(watching look: (borrowing Replica, TimeReading) throws -> Void) throws {
         var disk = SimulatedDisk()
@@ -15,7 +15,8 @@ import Testing
         var replica = try Replica.open(
             ReplicaConfiguration(id: NodeID(1), listed: [listed]), disk: &disk, seed: 7,
             now: TimeReading(monotonic: MonotonicTime(time), wall: WallTime(1)))
-        replica.accepted(early, on: .client, now: TimeReading(monotonic: MonotonicTime(time), wall: WallTime(1)))
+        replica.accepted(
+            early, on: .client, as: .anonymous, now: TimeReading(monotonic: MonotonicTime(time), wall: WallTime(1)))
         var hello: [UInt8] = []
         ClientHello(instance: ClientInstance(3)).encodeFrame(into: &hello)
         _ = replica.received(

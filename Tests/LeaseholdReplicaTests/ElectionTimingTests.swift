@@ -5,7 +5,7 @@ import LeaseholdWire
 import Raft
 import Testing
 
-@Suite struct ElectionTimingTests {
+struct ElectionTimingTests {
     @Test func anyHeartbeatIntervalFitsAnyElectionTimeout() {
         let (heartbeats, timeouts) = (ElectionTiming.heartbeatRange, ElectionTiming.electionTimeoutRange)
         #expect(heartbeats.upperBound * 5 <= timeouts.lowerBound)

@@ -6,7 +6,7 @@ import Simulator
 import Testing
 
 /// Data directories that are used in the wrong cluster.
-@Suite struct ForeignDirectoryTests {
+struct ForeignDirectoryTests {
     private static let now = TimeReading(monotonic: MonotonicTime(1_000_000_000), wall: WallTime(1))
 
     /// A restarted node of a cluster of three. It has dialed the two others.
@@ -83,7 +83,7 @@ import Testing
         var frame: [UInt8] = []
         hello.encodeFrame(isResponse: false, into: &frame)
         let connection = ConnectionID(slot: 5, generation: 1)
-        node.replica.accepted(connection, on: .peer, now: node.now)
+        node.replica.accepted(connection, on: .peer, as: .anonymous, now: node.now)
         _ = node.replica.received(connection, frame.span.bytes, now: node.now)
         node.replica.stop(now: node.now)
         for _ in 0..<200 where node.stopReason == nil {

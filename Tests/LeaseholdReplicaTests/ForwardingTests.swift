@@ -8,7 +8,7 @@ import Testing
 @testable import LeaseholdReplica
 
 /// Requests that a follower forwards, and how the leader serves them.
-@Suite struct ForwardingTests {
+struct ForwardingTests {
     /// A frame that the node has sent.
     struct Sent {
         var connection: ConnectionID
@@ -184,7 +184,8 @@ import Testing
         var scene = try Scene()
         scene.give(scene.follower.connection) {
             _ = ForwardedRequest.encodeFrame(
-                .members, body: RawSpan(), correlation: CorrelationID(9), timeout: .seconds(5), into: &$0)
+                .members, body: RawSpan(), as: RawSpan(), correlation: CorrelationID(9), timeout: .seconds(5), into: &$0
+            )
         }
         scene.turn()
         let response = try #require(scene.sent.first { $0.kind == .response })
@@ -205,7 +206,8 @@ import Testing
         Command.acquire(header, Acquire(name: "jobs/a", holder: "far:1", ttl: .seconds(5))).encode(into: &command)
         var frame: [UInt8] = []
         _ = ForwardedRequest.encodeFrame(
-            .command, body: command.span.bytes, correlation: CorrelationID(9), timeout: .seconds(5), into: &frame)
+            .command, body: command.span.bytes, as: RawSpan(), correlation: CorrelationID(9), timeout: .seconds(5),
+            into: &frame)
         _ = node.replica.received(peer, frame.span.bytes, now: node.now)
         // From here on, `takeResponses` reads what the node sends to the follower.
         node.client = peer
@@ -216,22 +218,5 @@ import Testing
             Issue.record("\(responses)")
             return
         }
-    }
-
-    @Test func forwardedPrincipalIsRefused() throws {
-        var node = try SingleNode()
-        let peer = ConnectionID(slot: 7, generation: 1)
-        node.connectPeer(NodeIdentity(node: NodeID(2), incarnation: Incarnation(5)), over: peer)
-        node.runTurn()
-        var frame: [UInt8] = []
-        let start = FrameWriter.begin(.forwardedRequest, in: &frame)
-        frame += [9, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, RequestOperation.members.rawValue, 1, 65, 0, 0]
-        FrameWriter.finish(at: start, in: &frame)
-        _ = node.replica.received(peer, frame.span.bytes, now: node.now)
-        node.client = peer
-        node.runTurn()
-        let response = try #require(try node.takeResponses().first)
-        #expect(response.header.kind == .refused)
-        #expect(try Refusal(decoding: response.body.span.bytes).code == .notSupported)
     }
 }

@@ -7,7 +7,7 @@ import Testing
 @testable import LeaseholdReplica
 
 /// The leader hint in responses.
-@Suite struct LeaderHintTests {
+struct LeaderHintTests {
     private func leader(of world: World) throws -> Replica {
         world.startAll()
         world.run(for: .seconds(10)) { world.nodes.contains { $0.replica?.isLeader == true } }

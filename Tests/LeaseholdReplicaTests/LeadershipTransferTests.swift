@@ -3,7 +3,7 @@ import LeaseholdReplica
 import LeaseholdWire
 import Testing
 
-@Suite struct LeadershipTransferTests {
+struct LeadershipTransferTests {
     @Test(arguments: [nil, NodeID(7)]) func transferWithoutAnotherVoterIsRefused(target: NodeID?) throws {
         var node = try SingleNode()
         var body: [UInt8] = []

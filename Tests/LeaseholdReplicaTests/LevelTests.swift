@@ -6,7 +6,7 @@ import LeaseholdWire
 import Raft
 import Testing
 
-@Suite struct LevelTests {
+struct LevelTests {
     private let second = Member(
         id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
 

@@ -7,7 +7,7 @@ import Testing
 @testable import LeaseholdReplica
 
 /// Members that have moved to other addresses.
-@Suite struct MovedNodeTests {
+struct MovedNodeTests {
     private let second = Member(
         id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
 

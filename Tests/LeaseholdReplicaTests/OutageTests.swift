@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdReplica
 import Testing
 
-@Suite struct OutageTests {
+struct OutageTests {
     private func time(_ seconds: Int64) -> MonotonicTime { MonotonicTime(0) + .seconds(seconds) }
 
     @Test func outageIsReportedOnceAtEachEnd() {

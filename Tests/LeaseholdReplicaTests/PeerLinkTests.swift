@@ -5,7 +5,7 @@ import Testing
 
 @testable import LeaseholdReplica
 
-@Suite struct PeerLinkTests {
+struct PeerLinkTests {
     private let connection = ConnectionID(slot: 1, generation: 1)
 
     private func openLink(features: FeatureSet = []) -> PeerLink {

@@ -6,7 +6,7 @@ import Testing
 @testable import LeaseholdReplica
 
 /// Many large reads at once.
-@Suite struct ReadLimitTests {
+struct ReadLimitTests {
     /// A node with more leases than fit on a page. A page has a little more than 512 KiB.
     private func nodeWithManyLeases() throws -> SingleNode {
         var node = try SingleNode(journalBytesMax: 16 << 20)

@@ -4,7 +4,7 @@ import LeaseholdWire
 import Testing
 
 /// How often refusals are logged.
-@Suite struct RefusalLogLimiterTests {
+struct RefusalLogLimiterTests {
     @Test func repeatedRefusalIsLoggedOncePerInterval() {
         var refusals = RefusalLogLimiter()
         var lines: [UInt64] = []

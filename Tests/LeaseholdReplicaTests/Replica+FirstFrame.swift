@@ -8,7 +8,7 @@ extension Replica {
     mutating func firstFrame(_ kind: FrameKind, afterSending sentBytes: [UInt8], now: TimeReading) -> [UInt8]? {
         let client = ConnectionID(slot: 900, generation: 1)
         clearEffects()
-        accepted(client, on: .client, now: now)
+        accepted(client, on: .client, as: .anonymous, now: now)
         var bytes: [UInt8] = []
         ClientHello(instance: ClientInstance(9)).encodeFrame(into: &bytes)
         bytes += sentBytes

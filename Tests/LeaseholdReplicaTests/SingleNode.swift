@@ -54,8 +54,8 @@ struct SingleNode {
     }
 
     /// Connects the client.
-    mutating func connectClient() {
-        replica.accepted(client, on: .client, now: now)
+    mutating func connectClient(as principal: Principal = .anonymous) {
+        replica.accepted(client, on: .client, as: principal, now: now)
         var hello: [UInt8] = []
         ClientHello(instance: ClientInstance(9)).encodeFrame(into: &hello)
         receiveFromClient(hello)
@@ -66,7 +66,8 @@ struct SingleNode {
     /// Connects another node.
     mutating func connectPeer(
         _ sender: NodeIdentity, over connection: ConnectionID, newestSyncedBatch: UInt64 = 1,
-        at addresses: (peer: String, client: String) = ("127.0.0.1:3", "127.0.0.1:4")
+        at addresses: (peer: String, client: String) = ("127.0.0.1:3", "127.0.0.1:4"),
+        as principal: Principal = .anonymous
     ) {
         let hello = PeerHello(
             cluster: replica.raft.membership.clusterID, sender: sender,
@@ -74,7 +75,7 @@ struct SingleNode {
             newestSyncedBatch: newestSyncedBatch, peerAddress: addresses.peer, clientAddress: addresses.client)
         var frame: [UInt8] = []
         hello.encodeFrame(isResponse: false, into: &frame)
-        replica.accepted(connection, on: .peer, now: now)
+        replica.accepted(connection, on: .peer, as: principal, now: now)
         _ = replica.received(connection, frame.span.bytes, now: now)
     }
 

@@ -8,7 +8,7 @@ import Simulator
 import Testing
 
 /// Backups of a running node.
-@Suite struct SnapshotDownloadTests {
+struct SnapshotDownloadTests {
     /// A node that has granted this many leases, and creates snapshots only on request.
     private func node(_ leases: UInt64 = 40, bytesPerSecond: Int = 32 << 20) throws -> SingleNode {
         var node = try SingleNode {
@@ -118,7 +118,7 @@ import Testing
 
     @Test func nextSnapshotWaitsForActiveDownloads() throws {
         var node = try SingleNode {
-            $0.snapshots = SnapshotPolicy(logBytes: 4_096, age: .seconds(60), logBytesMinimum: 1_024)
+            $0.snapshots = SnapshotPolicy(logBytes: 4_096, age: .seconds(60), minLogBytes: 1_024)
             $0.segmentBytes = 4_096
             $0.retainedTailBytes = 0
         }

@@ -7,7 +7,7 @@ import Simulator
 import Testing
 
 /// The membership after a restart or the installation of a snapshot.
-@Suite struct SnapshotMembershipTests {
+struct SnapshotMembershipTests {
     /// A joint membership in which both nodes are needed for a quorum.
     private func joint(_ follower: ScriptedFollower) throws -> Membership {
         let now = follower.node.replica.raft.membership
@@ -66,7 +66,7 @@ import Testing
         }
         #expect(!node.replica.isInitialized)
         let peer = ConnectionID(slot: 7, generation: 1)
-        node.replica.accepted(peer, on: .peer, now: node.now)
+        node.replica.accepted(peer, on: .peer, as: .anonymous, now: node.now)
         node.client = peer
         let candidate = NodeIdentity(node: NodeID(2), incarnation: Incarnation(77))
         let wiped = NodeIdentity(node: NodeID(1), incarnation: meant)

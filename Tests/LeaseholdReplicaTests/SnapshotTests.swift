@@ -7,11 +7,11 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct ReplicaSnapshotTests {
+struct ReplicaSnapshotTests {
     private func useSmallFiles(_ configuration: inout ReplicaConfiguration) {
         configuration.segmentBytes = 4_096
         configuration.retainedTailBytes = 0
-        configuration.snapshots = SnapshotPolicy(logBytes: 8_192, age: .seconds(60), logBytesMinimum: 1_024)
+        configuration.snapshots = SnapshotPolicy(logBytes: 8_192, age: .seconds(60), minLogBytes: 1_024)
         configuration.snapshotBytesPerTurn = 256
         configuration.snapshotStepBytes = 512
     }

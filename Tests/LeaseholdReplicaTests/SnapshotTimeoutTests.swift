@@ -7,7 +7,7 @@ import Testing
 @testable import LeaseholdReplica
 
 /// A snapshot for a node that is gone. It must time out, because it postpones other snapshots.
-@Suite struct SnapshotTimeoutTests {
+struct SnapshotTimeoutTests {
     private let second = Member(
         id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
 

@@ -7,7 +7,7 @@ import Testing
 @testable import Simulator
 
 /// The staleness in responses to stale reads.
-@Suite struct StaleReadTests {
+struct StaleReadTests {
     /// The staleness that a node reports at a time, before it processes anything else.
     private func reportedStaleness(of replica: inout Replica, at time: UInt64) throws -> Nanoseconds? {
         let now = TimeReading(monotonic: MonotonicTime(time), wall: WallTime(time))

@@ -7,7 +7,7 @@ import Testing
 @testable import LeaseholdReplica
 
 /// The staleness of a follower after a restart or a pause.
-@Suite struct StalenessTests {
+struct StalenessTests {
     @Test func restartedFollowerIsAsStaleAsItsState() throws {
         var follower = try ScriptedFollower()
         follower.sendHeartbeat(feeding: 20)

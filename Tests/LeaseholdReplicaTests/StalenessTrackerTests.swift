@@ -4,7 +4,7 @@ import Testing
 @testable import LeaseholdReplica
 
 /// How a node measures the age of its state.
-@Suite struct StalenessTrackerTests {
+struct StalenessTrackerTests {
     /// A follower over time. All times are in seconds.
     private struct Follower {
         var tracker = StalenessTracker(startedAt: MonotonicTime(0))

@@ -8,7 +8,7 @@ import Simulator
 import Testing
 
 /// A snapshot whose transfer stops in the middle. It must not block other snapshots forever.
-@Suite struct StalledSnapshotTests {
+struct StalledSnapshotTests {
     private func followerWithPartialSnapshot() throws -> ScriptedFollower {
         var follower = try ScriptedFollower()
         #expect(follower.node.replica.raft.leader == NodeID(2) && follower.bytes.count > 1_000)

@@ -3,7 +3,7 @@ import LeaseholdBase
 import LeaseholdReplica
 import Testing
 
-@Suite struct StopTests {
+struct StopTests {
     @Test func stopWaitsForTheJournal() throws {
         var node = try SingleNode()
         _ = try node.acquire("jobs/a", sequence: 1)

@@ -6,7 +6,7 @@ import Raft
 import Testing
 
 /// Nodes that connect and are not members.
-@Suite struct UnknownPeerTests {
+struct UnknownPeerTests {
     private static let connection = ConnectionID(slot: 7, generation: 1)
 
     /// A node with a link to a connected unknown peer.
@@ -61,5 +61,28 @@ import Testing
         #expect(overtaken.lines == 0 && overtaken.refused == 1)
         let rolledBack = try refusalCounts(of: [20, 10], closing: true)
         #expect(rolledBack.lines == 1 && rolledBack.refused == 1)
+    }
+
+    /// After a slow start, this node reaches another one before it reads the handshake that the other had sent earlier.
+    @Test func overtakenHandshakeOfAReachedNodeIsNotLogged() throws {
+        var node = try SingleNode()
+        let other = NodeIdentity(node: NodeID(2), incarnation: Incarnation(77))
+        let member = Member(
+            id: other.node, peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: other.incarnation)
+        var body: [UInt8] = []
+        MembershipChangeRequest(.addLearner(member)).encode(into: &body)
+        #expect(try node.request(.changeMembers, body)?.header.kind == .members)
+        node.replica.dialed(other.node, Self.connection, now: node.now)
+        let hello = PeerHello(
+            cluster: node.replica.raft.membership.clusterID, sender: other,
+            receiver: NodeIdentity(node: NodeID(1), incarnation: node.replica.journal.identity.incarnation),
+            newestSyncedBatch: 20, peerAddress: member.peerAddress, clientAddress: member.clientAddress)
+        var response: [UInt8] = []
+        hello.encodeFrame(isResponse: true, into: &response)
+        _ = node.replica.received(Self.connection, response.span.bytes, now: node.now)
+        node.connectPeer(other, over: ConnectionID(slot: 8, generation: 1), newestSyncedBatch: 10)
+        node.runTurn()
+        #expect(node.replica.counters.connectionsRefused == 1)
+        #expect(!node.logged.contains { $0.event == "peer_refused" })
     }
 }

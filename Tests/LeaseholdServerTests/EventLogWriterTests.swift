@@ -2,7 +2,7 @@ import Testing
 
 @testable import LeaseholdServer
 
-@Suite struct EventLogWriterTests {
+struct EventLogWriterTests {
     @Test(
         arguments: [
             (0, "1970-01-01T00:00:00.000Z"),

@@ -2,10 +2,12 @@ import LeaseholdServer
 import LeaseholdSystem
 import Testing
 
-@Suite struct SignalPolicyTests {
+struct SignalPolicyTests {
     @Test func hangupStopsOnlyNodesWithATerminal() {
         #expect(SignalPolicy(hasTerminal: true).response(to: .hangUp) == .stop)
         #expect(SignalPolicy(hasTerminal: false).response(to: .hangUp) != .stop)
+        #expect(SignalPolicy(hasTerminal: false, canReload: true).response(to: .hangUp) == .reload)
+        #expect(SignalPolicy(hasTerminal: true, canReload: true).response(to: .hangUp) == .stop)
     }
 
     @Test(arguments: [true, false]) func onlyTerminateAndInterruptAlwaysStop(hasTerminal: Bool) {

@@ -3,7 +3,7 @@ import Testing
 
 @testable import LeaseholdSystem
 
-@Suite struct AddressCacheTests {
+struct AddressCacheTests {
     private static let name = Endpoint.internet(host: "node-1", port: 7401)
 
     private static func at(_ seconds: Int64) -> MonotonicTime { MonotonicTime(1_000_000_000) + .seconds(seconds) }

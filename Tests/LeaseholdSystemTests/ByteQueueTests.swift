@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdSystem
 import Testing
 
-@Suite struct ByteQueueTests {
+struct ByteQueueTests {
     static func bytes(of queue: borrowing ByteQueue) -> [UInt8] {
         var copy: [UInt8] = []
         copy.append(bytes: queue.readableBytes)

@@ -3,108 +3,7 @@ import LeaseholdBase
 import LeaseholdSystem
 import Testing
 
-/// A loop that owns both ends of its connections, so that tests need neither threads nor waiting.
-///
-/// It is a class because expectations cannot capture noncopyable values.
-private final class LoopbackConnections {
-    var loop: ConnectionLoop
-    let endpoint: Endpoint
-    var events: [LoopEvent] = []
-    /// For each connection, whether reading was last reported as paused.
-    private(set) var isReadingPaused: [ConnectionID: Bool] = [:]
-
-    init(
-        at endpoint: Endpoint = .internet(host: "127.0.0.1", port: 0), maxConnections: Int = 64,
-        limits: ConnectionLimits = ConnectionLimits(), maxAccepted: Int = .max
-    ) throws {
-        loop = try ConnectionLoop(maxConnections: maxConnections)
-        let listener = try Listener(at: endpoint)
-        self.endpoint = listener.endpoint
-        try loop.listen(listener, tag: 5, limits: limits, maxConnections: maxAccepted)
-    }
-
-    var count: Int { loop.count }
-    func dial(_ endpoint: Endpoint) -> ConnectionID? { loop.dial(endpoint) }
-    func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool { loop.send(bytes.span.bytes, to: id) }
-    func queued(for id: ConnectionID) -> Int { loop.queuedBytes(for: id) }
-    func turn() throws { try wait(until: .zero) }
-
-    /// Returns the received bytes of a connection.
-    func input(of id: ConnectionID) -> [UInt8] { Self.copy(id, of: &loop) }
-
-    private static func copy(_ id: ConnectionID, of loop: inout ConnectionLoop) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.append(bytes: loop.input(of: id))
-        return bytes
-    }
-
-    /// Runs the loop until the closure returns a result for an event. Returns nil after a long time.
-    func next<Answer>(_ question: (LoopEvent) -> Answer?) throws -> Answer? {
-        let deadline = SystemClocks.monotonic + .seconds(20)
-        while SystemClocks.monotonic < deadline {
-            for index in events.indices {
-                if let answer = question(events[index]) {
-                    events.removeSubrange(...index)
-                    return answer
-                }
-            }
-            try wait(until: deadline)
-        }
-        return nil
-    }
-
-    private func wait(until time: MonotonicTime) throws {
-        try loop.wait(until: time, into: &events)
-        for event in events { if case .readingPaused(let id, let isPaused) = event { isReadingPaused[id] = isPaused } }
-    }
-
-    /// Opens a connection and returns the IDs of both ends.
-    func open() throws -> (near: ConnectionID, far: ConnectionID) {
-        let near = try #require(dial(endpoint))
-        var connected = false
-        var far: ConnectionID?
-        _ = try next { event -> Bool? in
-            if case .connected(near) = event { connected = true }
-            if case .accepted(let id, listener: 5) = event { far = id }
-            return connected && far != nil ? true : nil
-        }
-        return (near, try #require(far))
-    }
-
-    /// Runs the loop until the connection has received this many bytes, and consumes them.
-    func receive(_ count: Int, at id: ConnectionID) throws -> [UInt8] {
-        var bytes: [UInt8] = []
-        while bytes.count < count {
-            let available = input(of: id)
-            if !available.isEmpty {
-                bytes += available
-                loop.consume(available.count, of: id)
-                continue
-            }
-            let came = try next { event -> Bool? in
-                if case .received(id) = event { return true }
-                if case .closed(id, _) = event { return false }
-                return nil
-            }
-            guard came == true else { break }
-        }
-        return bytes
-    }
-
-    func receivesData(at id: ConnectionID) throws -> Bool {
-        try next { if case .received(id) = $0 { true } else { nil } } ?? false
-    }
-
-    func closeReason(of id: ConnectionID) throws -> CloseReason? {
-        try next { if case .closed(id, let reason) = $0 { reason } else { nil } }
-    }
-
-    func failure(of id: ConnectionID) throws -> DialFailure? {
-        try next { if case .dialFailed(id, let failure) = $0 { failure } else { nil } }
-    }
-}
-
-@Suite struct ConnectionLoopTests {
+struct ConnectionLoopTests {
     #if os(Linux)
     @Test func idleConnectionsUseKeepAlive() throws {
         let loopback = try LoopbackConnections()
@@ -125,11 +24,11 @@ private final class LoopbackConnections {
     }
     #endif
 
-    @Test(arguments: ["127.0.0.1:0", "[::1]:0", "localhost:0", "unix:"])
-    func dataIsTransferredInBothDirections(address: String) throws {
+    @Test(arguments: ["127.0.0.1:0", "[::1]:0", "localhost:0", "unix:"], Transport.allCases)
+    func dataIsTransferredInBothDirections(address: String, transport: Transport) throws {
         let directory = try TemporaryDirectory()
         let text = address == "unix:" ? "unix:\(directory.path)/socket" : address
-        let loopback = try LoopbackConnections(at: try #require(Endpoint(text)))
+        let loopback = try LoopbackConnections(over: transport, at: try #require(Endpoint(text)))
         let (near, far) = try loopback.open()
         _ = loopback.send([1, 2], to: near)
         _ = loopback.send([3], to: near)
@@ -139,8 +38,8 @@ private final class LoopbackConnections {
         #expect(loopback.count == 2)
     }
 
-    @Test func unconsumedInputIsKept() throws {
-        let loopback = try LoopbackConnections()
+    @Test(arguments: Transport.allCases) func unconsumedInputIsKept(over transport: Transport) throws {
+        let loopback = try LoopbackConnections(over: transport)
         let (near, far) = try loopback.open()
         _ = loopback.send([1, 2, 3], to: near)
         #expect(try loopback.receivesData(at: far))
@@ -150,12 +49,14 @@ private final class LoopbackConnections {
         #expect(try loopback.receive(3, at: far) == [2, 3, 4])
     }
 
-    @Test func largeTransfersAreComplete() throws {
+    @Test(arguments: Transport.allCases) func largeTransfersAreComplete(over transport: Transport) throws {
         var limits = ConnectionLimits(maxOutputBytes: 8 << 20)
         limits.maxInputBytes = 1 << 20
-        let loopback = try LoopbackConnections(limits: limits)
+        let loopback = try LoopbackConnections(over: transport, limits: limits)
         let (near, far) = try loopback.open()
-        let sent = (0..<6_000_000).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
+        // Doubling is fast in an unoptimised build. The odd period reveals pieces in the wrong place.
+        var sent = (0..<46_877).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
+        while sent.count < 6_000_000 { sent += sent }
         _ = loopback.send(sent, to: far)
         #expect(try loopback.receive(sent.count, at: near) == sent)
         // The near end has the limits of a client, so the data must be sent in parts.
@@ -168,8 +69,8 @@ private final class LoopbackConnections {
         #expect(echoed == sent)
     }
 
-    @Test func closeSendsQueuedOutputFirst() throws {
-        let loopback = try LoopbackConnections()
+    @Test(arguments: Transport.allCases) func closeSendsQueuedOutputFirst(over transport: Transport) throws {
+        let loopback = try LoopbackConnections(over: transport)
         let (near, far) = try loopback.open()
         // With unread data, closing at once would reset the connection and lose the response.
         _ = loopback.send([9, 9, 9], to: near)
@@ -186,8 +87,8 @@ private final class LoopbackConnections {
         #expect(loopback.count == 0)
     }
 
-    @Test func staleConnectionIDsAreIgnored() throws {
-        let loopback = try LoopbackConnections()
+    @Test(arguments: Transport.allCases) func staleConnectionIDsAreIgnored(over transport: Transport) throws {
+        let loopback = try LoopbackConnections(over: transport)
         let (near, far) = try loopback.open()
         loopback.loop.abort(near)
         let (again, _) = try loopback.open()
@@ -202,10 +103,10 @@ private final class LoopbackConnections {
         #expect(!loopback.send([1], to: garbage))
     }
 
-    @Test func peerThatDoesNotReadIsDisconnected() throws {
+    @Test(arguments: Transport.allCases) func peerThatDoesNotReadIsDisconnected(over transport: Transport) throws {
         var limits = ConnectionLimits()
         limits.maxOutputBytes = 64 << 10
-        let loopback = try LoopbackConnections(limits: limits)
+        let loopback = try LoopbackConnections(over: transport, limits: limits)
         let (_, far) = try loopback.open()
         var sent = 0
         while loopback.send([UInt8](repeating: 7, count: 32 << 10), to: far), sent < 64 << 20 {
@@ -217,21 +118,21 @@ private final class LoopbackConnections {
     }
 
     /// Nothing is flushed in between. The limit only applies to data that the kernel does not accept.
-    @Test func turnMayProduceMoreThanTheOutputLimit() throws {
+    @Test(arguments: Transport.allCases) func turnMayProduceMoreThanTheOutputLimit(over transport: Transport) throws {
         var limits = ConnectionLimits()
         limits.maxOutputBytes = 64 << 10
-        let loopback = try LoopbackConnections(limits: limits)
+        let loopback = try LoopbackConnections(over: transport, limits: limits)
         let (near, far) = try loopback.open()
         let pieces = (1...4 as ClosedRange<UInt8>).map { [UInt8](repeating: $0, count: 32 << 10) }
         for piece in pieces { #expect(loopback.send(piece, to: far)) }
         #expect(try loopback.receive(128 << 10, at: near) == Array(pieces.joined()))
     }
 
-    @Test func readingPausesWhileOutputIsQueued() throws {
+    @Test(arguments: Transport.allCases) func readingPausesWhileOutputIsQueued(over transport: Transport) throws {
         var limits = ConnectionLimits(maxOutputBytes: 64 << 20)
         limits.outputHighWatermark = 1 << 20
         limits.outputLowWatermark = 1 << 10
-        let loopback = try LoopbackConnections(limits: limits)
+        let loopback = try LoopbackConnections(over: transport, limits: limits)
         let (near, far) = try loopback.open()
         // Much more than the buffers of the kernel, so that most of it stays queued.
         let bytes = [UInt8](repeating: 7, count: 32 << 20)
@@ -248,10 +149,10 @@ private final class LoopbackConnections {
         #expect(loopback.isReadingPaused == [far: false])
     }
 
-    @Test func fullInputPausesReadingUntilConsumed() throws {
+    @Test(arguments: Transport.allCases) func fullInputPausesReadingUntilConsumed(over transport: Transport) throws {
         var limits = ConnectionLimits()
         limits.maxInputBytes = 1_000
-        let loopback = try LoopbackConnections(limits: limits)
+        let loopback = try LoopbackConnections(over: transport, limits: limits)
         let (near, far) = try loopback.open()
         let sent = (0..<5_000).map { UInt8(truncatingIfNeeded: $0) }
         _ = loopback.send(sent, to: near)
@@ -275,6 +176,15 @@ private final class LoopbackConnections {
     }
 
     /// Owners identify connections by slot. They would mistake the end of the old connection for that of the new one.
+    /// Otherwise strangers that a port has refused could keep others out.
+    @Test func closedConnectionMakesRoomForANewOne() throws {
+        let loopback = try LoopbackConnections(maxAccepted: 1)
+        let (_, refused) = try loopback.open()
+        loopback.loop.close(refused)
+        _ = try loopback.open()
+        #expect(loopback.loop.rejectedConnections == 0)
+    }
+
     @Test func slotsAreReusedOnlyAfterTheirEndWasReported() throws {
         let loopback = try LoopbackConnections()
         let unreachable = Endpoint.unixSocket(path: "/nowhere/socket")
@@ -288,8 +198,8 @@ private final class LoopbackConnections {
         #expect(try #require(loopback.dial(unreachable)).slot < 2)
     }
 
-    @Test func connectionAttemptsShareALookup() throws {
-        let loopback = try LoopbackConnections(at: .internet(host: "localhost", port: 0))
+    @Test(arguments: Transport.allCases) func connectionAttemptsShareALookup(over transport: Transport) throws {
+        let loopback = try LoopbackConnections(over: transport, at: .internet(host: "localhost", port: 0))
         let name = Endpoint.internet(host: "localhost", port: loopback.endpoint.port)
         var waiting = Set([try #require(loopback.dial(name)), try #require(loopback.dial(name))])
         let isDone = try loopback.next { event -> Bool? in
@@ -360,8 +270,8 @@ private final class LoopbackConnections {
         thread.join()
     }
 
-    @Test func stoppedListenerAcceptsNoConnections() throws {
-        let loopback = try LoopbackConnections()
+    @Test(arguments: Transport.allCases) func stoppedListenerAcceptsNoConnections(over transport: Transport) throws {
+        let loopback = try LoopbackConnections(over: transport)
         let (near, far) = try loopback.open()
         loopback.loop.stopListening()
         let id = try #require(loopback.dial(loopback.endpoint))

@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdSystem
 import Testing
 
-@Suite struct DirectoryLockTests {
+struct DirectoryLockTests {
     let directory: TemporaryDirectory
     let lockFile: String
 

@@ -1,7 +1,7 @@
 import LeaseholdSystem
 import Testing
 
-@Suite struct EndpointTests {
+struct EndpointTests {
     @Test(arguments: [
         ("127.0.0.1:7401", Endpoint.internet(host: "127.0.0.1", port: 7401)),
         ("localhost:0", .internet(host: "localhost", port: 0)),

@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdSystem
 import Testing
 
-@Suite struct FileTests {
+struct FileTests {
     let directory: TemporaryDirectory
     init() throws { directory = try TemporaryDirectory() }
 

@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdSystem
 import Testing
 
-@Suite struct ProcessTests {
+struct ProcessTests {
     func shell(_ script: String) -> ChildProcess.Options { ChildProcess.Options(arguments: ["sh", "-c", script]) }
 
     @Test func exitStatusOfAChildIsReported() throws {

@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdSystem
 import Testing
 
-@Suite struct SupervisionCallsTests {
+struct SupervisionCallsTests {
     static func entry(_ id: Int32, _ parent: Int32, _ group: Int32) -> ProcessTable.Entry {
         ProcessTable.Entry(id: id, parent: parent, group: group)
     }

@@ -3,7 +3,7 @@ import LeaseholdTesting
 import Testing
 
 /// Administration, and reads of tokens and past tenures.
-@Suite struct AdministrationTests {
+struct AdministrationTests {
     let cluster = InMemoryCluster()
 
     @Test func tokenIsCurrentDuringItsTenure() async throws {

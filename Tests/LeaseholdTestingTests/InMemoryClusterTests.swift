@@ -2,7 +2,7 @@ import Leasehold
 import LeaseholdTesting
 import Testing
 
-@Suite struct InMemoryClusterTests {
+struct InMemoryClusterTests {
     @Test func leaseIsRenewedWhileItsClientRuns() async throws {
         let cluster = InMemoryCluster()
         let (client, other) = (cluster.client(holder: "one"), cluster.client(holder: "two"))

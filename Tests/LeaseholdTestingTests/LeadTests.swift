@@ -2,7 +2,7 @@ import Leasehold
 import LeaseholdTesting
 import Testing
 
-@Suite struct LeadTests {
+struct LeadTests {
     let cluster = InMemoryCluster()
 
     @Test func trap61_leaderCampaignsAgainAfterItsLeaseWasBroken() async throws {

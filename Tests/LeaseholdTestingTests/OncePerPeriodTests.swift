@@ -3,7 +3,7 @@ import LeaseholdTesting
 import Testing
 
 /// `withLease(_:oncePer:)`: scheduled work that succeeds once per period.
-@Suite struct OncePerPeriodTests {
+struct OncePerPeriodTests {
     private struct JobFailed: Error, Equatable {}
 
     let cluster = InMemoryCluster()
@@ -48,6 +48,25 @@ import Testing
         }
         #expect(try await run(second, "b") == "b")
         #expect(try await run(first, "c") == nil)
+        await first.stop()
+        await second.stop()
+    }
+
+    /// The body may have returned before its work was done.
+    @Test func cancelledBodyDoesNotCountAsASuccess() async throws {
+        let (first, second) = (cluster.client(holder: "one"), cluster.client(holder: "two"))
+        let begun = Signal<Void>()
+        let task = Task {
+            try await first.withLease("reports/daily", oncePer: .seconds(3_600), ttl: .seconds(15)) { _ in
+                begun.send()
+                while !Task.isCancelled { await Task.yield() }
+                return "incomplete"
+            }
+        }
+        _ = await begun.next()
+        task.cancel()
+        #expect(try await task.value == "incomplete")
+        #expect(try await run(second, "b") == "b")
         await first.stop()
         await second.stop()
     }

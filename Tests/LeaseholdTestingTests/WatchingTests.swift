@@ -3,7 +3,7 @@ import LeaseholdTesting
 import Testing
 
 /// Watches of clients in a cluster in memory.
-@Suite struct WatchingTests {
+struct WatchingTests {
     /// Returns the next changes of a watch; fewer if it requires a resync.
     private static func take(_ count: Int, from changes: inout WatchEvents.Iterator) async throws -> [LeaseChange] {
         var taken: [LeaseChange] = []

@@ -3,7 +3,7 @@ import LeaseholdSystem
 import Testing
 
 /// Calls to a real node over a real socket.
-@Suite struct CallTests {
+struct CallTests {
     @Test func leaseIsAcquiredReadAndReleased() async throws {
         let client = try SharedNode.client()
         let lease = try await client.acquire("calls/round-trip", ttl: .seconds(15), value: "10.0.0.1:80".utf8)
@@ -31,7 +31,7 @@ import Testing
         do {
             _ = try await second.acquire("calls/held", ttl: .seconds(15))
             Issue.record("two clients hold the lease")
-        } catch .refused(.held(let holder, let token, let remaining)) {
+        } catch LeaseholdError.refused(.held(let holder, let token, let remaining)) {
             #expect(holder == LeaseClient.Configuration(endpoints: []).holder)
             #expect(token == lease.token)
             #expect(remaining > .zero)
@@ -102,7 +102,26 @@ import Testing
         await client.stop()
     }
 
-    @Test func callsBeyondTheLimitFail() async throws {
+    @Test func callsBeyondTheLimitsWaitForTheirTurn() async throws {
+        var configuration = LeaseClient.Configuration(endpoints: [try SharedNode.endpoint])
+        (configuration.maxConcurrentRequests, configuration.maxLeases) = (8, 20)
+        configuration.requestTimeout = .seconds(120)
+        let client = try LeaseClient(configuration: configuration)
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for number in 0..<300 {
+                group.addTask {
+                    try await client.withLease("calls/burst/\(number)", ttl: .seconds(60)) { lease in
+                        _ = try await client.get(lease.name)
+                    }
+                }
+            }
+            try await group.waitForAll()
+        }
+        #expect(try await client.list(prefix: "calls/burst/").leases.isEmpty)
+        await client.stop()
+    }
+
+    @Test func callsThatWaitForTooLongFail() async throws {
         var configuration = LeaseClient.Configuration(endpoints: ["unix:/tmp/leasehold-test-nobody.sock"])
         configuration.maxConcurrentRequests = 2
         configuration.requestTimeout = .milliseconds(200)
@@ -110,10 +129,10 @@ import Testing
         let failures = await withTaskGroup(of: LeaseholdError?.self) { group in
             for _ in 0..<8 {
                 group.addTask {
-                    do throws(LeaseholdError) {
+                    do {
                         _ = try await client.get("calls/limit")
                         return nil
-                    } catch { return error }
+                    } catch { return error as? LeaseholdError }
                 }
             }
             return await group.reduce(into: []) { failures, failure in failures.append(failure) }

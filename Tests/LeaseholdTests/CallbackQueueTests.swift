@@ -5,10 +5,10 @@ import Testing
 @testable import Leasehold
 
 /// The threads for code of the user, and the start of the client's thread.
-@Suite struct CallbackQueueTests {
+struct CallbackQueueTests {
     /// The second body runs at the same time as the next holder until it is cancelled.
     @Test func blockingCancellationHandlerDoesNotDelayOthers() {
-        let queue = CallbackQueue(eventHandler: nil)
+        let queue = CallbackQueue(eventHandlers: [])
         let (first, second) = (Monitor(false), Monitor(false))
         queue.run {
             second.wait { isDone in isDone ? () : nil }

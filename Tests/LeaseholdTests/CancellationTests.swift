@@ -3,14 +3,14 @@ import LeaseholdSystem
 import Testing
 
 /// Cancelled calls, and the effects of their requests.
-@Suite struct CancellationTests {
+struct CancellationTests {
     @Test func cancelledTaskSendsNoRequest() async throws {
         let client = try SharedNode.client()
         let task = Task {
             withUnsafeCurrentTask { $0?.cancel() }
             _ = try await client.acquire("cancel/before", ttl: .seconds(15))
         }
-        await #expect(throws: LeaseholdError.notDone(.cancelled)) { try await task.value }
+        await #expect(throws: CancellationError.self) { try await task.value }
         #expect(try await client.get("cancel/before").isHeld == false)
         await client.stop()
     }
@@ -23,12 +23,12 @@ import Testing
         for round in 0..<200 {
             let next = Task { try await client.get("cancel/\(round)", timeout: .seconds(600)) }
             last?.cancel()
-            if let last { await #expect(throws: LeaseholdError.notDone(.cancelled)) { try await last.value } }
+            if let last { await #expect(throws: CancellationError.self) { try await last.value } }
             last = next
             if round % 3 == 0 { await Task.yield() }
         }
         last?.cancel()
-        await #expect(throws: LeaseholdError.notDone(.cancelled)) { try await last?.value }
+        await #expect(throws: CancellationError.self) { try await last?.value }
         await client.stop()
     }
 
@@ -40,7 +40,7 @@ import Testing
                 withUnsafeCurrentTask { $0?.cancel() }
                 return try await client.get("cancel/first", timeout: .seconds(600))
             }
-            await #expect(throws: LeaseholdError.notDone(.cancelled)) { try await task.value }
+            await #expect(throws: CancellationError.self) { try await task.value }
             await client.stop()
         }
     }
@@ -56,7 +56,7 @@ import Testing
         // The lease is granted, and the answer is held back.
         await node.waitForDelayedOutput()
         task.cancel()
-        await #expect(throws: LeaseholdError.unknown(.cancelled)) { try await task.value }
+        await #expect(throws: CancellationError.self) { try await task.value }
         await node.setOutput(.sent)
         // Without the cancel, the lease would last for an hour.
         while try await other.get("cancel/undone").isHeld { await Task.yield() }
@@ -86,7 +86,7 @@ import Testing
         let task = Task { try await lease.release(timeout: .seconds(600)) }
         await node.waitForDelayedOutput()
         task.cancel()
-        await #expect(throws: LeaseholdError.unknown(.cancelled)) { try await task.value }
+        await #expect(throws: CancellationError.self) { try await task.value }
         #expect(!lease.isHeld)
         await node.setOutput(.sent)
         while try await client.get("cancel/release").isHeld { await Task.yield() }

@@ -1,7 +1,7 @@
 import Leasehold
 import Testing
 
-@Suite struct FencedResourceTests {
+struct FencedResourceTests {
     private struct Refused: Error {}
 
     private func token(_ number: UInt64) -> Lease.Token { Lease.Token(rawValue: number) }

@@ -5,12 +5,12 @@ import LeaseholdSystem
 import Testing
 
 /// The renewal, the loss and the release of a lease.
-@Suite struct LeaseTests {
+struct LeaseTests {
     @Test func trap65_leasesAreRenewedWhileEveryPoolThreadIsBlocked() async throws {
         // A separate process, because the test blocks all threads of the pool.
         await #expect(processExitsWith: .success) {
             let (node, recorder) = (try TestNode(), EventRecorder())
-            let client = try LeaseClient(endpoints: [node.endpoint], eventHandler: recorder)
+            let client = try LeaseClient(endpoints: [node.endpoint], eventHandlers: [recorder])
             let lease = try await client.acquire("lease/blocked-pool", ttl: .seconds(1))
             // More tasks than the pool has threads block until the lease would have expired.
             let end = SystemClocks.monotonic + .milliseconds(1_500)
@@ -32,7 +32,7 @@ import Testing
         // A separate process, because other tests could delay this one until the lease has expired.
         await #expect(processExitsWith: .success) {
             let (node, recorder) = (try TestNode(), EventRecorder())
-            let client = try LeaseClient(endpoints: [node.endpoint], eventHandler: recorder)
+            let client = try LeaseClient(endpoints: [node.endpoint], eventHandlers: [recorder])
             let lease = try await client.acquire("lease/slow-call", ttl: .seconds(9))
             await node.setOutput(.dropped)
             await recorder.wait { events in events.contains { if case .atRisk = $0 { true } else { false } } }
@@ -49,7 +49,7 @@ import Testing
 
     @Test func allWaitersGetTheSameLossReason() async throws {
         let (node, recorder) = (try TestNode(), EventRecorder())
-        let client = try LeaseClient(endpoints: [node.endpoint], eventHandler: recorder)
+        let client = try LeaseClient(endpoints: [node.endpoint], eventHandlers: [recorder])
         let lease = try await client.acquire("lease/loss", ttl: .seconds(2))
         async let first = lease.waitUntilLost()
         async let second = lease.waitUntilLost()
@@ -63,7 +63,7 @@ import Testing
         // The event handler runs on a thread of its own.
         await recorder.wait { events in events.contains { if case .lost = $0 { true } else { false } } }
         #expect(recorder.losses == [losses[0]])
-        #expect(recorder.events.first == .acquired(name: "lease/loss", token: lease.token))
+        #expect(recorder.events.contains(.acquired(name: "lease/loss", token: lease.token)))
     }
 
     @Test func leaseEndedByTheClusterReportsTheReason() async throws {
@@ -74,6 +74,39 @@ import Testing
         #expect(try await lease.waitUntilLost().reason == .released)
         #expect(throws: LeaseLostError.of(lease, .released)) { try lease.ensureHeld() }
         await client.stop()
+    }
+
+    /// After the pause, the release may come before the client's thread has noticed the loss.
+    @Test func pausedProcessReportsThePause() async throws {
+        // A separate process, because the test pauses it.
+        await #expect(processExitsWith: .success) {
+            let (node, recorder) = (try TestNode(), EventRecorder())
+            let client = try LeaseClient(endpoints: [node.endpoint], eventHandlers: [recorder])
+            func isPause(_ reason: TenureEndReason?) -> Bool { if case .processPaused = reason { true } else { false } }
+            for round in 1...5 {
+                var loss: LeaseLostError?
+                do {
+                    try await client.withLease("lease/paused", ttl: .milliseconds(500)) { lease in
+                        let pause = Process()
+                        pause.executableURL = URL(filePath: "/bin/sh")
+                        pause.arguments = [
+                            "-c", "kill -STOP \(CurrentProcess.id); sleep 0.8; kill -CONT \(CurrentProcess.id)",
+                        ]
+                        try pause.run()
+                        while true {
+                            try lease.ensureHeld()
+                            await Task.yield()
+                        }
+                    }
+                } catch let error as LeaseLostError { loss = error }
+                await recorder.wait { events in events.count { $0.name.hasPrefix("lease_lost") } == round }
+                guard isPause(loss?.reason), recorder.losses.last == loss, recorder.losses.count == round else {
+                    _ = StandardStream.error.write("\(String(describing: loss)) \(recorder.losses)\n")
+                    CurrentProcess.exit(1)
+                }
+            }
+            await client.stop()
+        }
     }
 
     @Test func trap52_stalledWorkLosesItsLease() async throws {

@@ -5,7 +5,7 @@ import LeaseholdSystem
 import Testing
 
 /// `withLease`: the body, its cancellation, and the release.
-@Suite struct ScopedTests {
+struct ScopedTests {
     struct BodyFailed: Error, Equatable {}
 
     @Test func trap60_leaseIsReleasedAfterTheBodyReturned() async throws {
@@ -133,7 +133,7 @@ import Testing
 
     @Test func lossPolicyIsAppliedWhenTheBodyOutlivesItsGracePeriod() async throws {
         let (node, recorder) = (try TestNode(), EventRecorder())
-        let client = try LeaseClient(endpoints: [node.endpoint], eventHandler: recorder)
+        let client = try LeaseClient(endpoints: [node.endpoint], eventHandlers: [recorder])
         let dealtWith = Gate()
         let seen = Monitor<[LeaseLostError]>([])
         let policy = LossPolicy.notify(after: .milliseconds(50)) { loss in

@@ -7,7 +7,7 @@ import Testing
 @testable import LeaseholdClientCore
 
 /// A tenure without a client.
-@Suite struct SharedTenureTests {
+struct SharedTenureTests {
     private func tenure(heldFor time: Nanoseconds, checkInterval: Nanoseconds? = nil) -> SharedTenure {
         let now = SystemClocks.monotonic
         let request = RequestID(instance: ClientInstance(1), sequence: RequestSequence(1))
@@ -15,13 +15,12 @@ import Testing
             name: "jobs/nightly", claim: ClaimID(7), token: FencingToken(7), ttl: .seconds(15), heldUntil: now + time,
             requestID: request)
         return SharedTenure(
-            details, lease: LeaseHandle(slot: 0, generation: 1), checkInterval: checkInterval, isScoped: true,
-            now: now)
+            details, lease: LeaseHandle(slot: 0, generation: 1), for: .scoped, checkInterval: checkInterval, now: now)
     }
 
     private func lease(_ tenure: SharedTenure) throws -> Lease {
         let configuration = LeaseClient.Configuration(endpoints: ["127.0.0.1:1"])
-        return Lease(tenure, thread: ClientThread(configuration: configuration, eventHandler: nil))
+        return Lease(tenure, thread: ClientThread(configuration: configuration, eventHandlers: []))
     }
 
     /// Extends a tenure as the client's thread does.
@@ -97,7 +96,9 @@ import Testing
 
     @Test func workBegunAfterTheEndIsCancelled() {
         let policy = LossPolicy.waitForBody
-        let (lost, stopping, given) = (tenure(heldFor: .zero), tenure(heldFor: .seconds(60)), tenure(heldFor: .zero))
+        let (lost, stopping, given) = (
+            tenure(heldFor: .zero), tenure(heldFor: .seconds(60)), tenure(heldFor: .seconds(60))
+        )
         #expect(lost.end(.expired) != nil)
         #expect(lost.beginWork(SharedTenure.Work(cancel: {}, policy: policy)))
         #expect(stopping.withValidity { validity, _ in validity.stop() } == .leaveToOwner)
@@ -105,7 +106,7 @@ import Testing
         #expect(stopping.isWorking)
         #expect(stopping.finishWork() == nil)
         #expect(!stopping.isWorking)
-        #expect(given.end(.released, isReleased: true) != nil)
+        #expect(given.release())
         #expect(!given.beginWork(SharedTenure.Work(cancel: {}, policy: policy)))
         #expect(given.finishWork() == nil)
         #expect(lost.finishWork() == .expired)

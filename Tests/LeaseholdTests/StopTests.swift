@@ -3,7 +3,7 @@ import LeaseholdSystem
 import Testing
 
 /// The start and the end of a client.
-@Suite struct StopTests {
+struct StopTests {
     @Test func stopReleasesAllLeases() async throws {
         let recorder = EventRecorder()
         let (client, other) = (try SharedNode.client(eventHandler: recorder), try SharedNode.client())
@@ -21,7 +21,7 @@ import Testing
         let recorder = EventRecorder()
         var configuration = LeaseClient.Configuration(endpoints: [try SharedNode.endpoint])
         configuration.maxConcurrentRequests = 3
-        let client = try LeaseClient(configuration: configuration, eventHandler: recorder)
+        let client = try LeaseClient(configuration: configuration, eventHandlers: [recorder])
         let other = try SharedNode.client()
         for number in 0..<20 { _ = try await client.acquire("stop/many/\(number)", ttl: .seconds(3_600)) }
         await client.stop(within: .seconds(600))
@@ -33,7 +33,7 @@ import Testing
         let (node, recorder) = (try TestNode(), EventRecorder())
         var configuration = LeaseClient.Configuration(endpoints: [node.endpoint])
         configuration.maxConcurrentRequests = 3
-        let client = try LeaseClient(configuration: configuration, eventHandler: recorder)
+        let client = try LeaseClient(configuration: configuration, eventHandlers: [recorder])
         var tokens: Set<Lease.Token> = []
         for number in 0..<8 {
             tokens.insert(try await client.acquire("stop/unreleased/\(number)", ttl: .seconds(3_600)).token)
@@ -142,10 +142,10 @@ import Testing
         let client = try LeaseClient(endpoints: ["unix:/tmp/leasehold-test-nobody.sock"])
         let calls = (0..<16).map { number in
             Task { () -> LeaseholdError? in
-                do throws(LeaseholdError) {
+                do {
                     _ = try await client.acquire("stop/pending/\(number)", ttl: .seconds(15), timeout: .seconds(3_600))
                     return nil
-                } catch { return error }
+                } catch { return error as? LeaseholdError }
             }
         }
         _ = try? await client.get("stop/pending", timeout: .milliseconds(20))

@@ -1,9 +1,10 @@
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdWire
+import Raft
 import Testing
 
-@Suite struct ClientMessageTests {
+struct ClientMessageTests {
     static let head = ResponseHeader(
         correlation: CorrelationID(0x0102_0304_0506_0708), logTime: LogTime(99),
         minRenewalInterval: .milliseconds(1_500),
@@ -14,6 +15,9 @@ import Testing
         role: .leader, term: Term(4), leader: NodeID(2), last: LogIndex(30), commit: LogIndex(29),
         applied: LogIndex(28), process: 4711, clientAddress: "127.0.0.1:7402", peerAddress: "127.0.0.1:7502",
         digestHigh: 1, digestLow: 2, clock: .slow, levels: CommandLevels(supported: 4, active: 3),
+        protection: ProtectionStatus(
+            kind: .migration, certificateRemaining: .seconds(9), plaintextConnections: 3),
+        isDiskLow: true,
         members: (1...3).map {
             MemberStatus(
                 node: NodeID($0), isVoter: $0 < 3, peerAddress: "127.0.0.1:750\($0)",
@@ -120,6 +124,12 @@ import Testing
         let decoded = try NodeStatus(decoding: bytes.span.bytes)
         #expect(decoded == Self.status)
         #expect(decoded.digest == "00000000000000010000000000000002")
+        var withoutProtection = Self.status
+        withoutProtection.protection = nil
+        bytes.removeAll()
+        withoutProtection.encode(into: &bytes)
+        let other = try NodeStatus(decoding: bytes.span.bytes)
+        #expect(other == withoutProtection)
     }
 
     /// Optional fields are at the end, after their total size.
@@ -131,6 +141,7 @@ import Testing
         earlier += [0, 0]
         var expected = Self.status
         (expected.clock, expected.levels, expected.staleness, expected.timing) = (.unknown, .first, nil, nil)
+        (expected.protection, expected.isDiskLow) = (nil, nil)
         let old = try NodeStatus(decoding: earlier.span.bytes)
         #expect(old == expected)
         bytes[bytes.count - fields - 2] += 2

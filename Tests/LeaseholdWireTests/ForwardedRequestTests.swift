@@ -2,29 +2,36 @@ import LeaseholdBase
 import LeaseholdWire
 import Testing
 
-@Suite struct ForwardedRequestTests {
-    private func frame(_ operation: RequestOperation, _ content: [UInt8]) throws -> [UInt8] {
+struct ForwardedRequestTests {
+    private func frame(
+        _ operation: RequestOperation, _ content: [UInt8], as principal: String = "", bearerToken: UInt64 = 0
+    ) throws -> [UInt8] {
         var frame: [UInt8] = []
         let fits = ForwardedRequest.encodeFrame(
-            operation, body: content.span.bytes, correlation: CorrelationID(0x0102_0304_0506_0708),
+            operation, body: content.span.bytes, as: Array(principal.utf8).span.bytes,
+            bearerToken: BearerTokenID(bearerToken), correlation: CorrelationID(0x0102_0304_0506_0708),
             timeout: .milliseconds(1_500), into: &frame)
         #expect(fits)
         return try body(of: frame, .forwardedRequest)
     }
 
     @Test func forwardedRequestRoundTrips() throws {
-        let received = try frame(.get, [5, 4, 3, 2, 1])
+        let received = try frame(.get, [5, 4, 3, 2, 1], as: "client/ü", bearerToken: 77)
         let request = try ForwardedRequest(decoding: received.span.bytes)
         let (correlation, remaining, operation) = (request.correlation, request.timeout, request.operation)
-        let (principal, content) = (request.principal.byteCount, request.body.withUnsafeBytes { Array($0) })
+        let token = request.bearerToken
+        #expect(token == BearerTokenID(77))
+        let (principal, content) = (
+            request.principal.withUnsafeBytes { Array($0) }, request.body.withUnsafeBytes { Array($0) }
+        )
         #expect(correlation == CorrelationID(0x0102_0304_0506_0708) && remaining == .milliseconds(1_500))
-        #expect(operation == .get && principal == 0 && content == [5, 4, 3, 2, 1])
+        #expect(operation == .get && principal == Array("client/ü".utf8) && content == [5, 4, 3, 2, 1])
     }
 
-    /// A later version may add a principal and further optional fields.
-    @Test func principalAndUnknownFieldsAreSkipped() throws {
+    /// A later version may add optional fields.
+    @Test func unknownFieldsAreSkipped() throws {
         var received = try frame(.command, [9, 9])
-        received.replaceSubrange(13..<16, with: [3, 97, 98, 99, 2, 0, 7, 7])
+        received.replaceSubrange(13..<16, with: [3, 97, 98, 99, 18, 0, 5] + [UInt8](repeating: 0, count: 15) + [7, 7])
         let request = try ForwardedRequest(decoding: received.span.bytes)
         let (principal, content) = (
             request.principal.withUnsafeBytes { Array($0) }, request.body.withUnsafeBytes { Array($0) }
@@ -33,7 +40,7 @@ import Testing
     }
 
     @Test func damagedRequestsNeverTrap() throws {
-        let corpus = try [frame(.command, [UInt8](0..<40)), frame(.members, [])]
+        let corpus = try [frame(.command, [UInt8](0..<40), as: "client/a"), frame(.members, [])]
         let tally = Mutation.run(seed: 8, corpus: corpus) { _ = try ForwardedRequest(decoding: $0) }
         #expect(tally.accepted > 0 && tally.refused > 0)
     }

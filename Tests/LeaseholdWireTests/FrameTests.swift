@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdWire
 import Testing
 
-@Suite struct FrameTests {
+struct FrameTests {
     private func frame(_ kind: FrameKind, group: UInt32 = 0, _ body: [UInt8]) -> [UInt8] {
         var bytes: [UInt8] = []
         let start = FrameWriter.begin(kind, group: group, in: &bytes)
@@ -111,11 +111,11 @@ import Testing
     }
 
     @Test func stableNumbersAreNotReused() {
-        #expect(ConnectionErrorCode.allCases.map(\.rawValue) == Array(1...18))
+        #expect(ConnectionErrorCode.allCases.map(\.rawValue) == Array(1...21))
         #expect(Set(ConnectionErrorCode.allCases.map(\.name)).count == ConnectionErrorCode.allCases.count)
-        #expect(RefusalCode.allCases.map(\.rawValue) == Array(1...19))
+        #expect(RefusalCode.allCases.map(\.rawValue) == Array(1...20))
         #expect(Set(RefusalCode.allCases.map(\.name)).count == RefusalCode.allCases.count)
-        #expect(ResponseKind.allCases.map(\.rawValue) == Array(1...17))
-        #expect(RequestOperation.allCases.map(\.rawValue) == Array(1...14))
+        #expect(ResponseKind.allCases.map(\.rawValue) == Array(1...21))
+        #expect(RequestOperation.allCases.map(\.rawValue) == Array(1...18))
     }
 }

@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdWire
 import Testing
 
-@Suite struct HandshakeTests {
+struct HandshakeTests {
     static let cluster = ClusterID(high: 0x1122_3344_5566_7788, low: 0x99AA_BBCC_DDEE_FF00)
 
     static let peerHellos = [
@@ -26,7 +26,7 @@ import Testing
             limits: AdvertisedLimits(
                 nameBytes: 1, holderBytes: 2, valueBytes: 3, renewalClaims: 4, shortestTTL: .seconds(5),
                 longestTTL: .seconds(6)), logTime: .never,
-            leader: LeaderHint(node: NodeID(3), clientAddress: "127.0.0.1:7403")),
+            leader: LeaderHint(node: NodeID(3), clientAddress: "127.0.0.1:7403"), principal: "client/ü"),
     ]
 
     @Test func peerHelloRoundTrips() throws {
@@ -78,7 +78,8 @@ import Testing
     }
 
     @Test func clientHelloRoundTrips() throws {
-        let hello = ClientHello(cluster: Self.cluster, instance: ClientInstance(42))
+        let hello = ClientHello(
+            cluster: Self.cluster, instance: ClientInstance(42), credential: .bearerToken([7, 8, 9]))
         var frame: [UInt8] = []
         hello.encodeFrame(into: &frame)
         let body = try body(of: frame, .clientHello)

@@ -3,7 +3,7 @@ import LeaseholdWire
 import Raft
 import Testing
 
-@Suite struct PeerMessageTests {
+struct PeerMessageTests {
     static let envelope = PeerEnvelope(
         sender: NodeIdentity(node: NodeID(1), incarnation: Incarnation(0xAAAA)),
         receiver: NodeIdentity(node: NodeID(2), incarnation: Incarnation(0xBBBB)))

@@ -3,7 +3,7 @@ import LeaseholdWire
 import Raft
 import Testing
 
-@Suite struct SnapshotMessageTests {
+struct SnapshotMessageTests {
     private let reference = SnapshotReference(
         position: LogPosition(index: LogIndex(700), term: Term(4)), byteCount: 1_000, checksum: 0xABCD_EF01)
 
@@ -63,7 +63,7 @@ import Testing
     }
 }
 
-@Suite struct MemberMessageTests {
+struct MemberMessageTests {
     private let member = Member(
         id: NodeID(4), peerAddress: "10.0.0.4:7501", clientAddress: "[::1]:7401", incarnation: Incarnation(.max))
 

@@ -3,7 +3,7 @@ import LeaseholdWire
 import Raft
 import Testing
 
-@Suite struct SnapshotRequestTests {
+struct SnapshotRequestTests {
     private static let reference = SnapshotReference(
         position: LogPosition(index: LogIndex(700), term: Term(4)), byteCount: 1_000_000, checksum: 0xABCD_EF01)
     private static let requests: [SnapshotRequest] = [

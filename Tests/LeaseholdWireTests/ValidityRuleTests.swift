@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdWire
 import Testing
 
-@Suite struct ValidityRuleTests {
+struct ValidityRuleTests {
     @Test func deadlineCountsFromTheSendTimeAndRoundsDown() {
         let rule = ValidityRule()
         // 15 s · 0.99 / 1.01 − 10 ms

@@ -3,7 +3,7 @@ import LeaseholdBase
 import LeaseholdWire
 import Testing
 
-@Suite struct WatchMessageTests {
+struct WatchMessageTests {
     /// The events of a few commands.
     private static func events() throws -> [(event: WatchedEvent, bytes: [UInt8])] {
         var machine = StateMachine()

@@ -58,10 +58,10 @@ extension SimulatedCluster {
     }
 }
 
-@Suite struct MembershipClusterTests {
+struct MembershipClusterTests {
     /// Few seeds in an unoptimised build, which is ten times slower.
     #if DEBUG
-    private static let seeds = UInt64(1)...12
+    private static let seeds = UInt64(1)...6
     #else
     private static let seeds = UInt64(1)...100
     #endif

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite struct SingleNodeTests {
+struct SingleNodeTests {
     @Test func singleNodeElectsItselfAndCommitsDurableEntries() throws {
         var bench = ScriptedNode(1, try recovery(membership([1])))
         bench.tick()

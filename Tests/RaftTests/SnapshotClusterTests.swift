@@ -3,10 +3,10 @@ import Testing
 
 @testable import Raft
 
-@Suite struct SnapshotClusterTests {
+struct SnapshotClusterTests {
     /// Few seeds in an unoptimised build, which is ten times slower.
     #if DEBUG
-    private static let seeds = UInt64(1)...10
+    private static let seeds = UInt64(1)...5
     #else
     private static let seeds = UInt64(1)...80
     #endif

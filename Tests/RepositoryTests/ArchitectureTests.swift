@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// `Sources/README.md` guides newcomers through the code. These tests keep it true.
-@Suite struct ArchitectureTests {
+struct ArchitectureTests {
     /// The files and functions that a page names: rows with a cell such as `Raft/RaftNode.swift`, followed by one such as
     /// `step()` or `step()`, `endTurn()`.
     static func references(in page: MarkdownPage) -> [(file: String, function: String)] {

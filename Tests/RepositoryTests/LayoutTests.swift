@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// Checks files and their sizes, and patterns that are never allowed.
-@Suite struct LayoutTests {
+struct LayoutTests {
     static let everything = ["Sources", "Simulation", "Tools", "Tests"]
     static let endings = ["swift", "c", "h"]
 

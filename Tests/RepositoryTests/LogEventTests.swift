@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// Compares the events that nodes log with the reference page for operators.
-@Suite struct LogEventTests {
+struct LogEventTests {
     /// The events that a node can log, with the levels of each.
     private static func loggedEvents() throws -> [String: Set<String>] {
         let expression = try NSRegularExpression(pattern: #"\.(info|warning|error),\s*"([a-z_]+)""#)

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// Checks what the documentation tool does not: the README, and the program that a page shows as a whole.
-@Suite struct PageTests {
+struct PageTests {
     @Test func readmeIsShortAndItsLinksLeadSomewhere() throws {
         let text = try Repository.text("README.md")
         #expect(text.split(whereSeparator: \.isWhitespace).count <= 900)
@@ -16,6 +16,13 @@ import Testing
     @Test func singletonWorkerPageShowsTheWholeProgram() throws {
         let page = try Repository.text("Sources/Leasehold/Leasehold.docc/SingletonWorker.md")
         let program = try Repository.text("Tools/examples/worker/main.swift")
+        #expect(page.contains("```swift\n\(program)```\n"))
+    }
+
+    /// `Tools/end-to-end/run swift-server` builds and runs these files.
+    @Test(arguments: ["main.swift", "LeaseAdapters.swift"]) func serverPageShowsTheWholeProgram(file: String) throws {
+        let page = try Repository.text("Sources/Leasehold/Leasehold.docc/SwiftServer.md")
+        let program = try Repository.text("Tools/examples/server/\(file)")
         #expect(page.contains("```swift\n\(program)```\n"))
     }
 

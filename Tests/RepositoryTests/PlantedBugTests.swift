@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// Planted bugs must only exist in their special build.
-@Suite struct PlantedBugTests {
+struct PlantedBugTests {
     static let define = "PLANTED_BUGS"
     static let folders = ["Sources", "Simulation", "Tools"]
 

@@ -3,7 +3,7 @@ import Testing
 
 /// Pure targets receive all inputs as arguments and return all results. These tests look for clocks, random numbers,
 /// threads and unstable orders in them.
-@Suite struct PurityTests {
+struct PurityTests {
     /// Patterns that pure targets must not contain, with the reason.
     static let banned: [(pattern: String, reason: String)] = [
         (#"\b(ContinuousClock|SuspendingClock|Date|DispatchTime|clock_gettime|gettimeofday)\b"#, "reads a clock"),
@@ -50,7 +50,7 @@ import Testing
 
     @Test(arguments: Repository.pureTargets)
     func pureTargetsImportOnlyLowerPureTargets(target: String) throws {
-        let allowed = Set(Repository.pureTargets.prefix { $0 != target } + ["CChecksum"])
+        let allowed = Set(Repository.pureTargets.prefix { $0 != target } + ["CChecksum", "CLeaseholdPage"])
         for file in try Repository.files(below: "Sources/\(target)") {
             let code = try Code(path: file)
             for place in try code.places(matching: #"^\s*(@\w+(\(\w+\))?\s+)*(\w+\s+)?import\s"#) {

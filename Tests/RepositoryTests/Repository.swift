@@ -1,4 +1,5 @@
 import Foundation
+import Synchronization
 
 /// The repository that contains these tests.
 enum Repository {
@@ -9,7 +10,7 @@ enum Repository {
     /// The pure targets, in the order of their dependencies.
     static let pureTargets = [
         "LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica",
-        "LeaseholdClientCore",
+        "LeaseholdClientCore", "LeaseholdReports", "LeaseholdHTTP",
     ]
 
     /// Returns the sorted paths of all files below a folder with one of the extensions.
@@ -31,18 +32,33 @@ enum Repository {
 struct Code {
     let path: String
     let lines: [String]
+    private let text: String
 
-    init(path: String) throws { self.init(path: path, text: try Repository.text(path)) }
+    /// The files that were read before. Most of them are read by several tests.
+    private static let known = Mutex<[String: Code]>([:])
+
+    init(path: String) throws {
+        if let code = Self.known.withLock({ $0[path] }) {
+            self = code
+            return
+        }
+        let code = Code(path: path, text: try Repository.text(path))
+        Self.known.withLock { $0[path] = code }
+        self = code
+    }
 
     init(path: String, text: String) {
         self.path = path
         var stripper = Stripper(text: text)
-        lines = stripper.strip().components(separatedBy: "\n")
+        self.text = stripper.strip()
+        lines = self.text.components(separatedBy: "\n")
     }
 
     /// Returns `path:line` and the text of every matching line.
     func places(matching pattern: String) throws -> [String] {
-        let expression = try NSRegularExpression(pattern: pattern)
+        let expression = try NSRegularExpression(pattern: pattern, options: .anchorsMatchLines)
+        // Most files have no match. This finds out much faster than a look at each line.
+        guard expression.firstMatch(in: text, range: NSRange(text.startIndex..., in: text)) != nil else { return [] }
         return lines.enumerated().compactMap { index, line in
             let whole = NSRange(line.startIndex..., in: line)
             guard expression.firstMatch(in: line, range: whole) != nil else { return nil }

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// Calls to clocks, random numbers and the task runtime are visible as symbols in object files.
-@Suite struct SymbolTests {
+struct SymbolTests {
     static let listing = "/usr/bin/nm"
     static let banned = [
         "clock_gettime", "gettimeofday", "time", "getrandom", "arc4random_buf", "swift_stdlib_random", "random",

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// Checks that the table of traps and the tests match.
-@Suite struct TrapTests {
+struct TrapTests {
     struct Row: Equatable {
         var number: Int
         var trap: String

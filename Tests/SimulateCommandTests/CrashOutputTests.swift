@@ -2,7 +2,7 @@ import CommandLineToolkit
 import Testing
 import simulate
 
-@Suite struct CrashOutputTests {
+struct CrashOutputTests {
     @Test func backtraceContainsTheTrapLocation() {
         let text = """
             seed 4 profile swarm

@@ -1,7 +1,7 @@
 import Testing
 import simulate
 
-@Suite struct DeterminismCheckTests {
+struct DeterminismCheckTests {
     @Test func equalRunsMatch() {
         guard case .same(let hash, let events) = DeterminismCheck.compare([1, 2, 3], [1, 2, 3], final: [3, 3]) else {
             Issue.record("not the same")

@@ -3,7 +3,7 @@ import Simulator
 import Testing
 import simulate
 
-@Suite struct DispatcherTests {
+struct DispatcherTests {
     func message(_ line: String) -> String? {
         let words = line.split(separator: " ").map(String.init)
         let dispatcher = Dispatcher(commands: Subcommand.all)

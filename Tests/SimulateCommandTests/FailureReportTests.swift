@@ -2,7 +2,7 @@ import Simulator
 import Testing
 import simulate
 
-@Suite struct FailureReportTests {
+struct FailureReportTests {
     func report(property: Int, nodes: Int, events: Int) -> [String] {
         var plan = Plan(seed: 99)
         plan.nodes = nodes

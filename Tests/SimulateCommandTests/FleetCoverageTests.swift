@@ -2,7 +2,7 @@ import Simulator
 import Testing
 import simulate
 
-@Suite struct FleetCoverageTests {
+struct FleetCoverageTests {
     /// Enough of everything that a fleet requires.
     private static let ample: RunStatistics = {
         var statistics = RunStatistics()

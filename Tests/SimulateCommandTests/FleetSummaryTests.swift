@@ -5,7 +5,7 @@ import Testing
 import simulate
 
 /// The outcome and summary of a fleet.
-@Suite struct FleetSummaryTests {
+struct FleetSummaryTests {
     func summary(_ outcomes: [Outcome], interrupted: Bool) -> FleetSummary {
         var tally = FleetResults()
         for (place, outcome) in outcomes.enumerated() {

@@ -4,7 +4,7 @@ import Simulator
 import Testing
 import simulate
 
-@Suite struct ReplayFileTests {
+struct ReplayFileTests {
     func complaint(_ text: String) -> String? {
         #expect(throws: CommandError.self) { try ReplayFile.decode(Data(text.utf8), name: "a file") }?.message
     }

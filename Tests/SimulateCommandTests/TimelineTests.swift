@@ -3,7 +3,7 @@ import Simulator
 import Testing
 import simulate
 
-@Suite struct TimelineTests {
+struct TimelineTests {
     func picture(_ events: [TraceEvent], violation: Violation? = nil, milliseconds: UInt64 = 1_000) -> Timeline {
         var plan = Plan(seed: 5)
         plan.nodes = 3

@@ -6,7 +6,7 @@ import Testing
 @testable import Simulator
 
 /// Clients that are stopped gracefully.
-@Suite struct ClientStopTests {
+struct ClientStopTests {
     private func world(seed: UInt64, names: Int = 6) -> World {
         var plan = Plan(seed: seed)
         plan.work.names = names

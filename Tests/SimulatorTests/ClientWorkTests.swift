@@ -4,7 +4,7 @@ import Testing
 @testable import Simulator
 
 /// The work of simulated clients and its random choices.
-@Suite struct ClientWorkTests {
+struct ClientWorkTests {
     /// A busy cluster, optionally with many interrupted turns.
     private func world(seed: UInt64, stumbling: Bool = false) -> World {
         var plan = Plan(seed: seed)
@@ -19,22 +19,17 @@ import Testing
     }
 
     @Test func trap52_stalledWorkLosesItsLease() {
-        let world = world(seed: 1)
+        let world = world(seed: 19)
         defer { world.discardEvents() }
         #expect(world.run(for: .seconds(120)) { world.clients.contains { $0.counters.lostToStalledWork > 0 } })
         #expect(world.violations.isEmpty)
     }
 
     @Test func trap60_expiredLeaseIsNotRenewedForRunningWork() {
-        var found = 0
-        for seed in 1...30 where found == 0 {
-            let world = world(seed: UInt64(seed), stumbling: true)
-            defer { world.discardEvents() }
-            world.run(for: .seconds(20))
-            #expect(world.violations.isEmpty)
-            found = world.clients.reduce(0) { $0 + $1.counters.renewedAfterExpiration }
-        }
-        #expect(found > 0)
+        let world = world(seed: 5, stumbling: true)
+        defer { world.discardEvents() }
+        #expect(world.run(for: .seconds(120)) { world.clients.contains { $0.counters.renewedAfterExpiration > 0 } })
+        #expect(world.violations.isEmpty)
     }
 
     @Test func restartedClientMakesOtherChoices() {

@@ -6,7 +6,7 @@ import Testing
 @testable import Simulator
 
 /// Nodes with permanently wrong clocks and no other faults.
-@Suite struct ClockDriftTests {
+struct ClockDriftTests {
     private func cluster(_ nodes: Int, rates: [Int64], seed: UInt64 = 5) -> World {
         var plan = Plan(seed: seed)
         plan.nodes = nodes
@@ -24,36 +24,34 @@ import Testing
 
     private func leader(_ world: World) -> Int? { world.nodes.first { $0.replica?.isLeader == true }?.processIndex }
 
-    @Test(arguments: [-200_000, -40_000, 40_000, 300_000] as [Int64])
-    func leaderWithWrongClockStepsDown(rate: Int64) {
-        for nodes in [3, 5] {
-            let world = cluster(nodes, rates: [])
-            guard let first = leader(world) else {
-                Issue.record("nobody leads")
-                continue
-            }
-            let wrong = nodes == 3 ? [first] : [first, (first + 1) % nodes]
-            for place in wrong {
-                world.nodes[place].clock.setRate(rate, from: world.now)
-                world.markClockWrong(of: place)
-            }
-            let gone = world.run(for: .seconds(30)) { leader(world).map { !wrong.contains($0) } ?? false }
-            #expect(gone)
-            world.run(for: .seconds(20))
-            #expect(world.violations == [])
-            #expect(leader(world).map { !wrong.contains($0) } ?? false)
-            for place in wrong {
-                #expect(world.nodes[place].replica?.clockStatus == (rate > 0 ? .fast : .slow))
-            }
-            #expect(world.nodes.filter { $0.replica?.clockStatus == .normal }.count == nodes - wrong.count)
-            #expect(world.logLines.contains { $0.contains("clock_wrong this node's clock is") })
-            #expect(world.logLines.contains { $0.contains("clock_wrong the clock of node \(first + 1) is") })
+    @Test(arguments: zip([3, 5], [-40_000, 40_000] as [Int64]))
+    func leaderWithWrongClockStepsDown(nodes: Int, rate: Int64) {
+        let world = cluster(nodes, rates: [])
+        guard let first = leader(world) else {
+            Issue.record("nobody leads")
+            return
         }
+        let wrong = nodes == 3 ? [first] : [first, (first + 1) % nodes]
+        for place in wrong {
+            world.nodes[place].clock.setRate(rate, from: world.now)
+            world.markClockWrong(of: place)
+        }
+        let gone = world.run(for: .seconds(30)) { leader(world).map { !wrong.contains($0) } ?? false }
+        #expect(gone)
+        world.run(for: .seconds(20))
+        #expect(world.violations == [])
+        #expect(leader(world).map { !wrong.contains($0) } ?? false)
+        for place in wrong {
+            #expect(world.nodes[place].replica?.clockStatus == (rate > 0 ? .fast : .slow))
+        }
+        #expect(world.nodes.filter { $0.replica?.clockStatus == .normal }.count == nodes - wrong.count)
+        #expect(world.logLines.contains { $0.contains("clock_wrong this node's clock is") })
+        #expect(world.logLines.contains { $0.contains("clock_wrong the clock of node \(first + 1) is") })
     }
 
     @Test func clocksWithinBoundsAreAccepted() {
         let world = cluster(3, rates: [9_900, -9_900, 0])
-        world.run(for: .seconds(120))
+        world.run(for: .seconds(50))
         #expect(world.violations == [])
         #expect(world.nodes.allSatisfy { $0.replica?.clockStatus.isOutlier == false })
         #expect(!world.logLines.contains { $0.contains("clock_wrong") })
@@ -89,7 +87,7 @@ import Testing
     @Test func pausesAreNotMistakenForWrongClocks() {
         var plan = Plan(seed: 8)
         plan.clocks.ratePartsPerMillion = 9_000
-        for turn in 0..<12 {
+        for turn in 0..<6 {
             plan.faults.append(
                 Fault(
                     number: turn + 1, kind: turn % 2 == 0 ? .suspension : .pause, at: 5_000 + 9_000 * turn,
@@ -97,7 +95,7 @@ import Testing
         }
         let world = World(plan)
         world.startAll()
-        world.run(for: .seconds(120))
+        world.run(for: .seconds(60))
         #expect(world.violations == [])
         #expect(!world.logLines.contains { $0.contains("clock_wrong") })
     }

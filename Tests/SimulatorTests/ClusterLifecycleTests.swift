@@ -5,7 +5,7 @@ import Testing
 
 @testable import Simulator
 
-@Suite struct ClusterLifecycleTests {
+struct ClusterLifecycleTests {
     @Test(arguments: [1, 3, 5]) func emptyNodesBootstrapACluster(nodes: Int) {
         var plan = Plan(seed: 7)
         plan.nodes = nodes

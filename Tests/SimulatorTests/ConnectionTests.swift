@@ -5,7 +5,7 @@ import Testing
 @testable import Simulator
 
 /// How connections are opened and closed.
-@Suite struct ConnectionTests {
+struct ConnectionTests {
     /// A world with a leader that is connected to both followers, and one of these.
     private func world(_ seed: UInt64, _ plan: (inout Plan) -> Void = { _ in }) -> (World, SimulatedNode, SimulatedNode)
     {
@@ -118,7 +118,7 @@ import Testing
 }
 
 /// Connections whose peer does not read.
-@Suite struct FlowTests {
+struct FlowTests {
     private func world(_ systemBytes: Int, _ queueBytes: Int) -> (World, SimulatedNode, SimulatedNode) {
         var plan = Plan(seed: 27)
         plan.network.systemBytes = systemBytes
@@ -176,7 +176,7 @@ import Testing
     }
 }
 
-@Suite struct FaultTimeTests {
+struct FaultTimeTests {
     /// There is no leader when the fault begins, so it affects the first one.
     @Test func leaderFaultWaitsForALeader() {
         var plan = Plan(seed: 29)

@@ -2,7 +2,7 @@ import Simulator
 import Testing
 
 /// Every state that a crash can leave of a small journal. `simulate crash-states` covers larger ones.
-@Suite struct CrashStatesTests {
+struct CrashStatesTests {
     @Test func interruptedEnumerationSaysSo() {
         let report = CrashStates.run(.small, isOver: { true })
         #expect(report.wasInterrupted && report.writePoints == 0 && report.violations == [])

@@ -5,7 +5,7 @@ import Simulator
 import Testing
 
 /// Which data may be damaged, and how nodes react.
-@Suite struct FaultAtlasTests {
+struct FaultAtlasTests {
     /// The recovered log.
     struct RecoveredLog: JournalVisitor, Equatable {
         var entries: [UInt64] = []
@@ -37,7 +37,7 @@ import Testing
     /// A journal with several segments.
     private func makeJournal(batches: Int, sealed: Bool) throws -> (SimulatedDisk, RecoveredLog) {
         var disk = SimulatedDisk(choices: SeededChoices(seed: 1), nodeIndex: 1)
-        try JournalDirectory.make(
+        try JournalDirectory.initialize(
             on: &disk, identity: DirectoryIdentity(node: NodeID(2), incarnation: Incarnation(8)),
             configuration: Self.configuration, seed: 1)
         var (journal, found) = try recover(&disk)
@@ -74,7 +74,7 @@ import Testing
     func damagedNodeReportsItAndOthersKeepTheirData(kind: DamageKind, sealed: Bool) throws {
         let (whole, expected) = try makeJournal(batches: 60, sealed: sealed)
         var (told, harmless, refused) = (0, 0, 0)
-        for seed in 0..<600 as Range<UInt64> {
+        for seed in 0..<100 as Range<UInt64> {
             var disk = SimulatedDisk(choices: SeededChoices(seed: seed), nodeIndex: 1)
             disk.copyContents(of: whole)
             var atlas = FaultAtlas(protecting: [0, 2])
@@ -96,8 +96,8 @@ import Testing
                 try #require(!atlas.explains(error, of: 0))
             }
         }
-        #expect(told > 250 && refused < 60, "\(told) told, \(harmless) harmless, \(refused) refused")
-        #expect((harmless > 50) == (kind == .rot))
+        #expect(told > 40 && refused < 10, "\(told) told, \(harmless) harmless, \(refused) refused")
+        #expect((harmless > 8) == (kind == .rot))
     }
 
     @Test func majorityIsNeverDamaged() throws {

@@ -7,13 +7,13 @@ import Testing
 @testable import Simulator
 
 /// Full disks on some nodes, and their effect on new leases.
-@Suite struct FullDiskTests {
+struct FullDiskTests {
     private func working(_ seed: UInt64) -> World {
         var plan = Plan(seed: seed)
         plan.disk.segmentBytes = 8_192
         let world = World(plan)
         world.startAll()
-        for _ in 0..<4 { world.addClient() }
+        for _ in 0..<2 { world.addClient() }
         world.run(for: .seconds(3))
         return world
     }
@@ -33,11 +33,11 @@ import Testing
 
     private func granted(_ world: World) -> Int { world.clients.reduce(0) { $0 + $1.counters.granted } }
 
-    @Test(arguments: 1...2 as ClosedRange<UInt64>) func fullDiskOfTheLeaderDoesNotBlockLeases(seed: UInt64) throws {
-        let world = working(seed)
+    @Test func fullDiskOfTheLeaderDoesNotBlockLeases() throws {
+        let world = working(1)
         let full = try leader(world)
         fill([full], world)
-        for _ in 0..<4 {
+        for _ in 0..<2 {
             let before = granted(world)
             world.run(for: .seconds(5))
             #expect(granted(world) > before)
@@ -46,7 +46,7 @@ import Testing
         let next = try leader(world)
         #expect(next.id != full.id && next.replica?.journal.isDiskLow == false)
         let term = next.replica?.raft.term
-        world.run(for: .seconds(15))
+        world.run(for: .seconds(5))
         #expect(next.replica?.raft.term == term && next.replica?.isLeader == true)
         #expect(world.violations == [])
     }

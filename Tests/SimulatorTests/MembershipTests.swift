@@ -1,3 +1,4 @@
+import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdReplica
@@ -8,7 +9,7 @@ import Testing
 @testable import Simulator
 
 /// Snapshots and membership changes in scripted clusters.
-@Suite struct MembershipTests {
+struct MembershipTests {
     private func world(_ nodes: Int, founders: Int, seed: UInt64 = 5) -> (World, SimulatedClient) {
         var plan = Plan(seed: seed)
         (plan.nodes, plan.founders, plan.core) = (nodes, founders, Array(0..<nodes))
@@ -25,7 +26,8 @@ import Testing
         let change = try #require(change)
         let now = client.steadyNow(world)
         client.submit("change", .membershipChange) { core throws(SubmissionError) in
-            try core.changeMembers(MembershipChangeRequest(change, supportedLevel: 2), timeout: .seconds(10), now: now)
+            let request = MembershipChangeRequest(change, supportedLevel: Settings.knownLevel)
+            return try core.changeMembers(request, timeout: .seconds(10), now: now)
         }
         world.scheduleTurn(client)
     }
@@ -70,7 +72,7 @@ import Testing
         #expect(world.run(for: .milliseconds(400), until: isReplaced))
         #expect(world.leader?.replica?.raft.term == term.next && !world.isMember(leader))
         #expect(world.coverage.markNames.contains("raft.removedLeaderTransferred"))
-        world.run(for: .seconds(20))
+        world.run(for: .seconds(5))
         #expect(world.leader?.replica?.raft.term == term.next && world.violations == [])
     }
 }

@@ -4,7 +4,7 @@ import Simulator
 import Testing
 
 /// Plans with extreme values are rejected or run without a trap.
-@Suite struct PlanRangeTests {
+struct PlanRangeTests {
     static let extremes: [NSNumber] = [
         Int.min, Int.min + 1, -1 << 32, -1, 0, 1, 1 << 31, 1 << 40, 1 << 62, Int.max,
     ].map { NSNumber(value: $0) }
@@ -66,7 +66,7 @@ import Testing
 
     /// One number in so many is changed. An unoptimised build is ten times slower.
     #if DEBUG
-    private static let stride = 8
+    private static let stride = 20
     #else
     private static let stride = 1
     #endif

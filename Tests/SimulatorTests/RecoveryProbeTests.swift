@@ -6,7 +6,7 @@ import Testing
 @testable import Simulator
 
 /// The requests that every client must complete after healing, and the isolation of nodes.
-@Suite struct RecoveryProbeTests {
+struct RecoveryProbeTests {
     private func working(_ seed: UInt64) -> (World, SimulatedClient) {
         let world = World(Plan(seed: seed))
         world.startAll()

@@ -1,4 +1,5 @@
 import LeaseholdBase
+import LeaseholdJournal
 import LeaseholdReplica
 import Raft
 import Testing
@@ -6,7 +7,7 @@ import Testing
 @testable import Simulator
 
 /// Nodes with new addresses, and nodes that join because of a longer `--cluster` list.
-@Suite struct RelocationTests {
+struct RelocationTests {
     private func running(_ nodes: Int, founders: Int? = nil, listsAll: Bool? = nil) -> World {
         var plan = Plan(seed: 11)
         (plan.nodes, plan.founders, plan.listsAll, plan.core) = (nodes, founders, listsAll, Array(0..<nodes))
@@ -51,6 +52,20 @@ import Testing
         }
         #expect(world.run(for: .seconds(10)) { world.nodes.allSatisfy { $0.replica?.connectedPeers.count == 2 } })
         #expect(world.run(for: .seconds(10)) { isRecorded(world) })
+        #expect(world.violations == [])
+    }
+
+    /// A new node restarts at another address before its first entry arrives. The members dial its old address.
+    @Test func relocatedNodeWithoutLogFindsItsCluster() {
+        let world = running(4, founders: 3, listsAll: true)
+        let new = world.nodes[3]
+        let isAdded = { new.replica.map { $0.journal.identity.cluster != .uninitialized } ?? false }
+        #expect(world.run(for: .seconds(10), until: isAdded))
+        world.run(for: .milliseconds(3))
+        #expect(new.replica?.raft.log.lastIndex == .zero)
+        relocate([new], world)
+        world.start(new)
+        #expect(world.run(for: .seconds(10)) { new.replica?.raft.membershipRole == .learner })
         #expect(world.violations == [])
     }
 

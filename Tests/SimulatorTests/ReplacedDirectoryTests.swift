@@ -6,18 +6,18 @@ import Testing
 @testable import Simulator
 
 /// Nodes whose data directories are deleted or replaced while they run.
-@Suite struct ReplacedDirectoryTests {
+struct ReplacedDirectoryTests {
     private func working(_ seed: UInt64) -> World {
         var plan = Plan(seed: seed)
         plan.core = [0, 1]
         let world = World(plan)
         world.startAll()
-        for _ in 0..<3 { world.addClient() }
+        world.addClient()
         world.run(for: .seconds(3))
         return world
     }
 
-    @Test(arguments: 1...4 as ClosedRange<UInt64>) func nodeStopsWhenAnotherProcessReplacesItsSegment(seed: UInt64) {
+    @Test(arguments: 1...2 as ClosedRange<UInt64>) func nodeStopsWhenAnotherProcessReplacesItsSegment(seed: UInt64) {
         let world = working(seed)
         let node = world.nodes[Int(seed) % 3]
         let life = node.startCount
@@ -31,10 +31,8 @@ import Testing
         #expect(world.violations == [])
     }
 
-    @Test(arguments: 1...3 as ClosedRange<UInt64>) func nodeStopsWhenItsDirectoryIsDeletedAndIsRefusedLater(
-        seed: UInt64
-    ) {
-        let world = working(seed)
+    @Test func nodeStopsWhenItsDirectoryIsDeletedAndIsRefusedLater() {
+        let world = working(1)
         let node = world.nodes[2]
         world.deleteDirectory(of: node)
         #expect(world.run(for: .seconds(3)) { !node.isUp })

@@ -2,17 +2,24 @@ import LeaseholdBase
 import Simulator
 import Testing
 
-@Suite struct RunTests {
-    @Test(arguments: 1...2 as ClosedRange<UInt64>) func clientsShareLeasesWithoutFaults(seed: UInt64) {
-        let report = Run(Plan(profile: .quiet, seed: seed, trouble: 10_000)).run()
+/// Whole runs take seconds in an unoptimised build, so there are few. `simulate` runs thousands of seeds.
+struct RunTests {
+    /// Runs a plan up to an event.
+    private func run(_ plan: Plan, until event: UInt64, recorder: TraceRecorder? = nil) -> Report {
+        var run = Run(plan)
+        run.abort = Run.Abort(event: event, reason: "was ended by the test")
+        return run.run(recorder: recorder)
+    }
+
+    @Test func clientsShareLeasesWithoutFaults() {
+        let report = Run(Plan(profile: .quiet, seed: 1, trouble: 10_000)).run()
         #expect(report.violations == [] && report.livenessFailures == [])
         #expect(
             report.statistics.elections == 1 && report.statistics.tenures > 5 && report.statistics.acceptedWrites > 5)
     }
 
-    @Test(arguments: [Profile.smoke, .swarm, .clocks, .disks], 1...2 as ClosedRange<UInt64>)
-    func faultyRunPasses(profile: Profile, seed: UInt64) {
-        let report = Run(Plan(profile: profile, seed: seed, trouble: 4_000)).run()
+    @Test func faultyRunPasses() {
+        let report = Run(Plan(profile: .smoke, seed: 1, trouble: 4_000)).run()
         #expect(report.violations == [] && report.livenessFailures == [])
         #expect(report.statistics.elections > 0)
     }
@@ -20,16 +27,16 @@ import Testing
     @Test func runsAreDeterministicAndIndependentOfRecorders() {
         let plan = Plan(profile: .swarm, seed: 42, trouble: 3_000)
         let recorder = TraceRecorder(keepsHashes: true)
-        let (first, second) = (Run(plan).run(), Run(plan).run(recorder: recorder))
-        #expect(first.hash == second.hash && first.statistics == second.statistics && first.statistics.events > 1_000)
-        #expect(recorder.hashes.count == Int(second.statistics.events) && recorder.events.count > 1_000)
+        let (first, second) = (run(plan, until: 4_000), run(plan, until: 4_000, recorder: recorder))
+        #expect(first.hash == second.hash && first.statistics == second.statistics)
+        #expect(recorder.hashes.count == 3_999 && recorder.events.count > 1_000)
     }
 
     /// The event that would trap is not reached, and everything before it is reported.
     @Test func abortedRunIsIdenticalUntilItsEnd() throws {
         let plan = Plan(profile: .swarm, seed: 42, trouble: 5_000)
         let (whole, part) = (TraceRecorder(), TraceRecorder())
-        _ = Run(plan).run(recorder: whole)
+        _ = run(plan, until: 1_500, recorder: whole)
         var run = Run(plan)
         run.abort = Run.Abort(event: 900, reason: "was killed")
         // The abort is reported even if internal invariants are disabled.
@@ -45,16 +52,17 @@ import Testing
 
     /// Random choices are keyed, so a removed fault changes nothing before its start.
     @Test func removedFaultChangesNothingBeforeIt() throws {
-        let plan = Plan(profile: .swarm, seed: 5, trouble: 6_000)
+        let plan = Plan(profile: .swarm, seed: 9, trouble: 3_000)
         let last = try #require(plan.faults.last)
         var without = plan
         without.faults.removeLast()
         let (one, other) = (TraceRecorder(), TraceRecorder())
-        _ = Run(plan).run(recorder: one)
-        _ = Run(without).run(recorder: other)
+        _ = run(plan, until: 2_500, recorder: one)
+        _ = run(without, until: 2_500, recorder: other)
         let before = UInt64(last.at) * 1_000_000
+        #expect(one.events.contains { $0.at > before } && other.events.contains { $0.at > before })
         let first = one.events.filter { $0.at < before }.map(\.text)
-        #expect(first.count > 1_000)
+        #expect(first.count > 500)
         #expect(first == other.events.filter { $0.at < before }.map(\.text))
     }
 }

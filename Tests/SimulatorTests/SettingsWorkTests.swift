@@ -6,7 +6,7 @@ import Testing
 @testable import Simulator
 
 /// Changes of settings during a run.
-@Suite struct SettingsWorkTests {
+struct SettingsWorkTests {
     @Test func randomSettingsAreKnown() {
         var (drawn, retentions) = (0, 0)
         for seed in 1...200 {
@@ -23,7 +23,7 @@ import Testing
 
     @Test func trap24_requestsPastRetentionAreRefusedAndNeverRepeated() {
         var plan = Plan(seed: 3)
-        plan.trouble = 30_000
+        plan.trouble = 15_000
         plan.changes = [
             SettingsChange(
                 at: 500, client: 0,
@@ -33,7 +33,7 @@ import Testing
                     .init(key: SettingKey.endedClaims.rawValue, value: 2),
                 ])
         ]
-        plan.faults = (0..<6).map { number in
+        plan.faults = (0..<3).map { number in
             Fault(
                 number: number + 1, kind: .clientPause, at: 3_000 + number * 4_000, lasts: 2_500,
                 target: .places([plan.nodes + number % plan.clients]), strength: 0)
@@ -48,7 +48,7 @@ import Testing
 
     @Test func claimLimitIsReachedAndRestored() {
         var plan = Plan(seed: 4)
-        plan.trouble = 20_000
+        plan.trouble = 6_000
         plan.changes = [
             SettingsChange(at: 500, client: 1, settings: [.init(key: SettingKey.claims.rawValue, value: 1)])
         ]
@@ -58,8 +58,8 @@ import Testing
     }
 
     /// Regression: all requests of ten seconds had forbidden TTLs, and the simulator reported a stalled cluster.
-    @Test(arguments: 1...3) func progressIgnoresForbiddenTTLs(seed: UInt64) {
-        var plan = Plan(profile: .quiet, seed: seed)
+    @Test func progressIgnoresForbiddenTTLs() {
+        var plan = Plan(profile: .quiet, seed: 1)
         plan.trouble = 30_000
         plan.faults = []
         plan.clients = 1

@@ -2,7 +2,7 @@ import Simulator
 import Testing
 
 /// A plan fails here if it contains certain faults or processes.
-@Suite struct ShrinkerTests {
+struct ShrinkerTests {
     var plan: Plan {
         var plan = Plan(seed: 11)
         plan.profile = .swarm

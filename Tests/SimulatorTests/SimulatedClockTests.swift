@@ -3,7 +3,7 @@ import Testing
 
 @testable import Simulator
 
-@Suite struct SimulatedClockTests {
+struct SimulatedClockTests {
     @Test func clockFollowsItsRateAndNeverGoesBack() {
         var clock = SimulatedClock(rate: 10_000, initialReading: 5)
         #expect(clock.reading(at: 1_000_000_000).monotonic == MonotonicTime(1_010_000_005))

@@ -5,7 +5,7 @@ import Simulator
 import Testing
 
 /// The effects of crashes and faults on the simulated disk.
-@Suite struct SimulatedDiskTests {
+struct SimulatedDiskTests {
     private func bytes(_ count: Int, _ value: UInt8 = 7) -> [UInt8] { [UInt8](repeating: value, count: count) }
 
     private func written(_ disk: inout SimulatedDisk, _ content: [UInt8]) throws {

@@ -7,7 +7,7 @@ import Testing
 @testable import Simulator
 
 /// Disks that are slow, stall or end the process, and the effect on the node.
-@Suite struct SlowDiskTests {
+struct SlowDiskTests {
     private func world(_ seed: UInt64, _ plan: (inout Plan) -> Void = { _ in }) -> (World, SimulatedNode) {
         var drawn = Plan(seed: seed)
         plan(&drawn)

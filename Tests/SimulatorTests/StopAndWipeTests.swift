@@ -4,7 +4,7 @@ import Testing
 
 @testable import Simulator
 
-@Suite struct StopAndWipeTests {
+struct StopAndWipeTests {
     private func leads(_ world: World) -> SimulatedNode? { world.nodes.first { $0.replica?.isLeader == true } }
 
     @Test func idleNodeStopsAgain() {

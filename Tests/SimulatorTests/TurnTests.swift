@@ -4,7 +4,7 @@ import Testing
 @testable import Simulator
 
 /// The turns of processes, and the effect of healing on scheduled turns.
-@Suite struct TurnTests {
+struct TurnTests {
     /// A process that counts its turns, and optionally pauses in each.
     private final class Counting: SimulatedProcess {
         var begun = 0

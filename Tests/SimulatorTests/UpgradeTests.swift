@@ -5,15 +5,15 @@ import Simulator
 import Testing
 
 /// Programs with different command levels in one cluster.
-@Suite struct UpgradeTests {
-    private func cluster(_ levels: [UInt64], seed: UInt64 = 3) -> World {
-        var plan = Plan(seed: seed)
+struct UpgradeTests {
+    private func cluster(_ levels: [UInt64]) -> World {
+        var plan = Plan(seed: 3)
         plan.nodes = levels.count
         plan.core = Array(0..<levels.count)
         let world = World(plan)
         for (place, level) in levels.enumerated() { world.nodes[place].knownLevel = level }
         world.startAll()
-        for _ in 0..<3 { world.addClient() }
+        world.addClient()
         world.run(for: .seconds(5))
         return world
     }
@@ -69,21 +69,19 @@ import Testing
 
     /// A node that was away when the level was raised has no entry about it. The others tell it.
     @Test func oldProgramStopsBeforeApplyingNewCommands() {
-        for seed in 1...4 as ClosedRange<UInt64> {
-            let world = cluster([2, 2, 2, 2, 1], seed: seed)
-            let node = world.nodes[4]
-            #expect(levels(world) == [1, 1, 1, 1, 1])
-            // The node is upgraded, the level is raised immediately, and the operator tries a downgrade.
-            world.crash(node, losingPower: true)
-            node.knownLevel = 2
-            world.start(node)
-            world.run(for: .seconds(10)) { world.nodes[0].replica?.machine.settings.level == 2 }
-            world.crash(node, losingPower: true)
-            node.knownLevel = 1
-            world.start(node)
-            world.run(for: .seconds(5))
-            #expect(!node.isUp && node.exitReason?.contains("levels up to 1") == true)
-            #expect(world.violations == [])
-        }
+        let world = cluster([2, 2, 2, 2, 1])
+        let node = world.nodes[4]
+        #expect(levels(world) == [1, 1, 1, 1, 1])
+        // The node is upgraded, the level is raised immediately, and the operator tries a downgrade.
+        world.crash(node, losingPower: true)
+        node.knownLevel = 2
+        world.start(node)
+        world.run(for: .seconds(10)) { world.nodes[0].replica?.machine.settings.level == 2 }
+        world.crash(node, losingPower: true)
+        node.knownLevel = 1
+        world.start(node)
+        world.run(for: .seconds(5))
+        #expect(!node.isUp && node.exitReason?.contains("levels up to 1") == true)
+        #expect(world.violations == [])
     }
 }

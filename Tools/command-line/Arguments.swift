@@ -5,6 +5,8 @@ package struct Arguments: Sendable {
     /// Positional arguments. The command's own name is among them until the command has been found.
     package internal(set) var positionals: [String] = []
     private var values: [String: String] = [:]
+    /// All values of repeatable flags.
+    private var repeatedValues: [String: [String]] = [:]
     private var switches: Set<String> = []
     /// The command after `--`, for a command that runs another one. It may not be valid UTF-8.
     package private(set) var commandLine: [[UInt8]] = []
@@ -70,11 +72,14 @@ package struct Arguments: Sendable {
         guard word.hasPrefix("--"), let flag = flags.first(where: { $0.name == name }) else {
             throw .unknownFlag(String(parts[0]), suggestions)
         }
-        guard values[name] == nil, !switches.contains(name) else {
+        guard values[name] == nil || flag.isRepeatable, !switches.contains(name) else {
             throw CommandError(.usage, "--\(name) is given twice")
         }
         flagOrder.append(name)
-        defer { if name == Self.binaryFlag { binaryValueIndex = rest.startIndex - 1 } }
+        defer {
+            if name == Self.binaryFlag { binaryValueIndex = rest.startIndex - 1 }
+            if flag.isRepeatable, let value = values[name] { repeatedValues[name, default: []].append(value) }
+        }
         guard let placeholder = flag.placeholder else {
             guard parts.count == 1 else { throw CommandError(.usage, "--\(name) takes no value") }
             switches.insert(name)
@@ -108,6 +113,9 @@ package struct Arguments: Sendable {
 
     /// A flag's value; nil if the flag was not given.
     package func text(_ name: String) -> String? { values[name] }
+
+    /// The values of a repeatable flag, in their order.
+    package func texts(_ name: String) -> [String] { repeatedValues[name] ?? [] }
 
     /// A flag's value as its original bytes, which may not be valid UTF-8; nil if the flag was not given.
     package func bytes(_ name: String) -> [UInt8]? { rawValues[name] ?? values[name].map { Array($0.utf8) } }

@@ -8,6 +8,13 @@ package struct Flag: Sendable {
     package let help: String
     /// The possible values, for shell completion; empty if any value is allowed.
     package let choices: [String]
+    /// Whether the flag can be given several times.
+    package private(set) var isRepeatable = false
+
+    /// A flag with a value that can be given several times.
+    package static func repeated(_ name: String, _ placeholder: String, _ help: String) -> Flag {
+        Flag(name: name, placeholder: placeholder, help: help, choices: [], isRepeatable: true)
+    }
 
     /// A flag with a value.
     package static func value(

@@ -24,14 +24,15 @@ import Leasehold
             case ("cron", let file?): try await CronJob(client: client(), file: FencedFile(path: file)).run()
             case ("partitions", let folder?): try await PartitionConsumer(client: client(), directory: folder).run()
             case ("service", nil): try await ServiceMember(client: client()).run()
-            case ("upgrade", nil): try await Upgrade(client: client()).run()
+            case ("upgrade", nil): return try await Upgrade(client: client()).run()
             case ("ledger", let file?): try await LedgerWriter(client: client(), file: FencedFile(path: file)).run()
-            case ("paused-writer", let file?): try PausedWriter(file: file).run()
-            case ("--help", _), ("-h", _): FileHandle.standardOutput.write(Data((usage + "\n").utf8))
+            case ("paused-writer", let file?): return try PausedWriter(file: file).run()
+            case ("--help", _), ("-h", _): return FileHandle.standardOutput.write(Data((usage + "\n").utf8))
             default:
                 FileHandle.standardError.write(Data((usage + "\n").utf8))
                 exit(64)
             }
+            report("has stopped")
         } catch LeaseholdError.notDone(.stopped) {
             report("has stopped")
         } catch {

@@ -46,15 +46,13 @@ struct PartitionConsumer {
     private func balance() async throws {
         while true {
             try await Task.sleep(for: .seconds(1))
-            do throws(LeaseholdError) { try await chooseSuccessor() } catch {
-                // After an outage, the next check succeeds.
-                if error == .notDone(.stopped) { throw error }
-            }
+            // After an outage, the next check succeeds.
+            do { try await chooseSuccessor() } catch let error as LeaseholdError where error.isTransient {}
         }
     }
 
     /// Selects one partition for the instance with the fewest, if that has at least two fewer than this one.
-    private func chooseSuccessor() async throws(LeaseholdError) {
+    private func chooseSuccessor() async throws {
         let leases = try await client.list(prefix: "examples/partition-").leases
         var counts: [String: Int] = [:]
         for lease in leases { counts[lease.holders.first?.label ?? "", default: 0] += 1 }

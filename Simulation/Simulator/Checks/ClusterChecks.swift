@@ -16,8 +16,9 @@ final class ClusterChecks {
     let claims: ClaimLedger
     private(set) var watchLedger = WatchLedger()
     private(set) var health: MajorityHealth
-    var snapshots = SnapshotLedger()
+    var snapshots: SnapshotLedger
     private(set) var memberships: MembershipLedger
+    var audit: AuditLedger
     /// True if every node is a member for the whole run.
     let hasFixedMembership: Bool
     private var logClocks: LogClockCheck
@@ -55,7 +56,9 @@ final class ClusterChecks {
         nodeCount = plan.nodes
         logTable = LogTable(nodeCount: plan.nodes)
         nodeHistories = NodeHistoryCheck(nodeCount: plan.nodes, founderCount: plan.founders)
+        snapshots = SnapshotLedger(nodeCount: plan.nodes)
         memberships = MembershipLedger(nodeCount: plan.nodes)
+        audit = AuditLedger(nodeCount: plan.nodes)
         hasFixedMembership = plan.members == nil && plan.founders == nil
         claims = ClaimLedger()
         health = MajorityHealth(nodeCount: plan.nodes)
@@ -117,6 +120,10 @@ final class ClusterChecks {
         let log = replica.raft.log
         for broken in replica.violations() { world.violate(0, by: node.label, broken, "") }
         let facts = NodeObservation(of: node, replica)
+        if facts.term >= SimulatedNode.forgedTerm {
+            world.violate(
+                30, by: node.label, "is in term \(facts.term)", "only a node that was removed has sent such a term")
+        }
         let before = nodeHistories.lastObservation(of: node.processIndex)
         nodeHistories.checkTurn(facts, node.label, &world.findings)
         leadershipTransfers.check(
@@ -138,7 +145,9 @@ final class ClusterChecks {
                 ElectionCheck.check(facts.term, votes: votes.count, of: votes.of, by: node.label, &world.findings)
             }
         }
-        if let snapshot = replica.journal.snapshot { snapshots.checkInstalled(snapshot, node.label, &world.findings) }
+        if let snapshot = replica.journal.snapshot?.id {
+            snapshots.checkInstalled(snapshot, of: node.processIndex, node.label, &world.findings)
+        }
         watchLedger.recordCompaction(through: replica.oldestWatchPosition)
         let isNew = before.startCount != facts.startCount
         if facts.isLeader, facts.commitIndex > (isNew ? .zero : before.commitIndex) {
@@ -208,6 +217,10 @@ final class ClusterChecks {
                 world.exclusion.recordRevocation(of: tenure.token, leaseName: tenure.name)
             }
             claims.revokedNow.removeAll()
+            if claims.bearerTokens.hasChanged {
+                claims.bearerTokens.hasChanged = false
+                world.bearerTokenClient?.handleTokenChange(world)
+            }
             commitLedger.setExpectedDigest(claims.digest, at: index)
         }
     }
@@ -309,8 +322,9 @@ final class ClusterChecks {
 extension SimulatedNode {
     /// True if the node reports that the entry is durable on its disk.
     fileprivate func reportsDurable(_ index: LogIndex, _ term: Term) -> Bool {
-        guard let durable = running?.replica.raft.durableIndex, durable >= index else { return false }
-        guard let log = running?.replica.raft.log else { return false }
-        return index < log.compactedPosition.index || log.term(at: index) == term
+        running?.inPlace {
+            $0.raft.durableIndex >= index
+                && (index < $0.raft.log.compactedPosition.index || $0.raft.log.term(at: index) == term)
+        } ?? false
     }
 }

@@ -71,7 +71,7 @@ struct DurabilityCheck {
                 return
             }
             comparedCount += 1
-            let image = DurableImage(of: node, world.plan)
+            let image = node.durableImage(world.plan)
             Self.checkAcknowledgement(
                 of: match, held, in: term, image.term,
                 image.holds(match, held) ? held : image.term(at: match),
@@ -112,7 +112,7 @@ struct DurabilityCheck {
 
     private mutating func checkVote(of node: SimulatedNode, _ term: Term, for candidate: NodeID, _ world: World) {
         comparedCount += 1
-        let image = DurableImage(of: node, world.plan)
+        let image = node.durableImage(world.plan)
         recordVote(
             node.id, term, candidate, diskState: HardState(term: image.term, votedFor: image.votedFor), image.failure,
             node.label, &world.findings)

@@ -70,3 +70,16 @@ struct DurableImage: JournalVisitor {
 
     mutating func visitCommitIndex(_ index: LogIndex) {}
 }
+
+extension SimulatedNode {
+    /// What the node would recover now. The disk is recovered again only if it may have changed since the last time:
+    /// before an election is decided, several checks need the same vote.
+    func durableImage(_ plan: Plan) -> DurableImage {
+        if imageAtDeletion == nil, let recoveredImage, recoveredImage.version == diskVersion {
+            return recoveredImage.image
+        }
+        let image = DurableImage(of: self, plan)
+        if imageAtDeletion == nil { recoveredImage = (diskVersion, image) }
+        return image
+    }
+}

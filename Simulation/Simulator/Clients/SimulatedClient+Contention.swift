@@ -105,7 +105,9 @@ extension SimulatedClient {
             return true
         }
         guard draw < UInt64(line.administrations) else { return false }
-        let alive = world.checks.claims.activeClaims.map { ClaimReference(id: $0.tenure.claim, name: $0.name) }
+        // The history does not contain the intruder's leases.
+        let alive = world.checks.claims.activeClaims.filter { $0.tenure.principal != Intruder.principal }
+            .map { ClaimReference(id: $0.tenure.claim, name: $0.name) }
         let known = alive.isEmpty || random.chance(1, in: 8) ? endedClaims : alive
         guard !known.isEmpty else { return false }
         var claim = known[Int(random.below(UInt64(known.count)))]

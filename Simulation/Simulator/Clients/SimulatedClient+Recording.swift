@@ -30,10 +30,11 @@ extension SimulatedClient {
 
     /// Request IDs are assigned when a request is first sent.
     func recordRequestIDs(_ world: World) {
-        for call in callsInFlight {
-            guard let number = call.historyIndex, let request = core?.mutate({ $0.requestID(of: call.handle) }) else {
-                continue
-            }
+        for index in callsInFlight.indices {
+            let handle = callsInFlight[index].handle
+            guard let number = callsInFlight[index].historyIndex,
+                let request = core?.mutate({ $0.requestID(of: handle) })
+            else { continue }
             world.history.setRequestID(of: number, request)
         }
     }
@@ -56,9 +57,9 @@ extension SimulatedClient {
         case .done(.outcome(let outcome)): written = .done(.outcome(outcome))
         case .done(.lease(let answer)): written = .done(.lease(answer))
         case .done(.page(let answer)): written = .done(.page(answer))
-        case .done(.token), .done(.history), .done(.queue), .done(.status), .done(.settings),
-            .done(.leadershipTransferred),
-            .done(.members), .done(.snapshot):
+        case .done(.token), .done(.history), .done(.queue), .done(.status), .done(.settings), .done(.rights),
+            .done(.bearerTokens), .done(.callerStatus), .done(.leadershipTransferred), .done(.members),
+            .done(.snapshot):
             return
         }
         guard let number = call.historyIndex else { return }

@@ -100,8 +100,8 @@ extension SimulatedClient {
                     prefix: name, after: "", limit: 100, stale: false, timeout: RecoveryProbe.requestTimeout, now: now)
             }
         case .renew:
-            let items = [Renewal(claimID: claim.claim, name: claim.name)]
-            handle = submitRecorded(.renew(items), .renew([claim.claim]), world) { core throws(SubmissionError) in
+            let items = [Renewal(claimID: claim.id, name: claim.name)]
+            handle = submitRecorded(.renew(items), .renew([claim.id]), world) { core throws(SubmissionError) in
                 try core.renew(items, timeout: RecoveryProbe.requestTimeout, now: now)
             }
         case .release:
@@ -165,7 +165,7 @@ extension SimulatedClient {
             if case .holding = acquired.status { return true }
             return false
         case (.readFirst, .lease(let answer)), (.get, .lease(let answer)):
-            return answer.lease.holders.map(\.claimID) == (errand.heldClaim.map { [$0.claim] } ?? [])
+            return answer.lease.holders.map(\.claimID) == (errand.heldClaim.map { [$0.id] } ?? [])
         case (.list, .page(let answer)):
             return answer.page.leases.map(\.name) == (errand.heldClaim == nil ? [] : [errand.name])
         case (.renew, .renewed(let range)):

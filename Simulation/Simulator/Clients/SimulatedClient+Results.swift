@@ -12,6 +12,10 @@ extension SimulatedClient {
         let call = callsInFlight.remove(at: position)
         world.record(.client, self.processIndex, value: 0) { "\(call.description): \(Self.describe(result))" }
         recordResult(result, of: call, world)
+        recordRights(learnedFrom: result, of: call, world)
+        if case .rightsChange(let change, let asked, let isRestore) = call.purpose {
+            handleRightsResult(change, asked: asked, isRestore: isRestore, result, world)
+        }
         if case .acquire(let name) = call.purpose, let request = requestID(of: call, world) {
             recentAcquires.append((request, name))
             if recentAcquires.count > 6 { recentAcquires.removeFirst() }
@@ -79,7 +83,7 @@ extension SimulatedClient {
         guard case .acquire(let name) = call.purpose else { return }
         let reference = ClaimReference(id: acquired.claim, name: name)
         // A claim may be found again after it was considered lost.
-        endedClaims.removeAll { $0.claim == acquired.claim }
+        endedClaims.removeAll { $0.id == acquired.claim }
         // The caller reads the clock itself, like the SDK's user.
         let now = steadyNow(world)
         if acquired.lease != nil, let core {
@@ -122,7 +126,7 @@ extension SimulatedClient {
         guard case .renew(let claims) = call.purpose, let renewals = core?.renewedClaims[range] else { return }
         let now = steadyNow(world)
         for (claim, renewal) in zip(claims, renewals) {
-            guard let position = manualClaims.firstIndex(where: { $0.claim.claim == claim }) else { continue }
+            guard let position = manualClaims.firstIndex(where: { $0.claim.id == claim }) else { continue }
             switch renewal.status {
             // A claim that an administrator has ended is valid until its end.
             case .holding, .ending:

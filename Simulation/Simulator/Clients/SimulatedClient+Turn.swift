@@ -1,5 +1,6 @@
 import LeaseholdBase
 import LeaseholdClientCore
+import LeaseholdWire
 
 /// A client's turns follow the SDK's event loop: it collects input, reads the clock, passes the input to the core and
 /// carries out the effects. The loop may stall after the clock reading and before it sends. Work under leases continues
@@ -24,8 +25,8 @@ extension SimulatedClient {
     }
 
     func startTurn(_ world: World) {
-        turn.inputs = inbox
-        inbox.removeAll(keepingCapacity: true)
+        // The two arrays take turns, so that both keep their memory.
+        swap(&inbox, &turn.inputs)
         turn.now = reading(at: world.now).monotonic
         let stumble = world.randomStallPoint(of: self, among: 2)
         turn.stallPoint = stumble == 0 ? .afterReading : stumble == 1 ? .beforeSending : .none
@@ -56,7 +57,7 @@ extension SimulatedClient {
         tenuresWithProgress.removeAll(keepingCapacity: true)
         beginStop(world, now)
         for input in turn.inputs { handleInput(input, world, now) }
-        turn.inputs = []
+        turn.inputs.removeAll(keepingCapacity: true)
         core?.tick(now: now)
         processEffects(world, now)
         performWork(world, now)
@@ -89,7 +90,7 @@ extension SimulatedClient {
             }
             let endpoint = dials.remove(at: position).endpoint
             connections.append((connection, endpoint, []))
-            core?.connected(endpoint, connection, now: now)
+            core?.connected(endpoint, connection, credential: bearerToken(world).map { .bearerToken($0) }, now: now)
         case .dialFailed(let tag):
             guard let position = dials.firstIndex(where: { $0.tag == tag }) else { return }
             core?.dialFailed(dials.remove(at: position).endpoint, now: now)

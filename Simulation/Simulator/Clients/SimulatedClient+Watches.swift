@@ -1,3 +1,4 @@
+import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdWire
@@ -37,7 +38,22 @@ extension SimulatedClient {
             for event in core?.watchedEvents[range] ?? [] {
                 watches[index].check.checkEvent(event, world.checks.watchLedger, by: label, &world.findings)
             }
-        case .refused(let error): world.violate(19, by: label, "cannot watch: \(error)", "the name is valid")
+        case .refused(let error):
+            if error.code == "denied", world.plan.identities?.rightsInterval != nil { return retryWatch(index, world) }
+            world.violate(19, by: label, "cannot watch: \(error)", "the name is valid")
+        }
+    }
+
+    /// Resumes a watch that was denied, until the client has the right to it.
+    private func retryWatch(_ index: Int, _ world: World) {
+        watches[index].handle = nil
+        let life = startCount
+        world.schedule(after: .milliseconds(500)) { [unowned self, unowned world] in
+            guard isUp, self.startCount == life, !isStopping, watches[index].handle == nil else { return }
+            let watcher = watches[index].check
+            watches[index].handle = try? core?.watch(
+                watcher.scope, after: watcher.position, now: steadyNow(world))
+            world.scheduleTurn(self)
         }
     }
 

@@ -21,6 +21,8 @@ extension SimulatedClient {
         guard acceptsNewWork, !isStopping, now >= nextOperationAt else { return }
         changeSettings(world, now)
         changeMembers(world, now)
+        changeRights(world, now)
+        changeBearerTokens(world, now)
         operationCount += 1
         if randomSource(.save, operationCount).startsSnapshotSave { beginSnapshotSave(world) }
         reseed(.operation, operationCount)
@@ -54,9 +56,9 @@ extension SimulatedClient {
         guard !late.isEmpty else { return }
         lateRenewals.removeAll { $0.at <= now }
         guard acceptsNewWork, callsInFlight.count < 8 else { return }
-        let items = late.map { Renewal(claimID: $0.claim.claim, name: $0.claim.name) }
+        let items = late.map { Renewal(claimID: $0.claim.id, name: $0.claim.name) }
         let timeout = randomTimeout()
-        submitRecorded(.renew(items), .renew(items.map(\.claim)), world) { core throws(SubmissionError) in
+        submitRecorded(.renew(items), .renew(items.map(\.claimID)), world) { core throws(SubmissionError) in
             try core.renew(items, timeout: timeout, now: now)
         }
     }
@@ -205,10 +207,10 @@ extension SimulatedClient {
     /// Renews the client's claims, together with ended and unknown ones.
     private func renewManualClaims(_ world: World, _ now: MonotonicTime) {
         var items = manualClaims.map {
-            Renewal(claimID: $0.claim.claim, name: random.chance(1, in: 4) ? "" : $0.claim.name)
+            Renewal(claimID: $0.claim.id, name: random.chance(1, in: 4) ? "" : $0.claim.name)
         }
         for claim in endedClaims where random.chance(1, in: 4) {
-            items.append(Renewal(claimID: claim.claim, name: claim.name))
+            items.append(Renewal(claimID: claim.id, name: claim.name))
         }
         if random.chance(1, in: 8) {
             // Higher than any log index. A lower ID might belong to a real claim.
@@ -216,7 +218,7 @@ extension SimulatedClient {
         }
         guard !items.isEmpty else { return acquire(randomName(), isKept: false, world, now) }
         let timeout = randomTimeout()
-        submitRecorded(.renew(items), .renew(items.map(\.claim)), world) { core throws(SubmissionError) in
+        submitRecorded(.renew(items), .renew(items.map(\.claimID)), world) { core throws(SubmissionError) in
             try core.renew(items, timeout: timeout, now: now)
         }
     }
@@ -226,7 +228,7 @@ extension SimulatedClient {
         guard var claim = endedClaims.last else { return acquire(randomName(), isKept: true, world, now) }
         if random.chance(1, in: 4) { claim.name = randomName() }
         // A client does not resume a registration that it has released.
-        lapsedRegistrations.removeAll { $0.claim == claim.claim }
+        lapsedRegistrations.removeAll { $0.claim == claim.id }
         let timeout = randomTimeout()
         submitRecorded(.release(claim), .other, world) { core throws(SubmissionError) in
             try core.release(claim, timeout: timeout, now: now)

@@ -60,6 +60,7 @@ public final class SimulatedClient: SimulatedProcess {
         case settingsChange
         case membershipChange
         case settingsRestore
+        case rightsChange(RightsChange, asked: UInt64, isRestore: Bool)
         case release(ClaimID, isAwaited: Bool)
         case transfer(ClaimID)
         case other
@@ -114,6 +115,12 @@ public final class SimulatedClient: SimulatedProcess {
     var settingsChangesMade = 0
     /// Planned membership changes that were requested, over all restarts.
     var memberChangesMade = 0
+    /// Number of requested changes of rights, over all restarts, and when the next one is due.
+    var rightsChangesMade: UInt64 = 0
+    var nextRightsChangeAt = MonotonicTime.zero
+    /// The same for bearer tokens.
+    var bearerTokenChangesMade: UInt64 = 0
+    var nextBearerTokenChangeAt = MonotonicTime.zero
     /// True once the default settings are restored.
     var hasRestoredSettings = false
     /// Number of prefixes whose quota was removed at the end.
@@ -191,6 +198,8 @@ public final class SimulatedClient: SimulatedProcess {
         let (instance, seed) = (ClientInstance(max(1, seeds.next())), seeds.next())
         // Some clients have few request slots.
         if seeds.chance(1, in: 2) { configuration.maxConcurrentRequests = Self.minConcurrentRequests }
+        // Like clients with TLS.
+        configuration.keepsSpareConnection = seeds.chance(1, in: 2)
         core = ClientCore(configuration: configuration, instance: instance, seed: seed, now: now)
         tenureManager = TenureRegistry()
         tenureOutcomes = TenureOutcomes()
@@ -240,6 +249,8 @@ public final class SimulatedClient: SimulatedProcess {
         case transfer
         case administration
         case period
+        case rights
+        case bearerTokens
     }
 
     func randomSource(_ strand: RandomStream, _ count: UInt64) -> RandomSource {

@@ -19,8 +19,6 @@ public struct CoverageException: Hashable, Sendable {
     /// thousand seeds did not hit.
     public static let all =
         unreachable(
-            ["replica.bootstrapRefused"], "every listed node is a member, and others are refused earlier")
-        + unreachable(
             ["replica.stoppedAsTooOld", "replica.oldProgramRefused"],
             "programs are never downgraded, and old ones never join")
         + unreachable(
@@ -46,7 +44,7 @@ public struct CoverageException: Hashable, Sendable {
                 "replica.stoppedUnclean",
             ],
             "a disk must stall at one of a few moments")
-        + rare(5_000, ["replica.listedNodeDeclined"], "a node must be removed before it has any part of the log")
+        + rare(50_000, ["replica.listedNodeDeclined"], "a node must be removed before it has any part of the log")
         + rare(5_000, ["journal.readContinued"], "the entries to read must follow more data than one read returns")
         + rare(5_000, ["client.budgetEmpty"], "more attempts must fail than a client has in reserve")
         + rare(

@@ -16,7 +16,7 @@ struct PendingWrite: Hashable, Sendable {
             contents.append(contentsOf: bytes)
             return
         }
-        if contents.count < end { contents.append(contentsOf: repeatElement(0, count: end - contents.count)) }
+        if contents.count < end { contents.append(contentsOf: [UInt8](repeating: 0, count: end - contents.count)) }
         contents.replaceSubrange(offset..<end, with: bytes)
     }
 

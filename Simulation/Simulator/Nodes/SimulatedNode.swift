@@ -9,7 +9,13 @@ public final class SimulatedNode: SimulatedProcess {
     /// The node ID.
     public let id: NodeID
     /// The data directory.
-    public internal(set) var disk: SimulatedDisk
+    public internal(set) var disk: SimulatedDisk {
+        didSet { diskVersion &+= 1 }
+    }
+    /// Changes whenever the disk may have changed.
+    private(set) var diskVersion: UInt64 = 0
+    /// The last result of ``durableImage(_:)``, and the version of the disk that it belongs to.
+    var recoveredImage: (version: UInt64, image: DurableImage)?
     /// The replica while the process runs.
     public var replica: Replica? { running?.replica }
     /// The replica for access in place.
@@ -40,10 +46,16 @@ public final class SimulatedNode: SimulatedProcess {
     var relocationCount = 0
     /// Received bytes that are not consumed, by connection.
     private var unread: [Unread] = []
+    /// The input of the current turn. It takes turns with `inbox`, so that both keep their memory.
+    private var inputs: [ProcessInput] = []
     var driver = NodeDriver()
     /// Time of the last completed sync and of the latest turn, on the node's clock.
     var syncedAt = MonotonicTime.never
     private var turnStartedAt = MonotonicTime.zero
+    /// The verified principals of open connections, if rights change.
+    private var callers: [(connection: ConnectionID, principal: Principal)] = []
+    /// The bearer tokens of open connections, if the node knew them when they arrived.
+    private var bearerTokens: [(connection: ConnectionID, token: BearerTokenID)] = []
 
     private struct Unread {
         var connection: ConnectionID
@@ -77,6 +89,8 @@ public final class SimulatedNode: SimulatedProcess {
 
     func start(in world: World) {
         unread = []
+        callers = []
+        bearerTokens = []
         exitReason = nil
         isStopRequested = false
         isDirectoryReplaced = false
@@ -93,6 +107,7 @@ public final class SimulatedNode: SimulatedProcess {
             knownLevel = startCount > 1 ? max(knownLevel, level) : max(1, level - 1)
         }
         configuration.knownLevel = knownLevel
+        configuration.auditPosition = world.checks.audit.end(ofFile: processIndex)
         configuration.joinsExistingCluster =
             processIndex >= world.plan.founders ?? world.plan.nodes && world.plan.listsAll != true
         world.plan.snapshots?.apply(to: &configuration)
@@ -170,8 +185,8 @@ public final class SimulatedNode: SimulatedProcess {
     // MARK: Turns
 
     override func beginTurn(_ world: World) {
-        let inputs = inbox
-        inbox.removeAll(keepingCapacity: true)
+        inputs.removeAll(keepingCapacity: true)
+        swap(&inbox, &inputs)
         // Read the clock after the bytes arrived, so that a timestamp is never older than its input.
         let now = reading(at: world.now)
         turnStartedAt = now.monotonic
@@ -206,17 +221,17 @@ public final class SimulatedNode: SimulatedProcess {
             completeOnLoop(effect, world)
             guard isUp else { return }
         }
-        while let effects = running?.replica.effects, driver.nextEffect < effects.count {
+        while let effect = nextEffect {
             if driver.stallBefore == driver.nextEffect {
                 driver.stallBefore = nil
                 return world.stall(self, for: world.randomStallDuration(of: self))
             }
-            let effect = effects[driver.nextEffect]
             driver.nextEffect += 1
             perform(effect, world)
             guard isUp, driver.blockingEffect == nil else { return }
         }
         running?.replica.clearEffects()
+        writeAuditLines(world)
         if exitReason == nil, !driver.completions.isEmpty {
             // Read the clock again, because a sync may have blocked the loop.
             let now = reading(at: world.now)
@@ -224,15 +239,25 @@ public final class SimulatedNode: SimulatedProcess {
             return endTurn(now, world)
         }
         sendPackets(world)
+        checkCallers(world)
+        checkBearerTokens(world)
+        disturbMembers(world)
         isInTurn = false
         if exitReason != nil { world.crash(self, losingPower: false) }
     }
 
+    /// The next effect of the turn. Keeps no reference to the replica's effects, which would be copied when they are
+    /// cleared.
+    private var nextEffect: ReplicaEffect? {
+        running?.inPlace { driver.nextEffect < $0.effects.count ? $0.effects[driver.nextEffect] : nil } ?? nil
+    }
+
     private func handleInput(_ input: ProcessInput, _ now: TimeReading, _ world: World) {
         switch input {
-        case .accepted(let connection, let kind):
+        case .accepted(let connection, let kind, let principal):
             unread.append(Unread(connection: connection, bytes: []))
-            running?.replica.accepted(connection, on: kind, now: now)
+            if world.plan.identities?.rightsInterval != nil { callers.append((connection, principal)) }
+            running?.replica.accepted(connection, on: kind, as: principal, now: now)
         case .dialed(let tag, let connection, let address):
             unread.append(Unread(connection: connection, bytes: []))
             running?.replica.dialed(NodeID(tag), connection, at: address, now: now)
@@ -243,6 +268,8 @@ public final class SimulatedNode: SimulatedProcess {
             running?.replica.setBackpressure(on: connection, isHeldBack)
         case .closed(let connection):
             unread.removeAll { $0.connection == connection }
+            callers.removeAll { $0.connection == connection }
+            bearerTokens.removeAll { $0.connection == connection }
             running?.replica.closed(connection, now: now)
         case .stopRequested:
             isListening = false
@@ -272,6 +299,7 @@ public final class SimulatedNode: SimulatedProcess {
     }
 
     private func deliverCompletions(_ now: TimeReading) {
+        guard !driver.completions.isEmpty else { return }
         for (completion, read) in driver.completions {
             if let read {
                 unsafe running?.replica.diskRead(completion, bytes: read.span.bytes, now: now)
@@ -287,13 +315,29 @@ public final class SimulatedNode: SimulatedProcess {
     private func perform(_ effect: ReplicaEffect, _ world: World) {
         switch effect {
         case .send(let connection, let range):
-            let bytes = running.map { Array($0.replica.outgoing[range]) } ?? []
+            // An array made of the whole range would share its memory, which the replica could then not reuse.
+            var bytes: [UInt8] = []
+            running?.inPlace { bytes.append(contentsOf: $0.outgoing[range]) }
             world.durability.checkSentBytes(bytes, from: self, world)
             driver.enqueue(bytes, for: connection)
         case .close(let connection):
             if let bytes = driver.dequeue(for: connection) { world.send(from: processIndex, connection, bytes) }
             unread.removeAll { $0.connection == connection }
+            callers.removeAll { $0.connection == connection }
+            bearerTokens.removeAll { $0.connection == connection }
             world.close(from: processIndex, connection)
+        case .hashBearerToken(let connection, let range):
+            // A secret of 32 bytes is its own hash.
+            var secret: [UInt8] = []
+            running?.inPlace { secret.append(contentsOf: $0.outgoing[range]) }
+            if let hash = unsafe BearerTokenHash(secret.span.bytes) {
+                running?.replica.bearerTokenHashed(connection, hash)
+                let token = running?.inPlace { $0.machine.bearerTokens.token(withHash: hash)?.id }
+                // The client may have closed the connection in the same turn.
+                let isOpen = unread.contains { $0.connection == connection }
+                if isOpen, let token = token ?? nil { bearerTokens.append((connection, token)) }
+            }
+        case .logRefusal: break
         case .dial(let node, let address): world.dial(from: self, tag: node.rawValue, address: address)
         case .disk(let effect): submit(effect, world)
         case .log(let line): world.recordLogLine(self, line)
@@ -303,8 +347,33 @@ public final class SimulatedNode: SimulatedProcess {
         }
     }
 
+    /// A node that has applied a block keeps no connection of that principal (property 32).
+    private func checkCallers(_ world: World) {
+        guard !callers.isEmpty, let running else { return }
+        let callers = callers
+        let blocked = running.inPlace { replica in
+            replica.machine.rights.areRestricted
+                ? callers.first { unsafe replica.machine.rights.isBlocked($0.principal.bytes.span.bytes) } : nil
+        }
+        guard let blocked else { return }
+        world.violate(
+            32, by: label, "keeps a connection of \(blocked.principal)", "it has applied the block of that principal")
+    }
+
+    /// A node that has applied the revocation of a bearer token keeps no connection of its clients (property 32).
+    private func checkBearerTokens(_ world: World) {
+        guard !bearerTokens.isEmpty, let running else { return }
+        let known = bearerTokens
+        let revoked = running.inPlace { replica in known.first { replica.machine.bearerTokens[$0.token] == nil } }
+        guard let revoked else { return }
+        world.violate(
+            32, by: label, "keeps a connection with bearer token \(revoked.token)",
+            "it has applied the revocation of that token")
+    }
+
     /// Sends the queued packet of each connection.
     func sendPackets(_ world: World) {
+        guard !driver.packets.isEmpty else { return }
         for packet in driver.packets { world.send(from: processIndex, packet.connection, packet.bytes) }
         driver.packets.removeAll(keepingCapacity: true)
     }

@@ -6,7 +6,7 @@ extension SnapshotPlan {
     /// Copies the plan to a node's configuration.
     func apply(to configuration: inout ReplicaConfiguration) {
         configuration.snapshots = SnapshotPolicy(
-            logBytes: logBytes, age: .milliseconds(Int64(age)), logBytesMinimum: logBytes / 4)
+            logBytes: logBytes, age: .milliseconds(Int64(age)), minLogBytes: logBytes / 4)
         configuration.retainedTailBytes = tailBytes
         configuration.snapshotBytesPerTurn = shareBytes
         configuration.snapshotStepBytes = stepBytes

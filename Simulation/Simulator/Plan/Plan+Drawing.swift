@@ -26,10 +26,14 @@ extension Plan {
         drawSnapshots()
         drawWatches()
         drawAccess()
-        if founders == nil, members == nil, choices.below(4, .plan, 90) == 0 { upgrade = 2 }
+        drawIdentities()
+        if founders == nil, members == nil, choices.below(4, .plan, 90) == 0 {
+            upgrade = 2 + Int(choices.below(2, .plan, 93))
+        }
         // Settings and timeouts use separate random sources.
         var operators = choices.randomSource(.plan, 1)
         drawChanges(&operators)
+        assignOperations()
         drawTimeouts(&operators)
         drawDistance()
         rules = drawRules(&random)

@@ -44,6 +44,8 @@ public struct Plan: Codable, Hashable, Sendable {
     public var watching: WatchPlan?
     /// Clients that cannot reach every node by its address. Nil means none.
     public var access: AccessPlan?
+    /// Verified identities. Nil means that all processes are anonymous.
+    public var identities: IdentityPlan?
     /// Membership changes in order of time.
     public var members: [MemberChange]?
     /// Indices of the nodes that are healed at the end: a majority. The others stay broken.

@@ -31,6 +31,12 @@ public enum Property {
         (26, "the run is not vacuous"),
         (27, "clock evidence is true"),
         (28, "a leader with a wrong clock steps down"),
+        (29, "commands affect only their own principal"),
+        (30, "removed nodes change nothing"),
+        (31, "no effect without a right"),
+        (32, "blocked principals are disconnected"),
+        (33, "bearer tokens are valid at once, or no more"),
+        (34, "audit lines are equal on all nodes"),
     ]
 
     /// The short name of a property.

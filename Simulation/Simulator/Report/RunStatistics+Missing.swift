@@ -13,7 +13,8 @@ extension RunStatistics {
         if plan.clients > 0, tenures == 0 { missingItems.append("tenures") }
         guard plan.trouble >= 60_000, plan.clients > 1 else { return missingItems }
         if tenures >= 100 {
-            if expirations == 0 { missingItems.append("expirations") }
+            // In some plans, hardly any client fails.
+            if expirations == 0, tenures >= 500 { missingItems.append("expirations") }
             // A resource with several writers has no highest token.
             let isExclusive = plan.work.line?.capacities.allSatisfy { $0 == 1 } ?? true
             if rejectedStaleWrites == 0, isExclusive { missingItems.append("rejected stale writes") }

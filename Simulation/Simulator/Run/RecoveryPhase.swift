@@ -56,6 +56,8 @@ struct RecoveryPhase {
             }
             operating.restoreSettings(world)
             expect("the settings are not restored") { operating.hasRestoredSettings }
+            operating.restoreRights(world)
+            expect("the rights are not restored") { [world] in world.checks.claims.rights.areRestored }
         }
         // A client that stopped working loses its lease after one TTL.
         let work = SimulatedClient.Workload(world.plan.work)

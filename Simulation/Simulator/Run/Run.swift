@@ -42,6 +42,8 @@ public struct Run {
         world.abort = abort
         world.startAll()
         for _ in 0..<plan.clients { world.addClient() }
+        world.addIntruder()
+        world.addBearerTokenClient()
         world.run(for: .milliseconds(Int64(plan.trouble)))
         let backup = world.violations.isEmpty ? BackupCheck(world) : nil
         var healing = RecoveryPhase(world: world, stepTimeout: stepTimeout)

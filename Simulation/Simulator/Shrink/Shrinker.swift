@@ -154,6 +154,9 @@ public struct Shrinker {
         step("no transfers") { $0.work.line?.handOvers = 0 }
         step("no administrators") { $0.work.line?.administrations = 0 }
         step("no periodic work") { $0.work.line?.oncePer = nil }
+        step("no bearer tokens") { $0.identities?.bearerTokenInterval = nil }
+        step("no changes of rights") { $0.identities?.rightsInterval = nil }
+        step("no identities") { $0.identities = nil }
         step("default workload") { plan in
             let (names, line) = (plan.work.names, plan.work.line)
             plan.work = quiet.work

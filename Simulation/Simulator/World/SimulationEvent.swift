@@ -4,8 +4,8 @@ import LeaseholdReplica
 
 /// Input for the next turn of a process.
 enum ProcessInput {
-    /// A new connection to one of its listeners.
-    case accepted(ConnectionID, ListenerKind)
+    /// A new connection to one of its listeners, and who is at the other end.
+    case accepted(ConnectionID, ListenerKind, as: Principal)
     /// A connection that it asked for. The tag is its own identifier.
     case dialed(tag: UInt64, ConnectionID, address: String)
     /// A connection attempt failed.
@@ -43,7 +43,8 @@ enum SimulationEvent {
     /// A side learns that its connection has ended.
     case ended(link: Int, toward: Int)
     /// A disk thread of a node has finished an operation.
-    case disk(Int, startCount: Int, DiskEffect)
+    /// Indirect, so that the queue moves small events.
+    indirect case disk(Int, startCount: Int, DiskEffect)
     /// A fault begins.
     case faultBegins(Int)
     /// A fault ends.

@@ -65,7 +65,8 @@ extension World {
             return eventQueue.schedule(.dialTimeout(number), at: now + delay)
         }
         let link = connect(dialer, server, FlowControl(limits: limits(listener.kind)))
-        deliver(.accepted(network.links[link].sides[1].connection, listener.kind), to: server)
+        let connection = network.links[link].sides[1].connection
+        deliver(.accepted(connection, listener.kind, as: principal(of: dialer)), to: server)
         network.links[link].sides[0].lastArrival = now + delay
         eventQueue.schedule(.dialAnswer(link: link, dial: number), at: now + delay)
     }

@@ -37,6 +37,8 @@ public final class World {
     public internal(set) var nodes: [SimulatedNode] = []
     /// The clients in the order in which they were added.
     public internal(set) var clients: [SimulatedClient] = []
+    /// The client that tries all kinds of bearer tokens, if the plan has them.
+    var bearerTokenClient: BearerTokenClient?
     var faultEngine: FaultEngine
     /// The damage of disks, and where it is allowed.
     var atlas: FaultAtlas
@@ -61,6 +63,8 @@ public final class World {
     var settingsRead: [LogReplayChecker.SettingsRead] = []
     /// Other queries of clients.
     var leaseQueries: [LeaseQuery] = []
+    /// What clients have learned about rights.
+    var rightsObservations: [LogReplayChecker.RightsObservation] = []
     var fencedResources = FencedResources()
     /// Where the run ends early, or nil.
     var abort: Run.Abort?
@@ -116,7 +120,14 @@ public final class World {
         network.addProcess()
     }
 
-    private func clock(of place: Int) -> SimulatedClock {
+    /// Adds and starts a process that is neither a node nor a client.
+    func addAndStart(_ process: SimulatedProcess) {
+        add(process)
+        prepareStart(of: process)
+        scheduleTurn(process)
+    }
+
+    func clock(of place: Int) -> SimulatedClock {
         var random = choices.randomSource(.clock, place)
         let most = plan.clocks.ratePartsPerMillion
         return SimulatedClock(rate: Int64(random.integer(in: -most...most)), initialReading: random.below(1 << 50))

@@ -14,6 +14,10 @@ extension PlantedBug {
         case .backupTakesUncommitted: Self.deposedLeader(plan)
         case .transferForgetsQueue: Self.drainsInLine(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
+        case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays:
+            Self.changingRights(plan)
+        case .newBearerTokenRefused, .forwardedBearerTokenTrusted, .revokedBearerTokenStays:
+            Self.changingBearerTokens(plan)
         default: nil
         }
     }
@@ -142,6 +146,23 @@ extension PlantedBug {
             fault(
                 plan, .delay, at: 1_000, lasts: 58_000, strength: 400, .places(Array(3..<3 + plan.clients)),
                 from: [0, 1, 2]))
+        return plan
+    }
+
+    /// Rules and blocks change twice per second. Most random plans have none.
+    private static func changingRights(_ plan: Plan) -> Plan {
+        var plan = plan
+        var identities = IdentityPlan()
+        identities.rightsInterval = 500
+        plan.identities = identities
+        plan.upgrade = nil
+        return plan
+    }
+
+    /// An administrator creates and revokes bearer tokens all the time.
+    private static func changingBearerTokens(_ plan: Plan) -> Plan {
+        var plan = changingRights(plan)
+        plan.identities?.bearerTokenInterval = 500
         return plan
     }
 

@@ -205,6 +205,27 @@ extension PlantedBug {
             Trial(
                 [11, 12, 14, 18], "swarm", seeds: 500,
                 "a lease is valid from the time a follower forwards the request, not from the client's request")
+        case .principalBelieved:
+            Trial([29], "swarm", seeds: 100, "a node accepts commands in the name of any principal")
+        case .requestsWithoutPrincipal:
+            Trial([17, 20, 29], "swarm", seeds: 100, "a client can use up the request IDs of another principal")
+        case .removedNodeTrusted:
+            Trial([30], "membership", seeds: 100, "nodes listen to a node that was removed from the cluster")
+        case .applyTrustsValidation:
+            Trial(
+                [17, 31], "swarm", seeds: 100, "a command takes effect although it lost its right after the proposal")
+        case .rightsDependOnNode:
+            Trial([6, 17, 31], "swarm", seeds: 100, "one node applies commands without checking their rights")
+        case .waiterWithoutRightGranted:
+            Trial([17, 31], "swarm", seeds: 100, "a lease is granted to a waiter that has lost its right")
+        case .blockedConnectionStays:
+            Trial([32], "swarm", seeds: 100, "a node keeps the connections of a principal that was blocked")
+        case .newBearerTokenRefused:
+            Trial([33], "swarm", seeds: 100, "a node refuses a bearer token without asking the leader if it is new")
+        case .forwardedBearerTokenTrusted:
+            Trial([33], "swarm", seeds: 100, "a leader relies on the follower's check of a bearer token")
+        case .revokedBearerTokenStays:
+            Trial([32], "swarm", seeds: 100, "a node keeps the connections of a revoked bearer token")
         case .oldLeaderServesReads:
             Trial([18], "swarm", seeds: 500, "a leader answers reads without confirming its leadership")
         case .readBeforeOwnCommit:
@@ -305,6 +326,8 @@ extension PlantedBug {
             Trial(
                 [11, 12, 14], "clocks", "swarm", seeds: 1000,
                 "a client ignores the allowed difference between clock rates")
+        case .auditedAtProposal:
+            Trial([34], "swarm", seeds: 50, "audit lines are written when a command is proposed")
         }
     }
 }

@@ -41,7 +41,7 @@ package struct TimelineBuilder {
 
     private init(report: Report, outcome: Outcome, events: [TraceEvent], command: String) {
         plan = report.plan
-        let processes = plan.nodes + plan.clients
+        let processes = plan.nodes + plan.clients + (plan.identities == nil ? 0 : 1)
         let last = max(
             events.last?.at ?? 0, report.violations.first?.detectedAt ?? 0,
             report.statistics.simulatedMilliseconds * 1_000_000)

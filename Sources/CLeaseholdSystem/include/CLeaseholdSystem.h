@@ -54,6 +54,8 @@ enum { leasehold_addresses_max = 8 };
 int32_t leasehold_address_numeric(const char *host, uint16_t port, leasehold_address *address);
 // Returns 1 for a wildcard address (0.0.0.0 or [::]), else 0.
 int32_t leasehold_address_is_any(const leasehold_address *address);
+// Returns 1 if only this machine can connect to the address: a loopback address or a Unix domain socket. Else 0.
+int32_t leasehold_address_is_local(const leasehold_address *address);
 int32_t leasehold_address_unix(const char *path, leasehold_address *address);
 // Resolves a name, which may wait for a name server. Returns the number of addresses, or -1 with a reason.
 int32_t leasehold_resolve(
@@ -62,6 +64,12 @@ int32_t leasehold_listen(const leasehold_address *address, int32_t backlog);
 // Returns the port that a socket is bound to, or zero if it has none.
 int32_t leasehold_bound_port(int32_t descriptor);
 int32_t leasehold_accept(int32_t listener);
+// Identifies the network of the other side: its IPv4 address, or the first half of its IPv6 address. Zero if it has none.
+uint64_t leasehold_remote_network(int32_t descriptor);
+// Whether the other side of a connection is on this machine: a loopback address or a Unix domain socket.
+int32_t leasehold_remote_is_local(int32_t descriptor);
+// Writes the address and port of the other side.
+void leasehold_remote_address(int32_t descriptor, char *buffer, size_t capacity);
 // Opens a socket and starts to connect it. Returns the descriptor. Sets *pending to 1 if the connection is not
 // established yet.
 int32_t leasehold_connect(const leasehold_address *address, int32_t *pending);
@@ -69,6 +77,8 @@ int32_t leasehold_connect(const leasehold_address *address, int32_t *pending);
 // that connected to itself counts as refused. This happens if nobody listens on a local port of the ephemeral range.
 int32_t leasehold_connect_result(int32_t descriptor);
 int32_t leasehold_shutdown_writing(int32_t descriptor);
+// Returns 1 if the other side has closed the connection and everything that it has sent was received, else 0.
+int32_t leasehold_is_closed_by_peer(int32_t descriptor);
 long leasehold_receive(int32_t descriptor, void *buffer, size_t count);
 long leasehold_send(int32_t descriptor, const void *buffer, size_t count);
 
@@ -139,6 +149,8 @@ int32_t leasehold_sync(int32_t descriptor);
 int32_t leasehold_allocate(int32_t descriptor, int64_t size);
 int32_t leasehold_truncate(int32_t descriptor, int64_t size);
 int64_t leasehold_size(int32_t descriptor);
+// Returns 1 if only the owner of an open file can read it, else 0.
+int32_t leasehold_is_private(int32_t descriptor);
 int32_t leasehold_rename(const char *from, const char *to);
 // Like leasehold_rename, but fails if the new name exists.
 int32_t leasehold_rename_without_replacing(const char *from, const char *to);
@@ -207,6 +219,8 @@ void leasehold_exit_immediately(int32_t code) __attribute__((noreturn));
 // Writes up to 4 KiB if that is possible without blocking.
 long leasehold_write_nonblocking(int32_t descriptor, const void *bytes, size_t count);
 void leasehold_set_process_name(const char *name);
+// The kernel writes no core file of this process.
+void leasehold_disable_core_files(void);
 // Returns the resident memory of a process in bytes.
 int64_t leasehold_resident_bytes(int32_t pid);
 

@@ -21,14 +21,14 @@ extension StateMachine {
     /// Returns the error if the disruption budget of a waiter does not permit a transfer to it, or nil. The budget no
     /// longer counts the current holder.
     mutating func budgetError(
-        transferringFrom holder: UInt32, to successor: UInt32, into output: inout ApplyOutput
+        transferringFrom holder: UInt32, to successor: UInt32, by principal: RawSpan, into output: inout ApplyOutput
     ) -> LeaseError? {
         guard let budget = claimStore.budget(ofClaim: successor) else { return nil }
         let service = claimStore.budgetStore.name(claimStore.budgetStore.budgets[budget].service).array
         unsafe recordExpirations(ofServiceNamed: service.span.bytes, into: &output)
         guard !claimStore.recountedBudgetAllowsGrant(to: successor, excluding: holder) else { return nil }
         marks.hit(.refusedByBudget)
-        return unsafe budgetExceededError(forService: service.span.bytes)
+        return unsafe budgetExceededError(forService: service.span.bytes, readBy: principal)
     }
 
     /// Records the due expirations of a service's members and drains, so that its budgets count only live claims.
@@ -48,6 +48,7 @@ extension StateMachine {
         }
         for (_, slot) in claimStore.expiredDrains(ofServiceNamed: name, at: logTime) {
             freedLeases.append(claimStore.claims[slot].lease)
+            expirationsOnAccess += 1
             if claimStore.claims[slot].phase == .lockDelayed {
                 marks.hit(.lockDelayOver)
                 claimStore.remove(slot)
@@ -91,13 +92,17 @@ extension StateMachine {
         marks.hit(.refusedByBudget)
         let first = lease.map { claimStore[.waiting, $0].first } ?? noSlot
         guard first != noSlot, let budget = claimStore.budget(ofClaim: first) else {
-            return budgetExceededError(forService: command.service)
+            return budgetExceededError(forService: command.service, readBy: command.principal)
         }
         let service = claimStore.budgetStore.name(claimStore.budgetStore.budgets[budget].service).array
-        return unsafe budgetExceededError(forService: service.span.bytes)
+        return unsafe budgetExceededError(forService: service.span.bytes, readBy: command.principal)
     }
 
-    private mutating func budgetExceededError(forService name: RawSpan) -> LeaseError {
+    /// The budget may be that of another client. The error describes the service only if the principal may read it.
+    private mutating func budgetExceededError(forService name: RawSpan, readBy principal: RawSpan) -> LeaseError {
+        guard settings.level < Settings.rightsLevel || rights.allows(principal, .read, name) else {
+            return .budgetExceeded(service: "", available: 0, expected: 0)
+        }
         let availability = claimStore.availability(ofServiceNamed: name)
         return .budgetExceeded(
             service: Text.string(name), available: UInt32(clamping: availability.available),

@@ -32,8 +32,8 @@ extension StateMachine {
         return .renewed
     }
 
-    /// Extends a live claim by its TTL, whether it waits or holds. Never revives an expired claim: it is recorded as
-    /// ended (trap 48). A claim that an administrator has ended keeps its deadline.
+    /// Extends a live claim by its TTL, whether it waits or holds. Never revives an expired claim (trap 48). A
+    /// claim that an administrator has ended keeps its deadline.
     private mutating func renew(
         _ item: borrowing RenewalView, at candidate: UInt32, into output: inout ApplyOutput
     ) -> ClaimStatus {
@@ -46,18 +46,38 @@ extension StateMachine {
             return status(ofLive: expired)
         }
         #endif
+        if let found, isAnythingDue, !reserveExpirationWork(forRenewalOf: found) {
+            marks.hit(.renewalLeftExpirations)
+            guard claimStore.matches(found, name: item.name, principal: item.principal) else { return .unknown }
+            return claimStore.isExpired(found, at: logTime) ? status(of: item.claimID) : extend(found, into: &output)
+        }
         guard
             let slot = findLiveClaim(item.claimID, at: found, name: item.name, principal: item.principal, into: &output)
         else {
             marks.hit(.renewalOfEnded)
             return endedClaimStore.status(of: item.claimID, name: item.name, principal: item.principal) ?? .unknown
         }
+        return extend(slot, into: &output)
+    }
+
+    /// Whether a renewal may record the expirations of its lease. One entry renews claims of thousands of leases, and
+    /// each can have thousands of expired claims. Recording them all would stall every node (trap 50).
+    private mutating func reserveExpirationWork(forRenewalOf slot: UInt32) -> Bool {
+        guard settings.level >= Settings.rightsLevel else { return true }
+        claimsOfRenewedLeases += UInt64(claimStore.claimCount(ofLease: claimStore.claims[slot].lease))
+        return claimsOfRenewedLeases <= settings.expirationsPerEntry && !hasReachedAccessLimit
+    }
+
+    /// Renews a claim that has not expired.
+    private mutating func extend(_ slot: UInt32, into output: inout ApplyOutput) -> ClaimStatus {
         let record = claimStore.claims[slot]
         if isRestored(record.id) {
             marks.hit(.renewalOfRestored)
             return .ended(.restored)
         }
         if record.details == noSlot || !hasForcedEnd(slot) {
+            if hasLostRight(slot) { return renewWithoutRight(slot, into: &output) }
+            output.renewalMargins.append(record.deadline - logTime)
             claimStore.extendDeadline(of: slot, to: logTime + record.ttl)
         }
         return record.phase == .waiting ? .waiting(position: queuePosition(ofWaiter: slot)) : status(ofLive: slot)
@@ -118,7 +138,8 @@ extension StateMachine {
             return .refused(reason.map { .ended($0) } ?? .claimUnknown)
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
-        guard hasRoomForValue(command.value.byteCount - Int(claimStore.claims[slot].valueLength)) else {
+        let growth = command.value.byteCount - Int(claimStore.claims[slot].valueLength)
+        guard hasRoomForValue(growth, of: command.principal) else {
             return recordExpirationsToMakeRoom(into: &output) ? update(command, into: &output) : refuseOverloaded()
         }
         claimStore.setValue(slot, to: command.value)
@@ -127,10 +148,13 @@ extension StateMachine {
     }
 
     /// Cancels an acquire. Finds it by its request ID, first among the stored requests and then among the claims of the
-    /// named lease. If the acquire may still arrive, stores the cancel so that the acquire has no effect.
+    /// named lease. If the acquire may still arrive, stores the cancel so that the acquire has no effect. Acquires of
+    /// other principals are not found.
     mutating func cancel(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
         let target = command.target
-        if let request = requestStore.request(target) {
+        let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
+        let instance = requestStore.instance(target.instance, of: principal)
+        if let instance, let request = requestStore.request(target.sequence, of: instance) {
             let record = requestStore.requests[request]
             switch record.kind {
             case .cancelledInAdvance: return .cancelled(.remembered)
@@ -138,22 +162,29 @@ extension StateMachine {
             case .acquired: return cancel(record.claimID, command, into: &output)
             }
         }
-        if let lease = claimStore.lease(named: command.name), let claim = claimStore.claim(of: target, inLease: lease) {
+        if let lease = claimStore.lease(named: command.name),
+            let claim = claimStore.claim(
+                of: target, inLease: lease, principal: principal, ofAnyPrincipal: !separatesRequestsByPrincipal)
+        {
             return cancel(claim, command, into: &output)
         }
-        let instance = requestStore.instance(target.instance)
         if let instance {
             let lowestUnanswered = requestStore.instances[instance].lowestUnanswered
             if target.sequence < lowestUnanswered { return .cancelled(.nothing) }
             // No client is that far ahead, and such a record would hold back the removal of stored requests.
             if target.sequence - lowestUnanswered >= Limits.sequenceWindow { return .refused(.malformed) }
         }
-        guard instance.map({ hasRoomForRequest(of: $0) }) ?? hasRoomForInstance else { return refuseOverloaded() }
+        guard instance != nil || mayStoreRequests(of: principal) else {
+            return .refused(.denied(principal: Text.string(principal), .hold, name: Text.string(command.name)))
+        }
+        guard instance.map({ hasRoomForRequest(of: $0) }) ?? hasRoomForInstanceWithRequest(of: principal) else {
+            return refuseOverloaded()
+        }
         #if PLANTED_BUGS
         if planted(.cancelForgotten) { return .cancelled(.remembered) }
         #endif
         marks.hit(.cancelRecorded)
-        let owner = instance ?? requestStore.addInstance(target.instance, at: logTime)
+        let owner = instance ?? requestStore.addInstance(target.instance, of: principal, at: logTime)
         requestStore.recordContact(with: owner, at: logTime)
         requestStore.add(target.sequence, of: owner, kind: .cancelledInAdvance, contentHash: 0)
         return .cancelled(.remembered)

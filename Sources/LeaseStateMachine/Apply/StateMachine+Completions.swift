@@ -13,18 +13,31 @@ extension StateMachine {
             return answerForEndedClaim(command)
         }
         let record = claimStore.claims[slot]
-        guard record.phase == .holding, claimStore.details(ofClaim: slot).oncePer > .zero, !isRestored(id) else {
+        // A holder that has lost its right can release the lease, but must not keep others from working.
+        guard record.phase == .holding, claimStore.details(ofClaim: slot).oncePer > .zero, !isRestored(id),
+            !hasLostRight(slot)
+        else {
             endClaimAndGrantWaiters(slot, .released, into: &output)
             return .released(claim: id, .released)
         }
-        marks.hit(.completionRecorded)
-        completionStore.record(
-            slot, of: claimStore, at: EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime))
+        recordSuccess(of: slot, by: command.principal)
         let completion = completionStore.completion(named: claimStore.name(ofLease: record.lease))
         endClaim(slot, .released, note: .succeeded, skippingLockDelay: true, into: &output)
         if let completion { endSatisfiedWaiters(by: completion, ofLease: record.lease, into: &output) }
         grantWaiters(ofLease: record.lease, into: &output)
         return .released(claim: id, .released)
+    }
+
+    /// Stores the success of a claim, unless its principal has used up its share. Otherwise one client could evict the
+    /// successes of all others, whose work would then run twice.
+    private mutating func recordSuccess(of slot: UInt32, by principal: RawSpan) {
+        let previous = completionStore.completion(named: claimStore.name(ofLease: claimStore.claims[slot].lease))
+        let count = completionStore.principalUsage.usage(of: principal).count
+        if previous == nil, exceedsShare(count + 1, of: UInt64(Limits.completions), for: principal) { return }
+        marks.hit(.completionRecorded)
+        completionStore.record(
+            slot, of: claimStore, for: settings.level >= Settings.rightsLevel ? principal : RawSpan(),
+            at: EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime))
     }
 
     /// Ends the waiters whose work has now succeeded.

@@ -11,10 +11,20 @@ extension StateMachine {
         case new(owner: UInt32?)
     }
 
+    /// Whether each principal has request IDs of its own. Otherwise a client that guesses another one's instance could
+    /// block or cancel its requests.
+    var separatesRequestsByPrincipal: Bool {
+        #if PLANTED_BUGS
+        if planted(.requestsWithoutPrincipal) { return false }
+        #endif
+        return settings.level >= Settings.rightsLevel
+    }
+
     /// Looks up a command by its request ID (trap 24), and refuses malformed and outdated requests.
     ///
-    /// If the limit of stored requests is reached, new commands are refused, with two exceptions: changes of settings
-    /// may use a reserve, and commands that end a claim need no stored outcome.
+    /// If the limit of stored requests or the share of the principal is reached, new commands are refused, with two
+    /// exceptions: changes of settings, rights and bearer tokens may use a reserve, and commands that end a claim need
+    /// no stored outcome.
     mutating func deduplicate(_ command: borrowing CommandView, into output: inout ApplyOutput) -> DeduplicationResult {
         guard command.hasValidHeader else { return .answered(.refused(.malformed)) }
         guard command.newestSeen >= retentionFloor else {
@@ -22,21 +32,22 @@ extension StateMachine {
             return .answered(.refused(.requestExpired))
         }
         let id = command.request
-        let instance = requestStore.instance(id.instance)
+        let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
+        if principal.byteCount > 0, command.newestSeen < identityFloor { return .answered(.refused(.requestExpired)) }
+        let instance = requestStore.instance(id.instance, of: principal)
         if let instance, id.sequence < requestStore.instances[instance].lowestUnanswered {
             marks.hit(.requestBelowLowestUnanswered)
             return .answered(.refused(.requestExpired))
         }
-        if let instance, let request = requestStore.request(id) {
+        if let instance, let request = requestStore.request(id.sequence, of: instance) {
             let answer = answerDuplicate(command, of: request, into: &output)
             requestStore.recordContact(with: instance, at: logTime, lowestUnanswered: command.lowestUnanswered)
             return .answered(answer)
         }
-        let reserve = command.kind == .settings ? Limits.operatorReserve : 0
-        if instance == nil, UInt64(requestStore.instances.count) >= settings.instances + reserve {
-            return acceptWithoutRecord(command)
-        }
-        let owner = instance ?? requestStore.addInstance(id.instance, at: logTime)
+        if instance == nil, !mayStoreRequests(of: principal) { return .new(owner: nil) }
+        let reserve = command.kind.mayUseReserve ? Limits.operatorReserve : 0
+        if instance == nil, !hasRoomForInstance(of: principal, reserve: reserve) { return acceptWithoutRecord(command) }
+        let owner = instance ?? requestStore.addInstance(id.instance, of: principal, at: logTime)
         requestStore.recordContact(with: owner, at: logTime, lowestUnanswered: command.lowestUnanswered)
         return hasRoomForRequest(of: owner, reserve: reserve) ? .new(owner: owner) : acceptWithoutRecord(command)
     }
@@ -48,21 +59,35 @@ extension StateMachine {
         case .release, .complete, .cancel, .forceEnd:
             marks.hit(.doneWithoutRecord)
             return .new(owner: nil)
-        case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine:
+        case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .changeRights,
+            .changeBearerTokens:
             return .answered(refuseOverloaded())
         }
+    }
+
+    /// Whether new client instances of a principal are stored. Another CA can sign any number of principals without
+    /// rights, so their shares would not limit them. They can only end claims, which is safe to repeat.
+    func mayStoreRequests(of principal: RawSpan) -> Bool {
+        principal.byteCount == 0 || rights.allowsAnyLease(principal, .hold)
     }
 
     /// Whether another request of a client instance can be stored.
     func hasRoomForRequest(of owner: UInt32, reserve: UInt64 = 0) -> Bool {
         UInt64(requestStore.instances[owner].requestCount) < settings.requestsPerInstance + reserve
             && UInt64(requestStore.requests.count) < settings.requests + reserve
+            && requestStore.requestCount(ofOwnerOf: owner) < Limits.principalShare(of: settings.requests) + reserve
     }
 
-    /// Whether a new client instance with a request can be stored.
-    var hasRoomForInstance: Bool {
-        UInt64(requestStore.instances.count) < settings.instances
-            && UInt64(requestStore.requests.count) < settings.requests
+    /// Whether a new client instance of a principal can be stored.
+    func hasRoomForInstance(of principal: RawSpan, reserve: UInt64 = 0) -> Bool {
+        UInt64(requestStore.instances.count) < settings.instances + reserve
+            && requestStore.instanceCount(of: principal) < Limits.principalShare(of: settings.instances) + reserve
+    }
+
+    /// Whether a new client instance of a principal can be stored with a request.
+    func hasRoomForInstanceWithRequest(of principal: RawSpan) -> Bool {
+        hasRoomForInstance(of: principal) && UInt64(requestStore.requests.count) < settings.requests
+            && requestStore.requestCount(of: principal) < Limits.principalShare(of: settings.requests)
     }
 
     /// Refuses a command because a limit is reached.
@@ -109,12 +134,17 @@ extension StateMachine {
     }
 }
 
+extension CommandKind {
+    /// Whether an operator needs the command to repair a cluster that has reached its limits, or to protect it.
+    fileprivate var mayUseReserve: Bool { self == .settings || self == .changeRights || self == .changeBearerTokens }
+}
+
 extension CommandView {
     /// Whether the request ID and the other fields of the header are consistent.
     var hasValidHeader: Bool {
         request.instance.rawValue > 0 && request.sequence.rawValue > 0 && lowestUnanswered <= request.sequence
             && request.sequence - lowestUnanswered < Limits.sequenceWindow
-            && principal.byteCount <= Limits.principalBytes && Text.isPrintable(principal)
+            && principal.byteCount <= Limits.principalBytes && principal.isPrintableText
     }
 
     /// A hash of everything that all attempts of a request have in common: kind, principal and body.

@@ -42,7 +42,8 @@ extension StateMachine {
             toAdd: slot, of: claimStore, perLease: settings.tenuresPerLease, total: settings.tenures)
         guard settings.tenuresPerLease > 0, settings.tenures > 0 else { return }
         let stamp = EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime)
-        historyStore.add(slot, of: claimStore, endedAt: stamp, reason, note)
+        historyStore.add(
+            slot, of: claimStore, endedAt: stamp, reason, note, withPrincipal: settings.level >= Settings.rightsLevel)
     }
 
     /// Ends an expired claim, with the administrator's reason if there is one. A waiter that only reached the end of
@@ -99,8 +100,15 @@ extension StateMachine {
                 endExpiredClaim(slot, into: &output)
             }
             grantWaiters(ofLease: claim.lease, into: &output)
+            // A grant under a disruption budget records the expirations of a whole service.
+            if hasReachedAccessLimit { break }
         }
         return expirationsRecorded > before
+    }
+
+    /// Whether this entry must leave the expirations of further leases to later entries.
+    var hasReachedAccessLimit: Bool {
+        expirationsOnAccess >= Limits.expirationsOnAccessPerEntry && settings.level >= Settings.rightsLevel
     }
 
     /// Records due expirations before a limit refuses a command, because expired claims count until they are recorded.

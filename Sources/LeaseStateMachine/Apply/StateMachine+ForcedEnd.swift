@@ -12,7 +12,7 @@ extension StateMachine {
             return .refused(endedClaimStore.reason(of: id, name: command.name).map { .ended($0) } ?? .claimUnknown)
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
-        let note = EndNote(by: Text.string(command.holder), note: Text.string(command.note))
+        let note = endNote(of: command)
         let (reason, grace): (EndReason, Nanoseconds?) =
             switch command.endMode {
             case .broken(let grace): (.broken, grace)
@@ -28,10 +28,23 @@ extension StateMachine {
         if claimStore.forcedEndReason(ofClaim: slot) == nil {
             marks.hit(.forcedEndScheduled)
             claimStore.setForcedEnd(of: slot, reason: reason, note: note)
+            output.recordScheduledEnd(reason, slot, of: claimStore, note: note)
             claimStore.extendDeadline(of: slot, to: logTime + grace)
             longestHold?.record(grace + claimStore.details(ofClaim: slot).lockDelay, at: logTime)
         }
         return .endForced(claim: id, status(ofLive: slot))
+    }
+
+    /// Who ends the claim, and why. From ``Settings/rightsLevel`` on, that is the verified principal, if there is one. The
+    /// name that the administrator has given is not verified, and becomes part of the note.
+    private func endNote(of command: borrowing CommandView) -> EndNote {
+        let (name, note) = (Text.string(command.holder), Text.string(command.note))
+        guard settings.level >= Settings.rightsLevel, command.principal.byteCount > 0 else {
+            return EndNote(by: name, note: note)
+        }
+        let isRepeated = command.holder.hasSameBytes(as: command.principal)
+        let texts = [isRepeated ? "" : name, note].filter { !$0.isEmpty }
+        return EndNote(by: Text.string(command.principal), note: texts.joined(separator: ": "))
     }
 
     /// Transfers a lease from its holder to a waiting claim. This is the only exception to the order of the queue.
@@ -46,9 +59,16 @@ extension StateMachine {
         guard claimStore.claims[slot].phase == .holding, let next = claimStore.claim(successor),
             claimStore.claims[next].lease == lease, claimStore.claims[next].phase == .waiting
         else { return .refused(.notWaiting) }
+        if mayNotBeGranted(next) {
+            endWaiterWithoutRight(next, into: &output)
+            grantWaiters(ofLease: lease, into: &output)
+            return .refused(.notWaiting)
+        }
         // This entry's index is already the token of another tenure.
         if hasGrantedWaiter(ofLease: lease) { return refuseOverloaded() }
-        if let error = budgetError(transferringFrom: slot, to: next, into: &output) { return .refused(error) }
+        if let error = budgetError(transferringFrom: slot, to: next, by: command.principal, into: &output) {
+            return .refused(error)
+        }
         marks.hit(.leaseTransferred)
         #if PLANTED_BUGS
         let previousToken = claimStore.claims[slot].token

@@ -7,7 +7,7 @@ extension StateMachine {
     public func violations() -> [String] {
         claimStore.violations() + requestStore.violations() + endedClaimStore.violations() + historyStore.violations()
             + limitViolations()
-            + quotaViolations() + completionStore.violations()
+            + quotaViolations() + completionStore.violations() + bearerTokens.violations()
     }
 
     private func limitViolations() -> [String] {
@@ -106,15 +106,18 @@ extension ClaimStore {
             violations.append("\(dueHeap.count) of \(claims.count) claims have a due time")
         }
         if sum != digest { violations.append("the digest of the claims is wrong") }
-        return violations + orderViolations() + budgetViolations() + valueViolations()
+        return violations + orderViolations() + budgetViolations() + countViolations()
     }
 
-    /// Recounts the size of all values.
-    private func valueViolations() -> [String] {
+    /// Recounts the waiters and the size of all values.
+    private func countViolations() -> [String] {
         var sum: UInt64 = 0
+        var waiters = 0
         for slot in 0..<UInt32(claims.slotCount) where claims[slot].id.rawValue > 0 {
             sum += UInt64(claims[slot].valueLength)
+            if claims[slot].phase == .waiting { waiters += 1 }
         }
+        if waiters != waiterCount { return ["\(waiters) claims wait instead of \(waiterCount)"] }
         return sum == valueBytes ? [] : ["the values have \(sum) bytes instead of \(valueBytes)"]
     }
 
@@ -199,7 +202,9 @@ extension ClaimStore {
             if claim(record.id) != (phase == .lockDelayed ? nil : next) {
                 violations.append("claim \(record.id) is not found by its ID")
             }
-            if phase != .lockDelayed, claim(of: record.request, inLease: slot) == nil {
+            if phase != .lockDelayed,
+                claim(of: record.request, inLease: slot, principal: principal(ofClaim: next)) == nil
+            {
                 violations.append("claim \(record.id) is not found by its request")
             }
             if let entry = dueHeap.entry(of: next) {
@@ -287,8 +292,10 @@ extension RequestStore {
         while next != noSlot, count <= instances.count {
             let record = instances[next]
             count += 1
-            sum &+= Self.hash(of: record)
-            if instance(record.instance) != next { violations.append("instance \(record.instance) is not found") }
+            sum &+= hashOfInstance(next)
+            if instance(record.instance, of: principal(of: next)) != next {
+                violations.append("instance \(record.instance) is not found")
+            }
             if record.earlier != previous { violations.append("instance \(record.instance) has a wrong neighbor") }
             if previous != noSlot, instances[previous].lastContact > record.lastContact {
                 violations.append("instances are out of order")
@@ -298,6 +305,7 @@ extension RequestStore {
             next = record.later
         }
         if mostRecent != previous { violations.append("the most recent instance is not the end of the list") }
+        violations += ownerViolations()
         if count != instances.count || instanceByNumber.count != count {
             violations.append("\(count) of \(instances.count) instances are in the list")
         }
@@ -306,6 +314,24 @@ extension RequestStore {
         }
         if sum != digest { violations.append("the digest of the requests is wrong") }
         return violations
+    }
+
+    /// Recounts the instances and requests of each principal.
+    private func ownerViolations() -> [String] {
+        var counts: [[UInt8]: (instances: UInt64, requests: UInt64)] = [:]
+        var next = leastRecent
+        for _ in 0..<instances.count where next != noSlot {
+            let name = principal(of: next).array
+            counts[name, default: (0, 0)].instances += 1
+            counts[name, default: (0, 0)].requests += UInt64(instances[next].requestCount)
+            next = instances[next].later
+        }
+        let isWrong = counts.contains { name, count in
+            guard !name.isEmpty else { return false }
+            return unsafe instanceCount(of: name.span.bytes) != count.instances
+                || requestCount(of: name.span.bytes) != count.requests
+        }
+        return isWrong ? ["the number of instances or requests of a principal is wrong"] : []
     }
 
     private func visitRequests(of owner: UInt32, _ seen: inout Int, _ violations: inout [String]) -> UInt128 {
@@ -325,7 +351,7 @@ extension RequestStore {
             if record.sequence < instances[owner].lowestUnanswered {
                 violations.append("request \(id) is below the lowest unanswered one")
             }
-            if request(id) != next { violations.append("request \(id) is not found") }
+            if request(record.sequence, of: owner) != next { violations.append("request \(id) is not found") }
             previous = next
             next = record.next
         }

@@ -72,7 +72,10 @@ extension StateMachine {
     public func recordedOutcome(of payload: RawSpan) -> Outcome? {
         do {
             let command = try CommandView(payload)
-            guard let request = requestStore.request(command.request) else { return nil }
+            let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
+            guard let instance = requestStore.instance(command.request.instance, of: principal),
+                let request = requestStore.request(command.request.sequence, of: instance)
+            else { return nil }
             let record = requestStore.requests[request]
             guard record.kind == .acquired, record.contentHash == command.contentHash else { return nil }
             return .acquired(claim: record.claimID, status(of: record.claimID))

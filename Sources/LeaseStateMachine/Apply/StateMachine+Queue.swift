@@ -28,6 +28,7 @@ extension StateMachine {
             let record = claimStore.claims[next]
             if record.deadline <= logTime {
                 marks.hit(.lockDelayOver)
+                expirationsOnAccess += 1
                 claimStore.remove(next)
             } else {
                 earliestDue = min(earliestDue, record.deadline)
@@ -46,6 +47,7 @@ extension StateMachine {
             let following = claimStore.claims[next].next
             if claimStore.isExpired(next, at: logTime) {
                 marks.hit(.expiredOnAccess)
+                expirationsOnAccess += 1
                 endExpiredClaim(next, into: &output)
             } else {
                 earliestDue = min(earliestDue, claimStore.dueTime(of: next))
@@ -60,6 +62,7 @@ extension StateMachine {
     /// An entry grants a lease to at most one waiter, because its index is the token. The next entry, which is due
     /// immediately, continues. A first waiter that has expired is never granted (trap 49), but recorded as expired by
     /// the next entry. If its disruption budget has no room, the waiter keeps its position and the slot stays free.
+    /// Otherwise, a waiter that has lost the right to hold the lease ends, and the next one follows.
     mutating func grantWaiters(ofLease lease: UInt32, into output: inout ApplyOutput) {
         let queue = claimStore.leases[lease].queue
         guard queue != noSlot, claimStore.queues[queue].waiters.count > 0, claimStore.hasFreeSlot(lease) else { return }
@@ -72,11 +75,23 @@ extension StateMachine {
             marks.hit(.grantDeferred)
             return deferredGrants.append(lease)
         }
-        let first = claimStore.queues[queue].waiters.first
-        guard !claimStore.isExpired(first, at: logTime) else { return claimStore.updatePendingGrant(ofLease: lease) }
-        guard budgetAllowsGrant(to: first, into: &output) else {
-            marks.hit(.grantBlockedByBudget)
-            return claimStore.updatePendingGrant(ofLease: lease)
+        var first = claimStore.queues[queue].waiters.first
+        while true {
+            guard !claimStore.isExpired(first, at: logTime) else {
+                return claimStore.updatePendingGrant(ofLease: lease)
+            }
+            guard budgetAllowsGrant(to: first, into: &output) else {
+                marks.hit(.grantBlockedByBudget)
+                return claimStore.updatePendingGrant(ofLease: lease)
+            }
+            guard mayNotBeGranted(first) else { break }
+            // A blocked principal may have thousands of claims in the queue. The next entry continues.
+            guard waitersRevoked < settings.expirationsPerEntry else {
+                return claimStore.updatePendingGrant(ofLease: lease)
+            }
+            endWaiterWithoutRight(first, into: &output)
+            first = claimStore[.waiting, lease].first
+            guard first != noSlot else { return }
         }
         grant(first, into: &output)
         #if PLANTED_BUGS
@@ -112,8 +127,8 @@ extension StateMachine {
             return Limits.maxQueuePosition
         }
         guard queuePositionsCounted < Limits.queuePositionsPerEntry else { return Limits.maxQueuePosition }
-        let position = claimStore.queuePosition(ofWaiter: slot, at: logTime)
-        queuePositionsCounted += Int(position)
+        let (position, expiredCount) = claimStore.countWaiters(upTo: slot, at: logTime)
+        queuePositionsCounted += Int(position) + expiredCount
         if position == Limits.maxQueuePosition { lastCountedWaiter = (claim.lease, claim.id) }
         return position
     }
@@ -123,12 +138,18 @@ extension ClaimStore {
     /// The queue position of a waiting claim among those that have not expired.
     /// - Complexity: O(position), up to ``Limits/maxQueuePosition``.
     func queuePosition(ofWaiter slot: UInt32, at time: LogTime) -> UInt32 {
+        countWaiters(upTo: slot, at: time).position
+    }
+
+    /// The queue position of a waiting claim, and the number of expired waiters that were skipped to find it.
+    fileprivate func countWaiters(upTo slot: UInt32, at time: LogTime) -> (position: UInt32, expiredCount: Int) {
         var position: UInt32 = 1
+        var expiredCount = 0
         var next = self[.waiting, claims[slot].lease].first
         while next != slot, next != noSlot, position < Limits.maxQueuePosition {
-            if !isExpired(next, at: time) { position += 1 }
+            if isExpired(next, at: time) { expiredCount += 1 } else { position += 1 }
             next = claims[next].next
         }
-        return position
+        return (position, expiredCount)
     }
 }

@@ -22,10 +22,13 @@ extension StateMachine {
             return .overloaded
         }
         #endif
-        if UInt64(claimStore.claims.count) >= settings.claims {
+        let ownClaims = claimStore.principalUsage.usage(of: command.principal).count
+        if UInt64(claimStore.claims.count) >= settings.claims
+            || exceedsShare(ownClaims + 1, of: settings.claims, for: command.principal)
+        {
             guard isGranted, let lease, hasMemberToReplace(onLease: lease) else { return .overloaded }
         }
-        guard hasRoomForValue(command.value.byteCount) else { return .overloaded }
+        guard hasRoomForValue(command.value.byteCount, of: command.principal) else { return .overloaded }
         return quotaError(for: command)
     }
 
@@ -35,8 +38,17 @@ extension StateMachine {
     }
 
     /// Whether a value may grow by this many bytes. Values that do not grow are always accepted.
-    func hasRoomForValue(_ growth: Int) -> Bool {
-        growth <= 0 || claimStore.valueBytes + UInt64(growth) <= settings.valueBytes
+    func hasRoomForValue(_ growth: Int, of principal: RawSpan) -> Bool {
+        guard growth > 0 else { return true }
+        let ownBytes = claimStore.principalUsage.usage(of: principal).bytes
+        return claimStore.valueBytes + UInt64(growth) <= settings.valueBytes
+            && !exceedsShare(ownBytes + growth, of: settings.valueBytes, for: principal)
+    }
+
+    /// Whether an amount is more than one principal may use of a limit that all clients share.
+    func exceedsShare(_ amount: Int, of limit: UInt64, for principal: RawSpan) -> Bool {
+        principal.byteCount > 0 && settings.level >= Settings.rightsLevel
+            && UInt64(amount) > Limits.principalShare(of: limit)
     }
 
     /// Returns the error if the quota of the principal or of a name prefix is reached, or nil.

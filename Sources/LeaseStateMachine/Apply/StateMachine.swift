@@ -46,6 +46,9 @@ public struct StateMachine: Sendable {
     /// Requests of clients that had last seen an earlier log time are refused, because their outcomes may already have
     /// been removed. Never decreases, even if the retention grows.
     var retentionFloor: LogTime = .zero
+    /// Requests of clients with an identity that had last seen an earlier log time are refused. They may have been
+    /// executed before requests were stored by principal, below ``Settings/rightsLevel``.
+    var identityFloor: LogTime = .zero
     /// The longest recent hold times. Nil below ``Settings/completionLevel``, because older versions do not track them.
     var longestHold: LongestHold?
 
@@ -58,6 +61,10 @@ public struct StateMachine: Sendable {
     var historyStore: HistoryStore
     var quotaStore: QuotaStore
     var completionStore: CompletionStore
+    /// Who may do what.
+    public internal(set) var rights = ClusterRights()
+    /// The bearer tokens, which identify clients without a certificate.
+    public internal(set) var bearerTokens = BearerTokenStore()
     /// The snapshot in progress.
     var snapshotProgress: SnapshotProgress?
     #if PLANTED_BUGS
@@ -78,6 +85,12 @@ public struct StateMachine: Sendable {
     var queuePositionsCounted = 0
     /// How many due expirations this entry has recorded.
     var expirationsRecorded: UInt64 = 0
+    /// How many expirations this entry has recorded because it accessed their lease or service.
+    var expirationsOnAccess = 0
+    /// The number of claims of each lease that this entry has renewed, added up.
+    var claimsOfRenewedLeases: UInt64 = 0
+    /// How many waiters this entry has ended because they have lost their right.
+    var waitersRevoked: UInt64 = 0
     /// The highest command level that this node supports. It is not part of the state, and only decides whether an
     /// entry can be applied.
     public var knownLevel = Settings.knownLevel
@@ -119,12 +132,7 @@ public struct StateMachine: Sendable {
     /// The number of waiting and holding claims, including those whose expiration is not recorded yet.
     public var claimCount: Int { claimStore.claimByID.count }
     /// The number of waiting claims.
-    /// - Complexity: O(claims).
-    public var waiterCount: Int {
-        (0..<UInt32(claimStore.claims.slotCount)).count {
-            claimStore.claims[$0].id.rawValue > 0 && claimStore.claims[$0].phase == .waiting
-        }
-    }
+    public var waiterCount: Int { claimStore.waiterCount }
     /// The number of stored client instances.
     public var instanceCount: Int { requestStore.instances.count }
     /// The number of stored requests.
@@ -150,8 +158,9 @@ public struct StateMachine: Sendable {
             position.add(UInt64(bitPattern: longestHold.previous.rawValue))
             position.add(longestHold.since.rawValue)
         }
+        if identityFloor > .zero { position.add(identityFloor.rawValue) }
         let stores = claimStore.digest &+ requestStore.digest &+ endedClaimStore.digest &+ historyStore.digest
-        let others = quotaStore.digest &+ completionStore.digest
+        let others = quotaStore.digest &+ completionStore.digest &+ rights.digest &+ bearerTokens.digest
         return Digest(stores &+ others &+ position.value &+ hash(of: settings))
     }
 
@@ -208,6 +217,9 @@ public struct StateMachine: Sendable {
         lastCountedWaiter = nil
         queuePositionsCounted = 0
         expirationsRecorded = 0
+        expirationsOnAccess = 0
+        claimsOfRenewedLeases = 0
+        waitersRevoked = 0
     }
 
     private mutating func executeOnce(
@@ -219,6 +231,7 @@ public struct StateMachine: Sendable {
         case .answered(let outcome): return outcome
         case .new(let slot): owner = slot
         }
+        output.isExecuted = true
         let outcome = try execute(command, into: &output)
         if let owner { recordOutcome(outcome, of: command, owner: owner) }
         return outcome
@@ -230,12 +243,19 @@ public struct StateMachine: Sendable {
         // Checked first, because an unknown setting must stop the node instead of being refused.
         let changed = command.kind == .settings ? try settings.applying(command, knownLevel: knownLevel) : settings
         if let error = command.validationError(under: settings, knownLevel: knownLevel) { return .refused(error) }
+        if settings.level >= Settings.rightsLevel, !skipsAuthorization, let error = authorizationError(for: command) {
+            marks.hit(.commandDenied)
+            return .refused(error)
+        }
         switch command.kind {
         case .acquire: return acquire(command, into: &output)
         case .release: return release(command, into: &output)
         case .cancel: return cancel(command, into: &output)
         case .update: return update(command, into: &output)
         case .settings:
+            if settings.level < Settings.rightsLevel, changed?.level ?? 0 >= Settings.rightsLevel {
+                identityFloor = logTime
+            }
             settings = changed ?? settings
             if longestHold == nil, settings.level >= Settings.completionLevel { beginTrackingLongestHold() }
             return .settingsChanged
@@ -244,6 +264,8 @@ public struct StateMachine: Sendable {
         case .quota: return setQuota(command)
         case .complete: return complete(command, into: &output)
         case .endQuarantine: return endQuarantine()
+        case .changeRights: return changeRights(command, into: &output)
+        case .changeBearerTokens: return changeBearerTokens(command)
         case .renew: return .refused(.malformed)
         }
     }

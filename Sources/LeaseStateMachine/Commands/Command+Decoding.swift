@@ -51,6 +51,21 @@ extension Command {
             self = .quota(head, Quota(prefix: reference.name, maxClaims: limit))
         case .complete: self = .complete(head, reference)
         case .endQuarantine: self = .endQuarantine(head)
+        case .changeRights:
+            switch view.rightsAction {
+            case .setRules:
+                guard let rules = view.rules else { throw .invalid }
+                self = .changeRights(head, .setRules(rules, replacing: view.rightsVersion))
+            case .block: self = .changeRights(head, .block(reference.name))
+            case .unblock: self = .changeRights(head, .unblock(reference.name))
+            }
+        case .changeBearerTokens:
+            if let hash = BearerTokenHash(view.value) {
+                self = .changeBearerTokens(
+                    head, .create(hash, principal: reference.name, note: Text.string(view.note)))
+            } else {
+                self = .changeBearerTokens(head, .revoke(view.bearerTokenID))
+            }
         }
     }
 }

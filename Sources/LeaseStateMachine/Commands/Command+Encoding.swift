@@ -23,6 +23,10 @@ public import LeaseholdBase
 ///     quota     claims 8 (all bits set for no limit), prefix length 2, prefix
 ///     complete  same as release
 ///     endQuarantine  empty
+///     changeRights   action 1 (1 set rules, 2 block, 3 unblock), then either version 8, count 2, and for each rule
+///               right 1, principal length 1, prefix length 1, principal, prefix; or principal length 2, principal
+///     changeBearerTokens  action 1 (1 create, 2 revoke), then either hash 32, principal length 2, note length 2,
+///               principal, note; or token 8
 ///
 /// An acquire with a period has kind 10, and the period (8 bytes, not zero) precedes the usual body of an acquire. A
 /// separate kind makes older programs reject the command instead of ignoring the period.
@@ -52,7 +56,7 @@ extension Command {
             for renewal in renewals.prefix(Int(UInt16.max)) { renewal.encode(into: &bytes) }
         case .release(let head, let claim), .complete(let head, let claim):
             head.encode(into: &bytes)
-            bytes.append(uint64: claim.claim.rawValue)
+            bytes.append(uint64: claim.id.rawValue)
             bytes.append(shortText: claim.name)
         case .cancel(let head, let cancel):
             head.encode(into: &bytes)
@@ -61,7 +65,7 @@ extension Command {
             bytes.append(shortText: cancel.name)
         case .update(let head, let update):
             head.encode(into: &bytes)
-            bytes.append(uint64: update.claim.claim.rawValue)
+            bytes.append(uint64: update.claim.id.rawValue)
             let name = update.claim.name.utf8.prefix(Int(UInt16.max))
             let value = update.value.prefix(Int(UInt16.max))
             bytes.append(uint16: UInt16(name.count))
@@ -80,7 +84,7 @@ extension Command {
             administration.encode(into: &bytes)
         case .transfer(let head, let handOver):
             head.encode(into: &bytes)
-            bytes.append(uint64: handOver.claim.claim.rawValue)
+            bytes.append(uint64: handOver.claim.id.rawValue)
             bytes.append(uint64: handOver.successor.rawValue)
             bytes.append(shortText: handOver.claim.name)
         case .quota(let head, let quota):
@@ -88,6 +92,12 @@ extension Command {
             bytes.append(uint64: quota.maxClaims.map(UInt64.init) ?? .max)
             bytes.append(shortText: quota.prefix)
         case .endQuarantine(let head): head.encode(into: &bytes)
+        case .changeRights(let head, let change):
+            head.encode(into: &bytes)
+            change.encode(into: &bytes)
+        case .changeBearerTokens(let head, let change):
+            head.encode(into: &bytes)
+            change.encode(into: &bytes)
         }
     }
 
@@ -110,6 +120,8 @@ extension Command {
         case .quota: .quota
         case .complete: .complete
         case .endQuarantine: .endQuarantine
+        case .changeRights: .changeRights
+        case .changeBearerTokens: .changeBearerTokens
         }
     }
 }
@@ -159,7 +171,7 @@ extension Acquire {
 
 extension ForcedEnd {
     func encode(into bytes: inout [UInt8]) {
-        bytes.append(uint64: claim.claim.rawValue)
+        bytes.append(uint64: claim.id.rawValue)
         let (how, grace): (UInt8, Nanoseconds) =
             switch mode {
             case .broken(let grace): (1, grace)
@@ -174,11 +186,45 @@ extension ForcedEnd {
     }
 }
 
+extension RightsChange {
+    func encode(into bytes: inout [UInt8]) {
+        switch self {
+        case .setRules(let rules, let version):
+            bytes.append(CommandView.RightsAction.setRules.rawValue)
+            bytes.append(uint64: version)
+            bytes.append(uint16: UInt16(clamping: rules.count))
+            for rule in rules.prefix(Int(UInt16.max)) { rule.encode(into: &bytes) }
+        case .block(let principal):
+            bytes.append(CommandView.RightsAction.block.rawValue)
+            bytes.append(shortText: principal)
+        case .unblock(let principal):
+            bytes.append(CommandView.RightsAction.unblock.rawValue)
+            bytes.append(shortText: principal)
+        }
+    }
+}
+
+extension BearerTokenChange {
+    func encode(into bytes: inout [UInt8]) {
+        switch self {
+        case .create(let hash, let principal, let note):
+            bytes.append(1)
+            hash.encode(into: &bytes)
+            let texts = [principal, note].map { $0.utf8.prefix(Int(UInt16.max)) }
+            for text in texts { bytes.append(uint16: UInt16(text.count)) }
+            for text in texts { bytes.append(contentsOf: text) }
+        case .revoke(let id):
+            bytes.append(2)
+            bytes.append(uint64: id.rawValue)
+        }
+    }
+}
+
 extension Renewal {
     func encode(into bytes: inout [UInt8]) {
         let name = name.utf8.prefix(Int(UInt16.max))
         let principal = principal.utf8.prefix(Int(UInt16.max))
-        bytes.append(uint64: claim.rawValue)
+        bytes.append(uint64: claimID.rawValue)
         bytes.append(uint16: UInt16(name.count))
         bytes.append(uint16: UInt16(principal.count))
         bytes.append(contentsOf: name)

@@ -26,6 +26,10 @@ public enum Command: Hashable, Sendable {
     /// Ends the quarantine that follows a restore. Leases are granted from then on, even though clients of the old
     /// cluster may still consider themselves holders.
     case endQuarantine(RequestHeader)
+    /// Changes who may do what, on behalf of an administrator.
+    case changeRights(RequestHeader, RightsChange)
+    /// Creates or revokes a bearer token, on behalf of an administrator.
+    case changeBearerTokens(RequestHeader, BearerTokenChange)
 }
 
 /// The fields that every command except a renewal carries, so that it takes effect once over all its retries (trap 24).
@@ -119,7 +123,7 @@ public struct Acquire: Hashable, Sendable {
 /// One claim in a renewal.
 public struct Renewal: Hashable, Sendable {
     /// The claim.
-    public var claim: ClaimID
+    public var claimID: ClaimID
     /// The lease that the claim must belong to. An empty name matches any lease.
     public var name: String
     /// The principal that the claim must belong to. Claims made without authentication have an empty principal.
@@ -127,7 +131,7 @@ public struct Renewal: Hashable, Sendable {
 
     /// Creates a value from its fields.
     public init(claimID: ClaimID, name: String = "", principal: String = "") {
-        self.claim = claimID
+        self.claimID = claimID
         self.name = name
         self.principal = principal
     }
@@ -136,13 +140,13 @@ public struct Renewal: Hashable, Sendable {
 /// Identifies a claim.
 public struct ClaimReference: Hashable, Sendable {
     /// The claim.
-    public var claim: ClaimID
+    public var id: ClaimID
     /// The lease that the claim must belong to. An empty name matches any lease.
     public var name: String
 
     /// Creates a value from its fields.
     public init(id: ClaimID, name: String = "") {
-        self.claim = id
+        self.id = id
         self.name = name
     }
 }
@@ -213,7 +217,8 @@ public struct ForcedEnd: Hashable, Sendable {
     public var claim: ClaimReference
     /// When the end takes effect.
     public var mode: ForcedEndMode
-    /// Who ends the claim: 1 to 255 bytes of printable text.
+    /// Who ends the claim: 1 to 255 bytes of printable text. From ``Settings/rightsLevel`` on, the verified principal is
+    /// recorded instead, if there is one, and this becomes part of the note.
     public var by: String
     /// The reason: up to 255 bytes of printable text.
     public var note: String

@@ -23,4 +23,8 @@ public enum CommandKind: UInt8, Sendable, CaseIterable {
     case complete = 11
     /// Ends the quarantine that follows a restore.
     case endQuarantine = 12
+    /// Changes who may do what.
+    case changeRights = 13
+    /// Creates or revokes a bearer token.
+    case changeBearerTokens = 14
 }

@@ -17,6 +17,16 @@ extension CommandView {
         case .renew: return itemCount <= Limits.claimsPerRenewal ? nil : .malformed
         case .release, .complete: return Self.validationError(forOptionalName: name)
         case .endQuarantine: return nil
+        case .changeRights:
+            if rightsAction == .setRules {
+                var rights = ClusterRights()
+                return rules.map { rights.setRules($0, version: 1) } == true ? nil : .malformed
+            }
+            return name.byteCount > 0 && Principal.Kind(of: name) != nil ? nil : .malformed
+        case .changeBearerTokens:
+            guard value.byteCount > 0 else { return bearerTokenID.rawValue > 0 ? nil : .malformed }
+            let isValid = Principal.Kind(of: name) == .client && note.byteCount <= Limits.noteBytes
+            return isValid && note.isPrintableText ? nil : .malformed
         case .cancel:
             // Clients cannot cancel the cluster's own requests.
             guard target.instance.rawValue > 0, target.instance != .cluster, target.sequence.rawValue > 0,
@@ -36,7 +46,7 @@ extension CommandView {
             }
         case .forceEnd:
             guard (1...Limits.noteBytes).contains(holder.byteCount), note.byteCount <= Limits.noteBytes,
-                Text.isPrintable(holder), Text.isPrintable(note)
+                holder.isPrintableText, note.isPrintableText
             else { return .malformed }
             if case .broken(let grace) = endMode, grace > Limits.ttl.upperBound { return .malformed }
             return Self.validationError(forOptionalName: name)
@@ -50,13 +60,14 @@ extension CommandView {
         switch kind {
         case .acquire: oncePer > 0 ? Settings.completionLevel : 1
         case .complete, .endQuarantine: Settings.completionLevel
+        case .changeRights, .changeBearerTokens: Settings.rightsLevel
         case .renew, .release, .cancel, .update, .settings, .forceEnd, .transfer, .quota: 1
         }
     }
 
     private func acquireValidationError(under settings: Settings) -> LeaseError? {
         if let error = Self.validationError(forName: name) { return error }
-        guard (1...Limits.holderBytes).contains(holder.byteCount), Text.isPrintable(holder) else {
+        guard (1...Limits.holderBytes).contains(holder.byteCount), holder.isPrintableText else {
             return .holderInvalid
         }
         if value.byteCount > Limits.valueBytes { return .valueTooLong }
@@ -78,7 +89,7 @@ extension CommandView {
 
     /// Returns the error for an invalid lease name, or nil.
     public static func validationError(forName name: RawSpan) -> LeaseError? {
-        (1...Limits.nameBytes).contains(name.byteCount) && Text.isPrintable(name) ? nil : .nameInvalid
+        (1...Limits.nameBytes).contains(name.byteCount) && name.isPrintableText ? nil : .nameInvalid
     }
 
     /// Returns the error for an invalid name prefix, or nil. A prefix may be empty, and may end inside a multi-byte

@@ -16,13 +16,14 @@ public struct CommandView: ~Escapable {
     public let principal: RawSpan
     /// Everything after the header. It must be the same in all attempts of a request.
     public let content: RawSpan
-    /// The lease name: acquire, release, complete, cancel, update, forceEnd and transfer. The prefix: quota.
+    /// The lease name: acquire, release, complete, cancel, update, forceEnd and transfer. The prefix: quota. The blocked
+    /// principal: changeRights. The principal of a new token: changeBearerTokens.
     public var name: RawSpan
     /// The holder's label: acquire. The administrator: forceEnd.
     public var holder: RawSpan
-    /// The administrator's reason: forceEnd.
+    /// The administrator's reason: forceEnd. What a new token is for: changeBearerTokens.
     public var note: RawSpan
-    /// The value: acquire and update.
+    /// The value: acquire and update. The hash of a new token: changeBearerTokens.
     public var value: RawSpan
     /// The claim: release, complete, update, forceEnd and transfer.
     public var claimID = ClaimID(0)
@@ -48,10 +49,25 @@ public struct CommandView: ~Escapable {
     var budget: PackedBudgetRule?
     /// The service of the budget: acquire.
     var service: RawSpan
-    /// The number of claims or settings in ``items``: renew and settings.
+    /// The numbers are part of the format and never reused.
+    enum RightsAction: UInt8 {
+        case setRules = 1
+        case block = 2
+        case unblock = 3
+    }
+    /// What to change: changeRights.
+    var rightsAction = RightsAction.setRules
+    /// The version of the rules that the new ones were made from: changeRights.
+    var rightsVersion: UInt64 = 0
+    /// The token to revoke, or zero: changeBearerTokens.
+    var bearerTokenID = BearerTokenID(0)
+    /// The number of claims, settings or rules in ``items``: renew, settings and changeRights.
     public var itemCount = 0
-    /// The claims or settings, encoded one after the other: renew and settings. Known to be well-formed.
+    /// The claims, settings or rules, encoded one after the other: renew, settings and changeRights. Claims and settings
+    /// are known to be well-formed.
     public var items: RawSpan
+    /// Whether any of the claims names a principal: renew.
+    private var hasItemPrincipals = false
 
     /// Reads a command.
     ///
@@ -120,7 +136,7 @@ public struct CommandView: ~Escapable {
         case .renew:
             itemCount = Int(try reader.uint16())
             let start = reader.offset
-            for _ in 0..<itemCount { _ = try RenewalView(&reader) }
+            for _ in 0..<itemCount where try RenewalView(&reader).principal.byteCount > 0 { hasItemPrincipals = true }
             items = reader.bytes.extracting(start..<reader.offset)
         case .release, .complete:
             claimID = ClaimID(try reader.uint64())
@@ -162,7 +178,53 @@ public struct CommandView: ~Escapable {
             maxClaims = try reader.uint64()
             name = try reader.slice(Int(try reader.uint16()))
         case .endQuarantine: break
+        case .changeRights:
+            guard let action = RightsAction(rawValue: try reader.byte()) else { throw .invalid }
+            rightsAction = action
+            if action == .setRules {
+                rightsVersion = try reader.uint64()
+                itemCount = Int(try reader.uint16())
+                guard itemCount <= Limits.rules else { throw .invalid }
+                let start = reader.offset
+                for _ in 0..<itemCount { _ = try RightsRule(decoding: &reader) }
+                items = reader.bytes.extracting(start..<reader.offset)
+            } else {
+                name = try reader.slice(Int(try reader.uint16()))
+            }
+        case .changeBearerTokens:
+            switch try reader.byte() {
+            case 1:
+                value = try reader.slice(BearerTokenHash.byteCount)
+                let principalBytes = Int(try reader.uint16())
+                let noteBytes = Int(try reader.uint16())
+                name = try reader.slice(principalBytes)
+                note = try reader.slice(noteBytes)
+            case 2: bearerTokenID = BearerTokenID(try reader.uint64())
+            default: throw .invalid
+            }
         }
+    }
+}
+
+extension CommandView {
+    /// Whether the command acts for this principal and for no other. The header of the command names the principal; in a
+    /// renewal, each claim does.
+    ///
+    /// A node proposes a client's command only if this is true for the principal that it has verified. The log then
+    /// contains no other identities.
+    /// - Complexity: O(claims) for the renewal of a client with an identity, otherwise O(1).
+    public func acts(onlyFor principal: RawSpan) -> Bool {
+        guard kind == .renew else { return self.principal.hasSameBytes(as: principal) }
+        if principal.byteCount == 0 { return !hasItemPrincipals }
+        var reader = ByteReader(items)
+        do {
+            for _ in 0..<itemCount {
+                guard try RenewalView(&reader).principal.hasSameBytes(as: principal) else { return false }
+            }
+        } catch {
+            preconditionFailure("the items were validated when the command was read")
+        }
+        return true
     }
 }
 

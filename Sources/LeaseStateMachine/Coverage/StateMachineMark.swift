@@ -12,6 +12,8 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case acquireFoundHeld
     /// A renewal named an ended claim.
     case renewalOfEnded
+    /// A renewal left the expirations of its lease to the end of the entry, or to later entries.
+    case renewalLeftExpirations
     /// A release named an ended claim.
     case releaseOfEnded
     /// A retried acquire was answered with the current state of its claim.
@@ -94,4 +96,10 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case waiterAlreadyDone
     /// An operator ended the quarantine after a restore.
     case quarantineEnded
+    /// A command was refused when it was applied, because its principal lacks the right.
+    case commandDenied
+    /// A claim was not renewed, because its owner has lost the right to hold the lease.
+    case renewalWithoutRight
+    /// A waiter ended instead of being granted, because its owner has lost the right to hold the lease.
+    case waiterWithoutRight
 }

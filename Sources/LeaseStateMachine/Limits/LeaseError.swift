@@ -24,7 +24,8 @@ public enum LeaseError: Error, Hashable, Sendable {
     case requestExpired
     /// The request ID was used before for a different command.
     case requestReused
-    /// A limit on claims, values, client instances or stored requests is reached. Nothing was changed or stored.
+    /// A limit on claims, values, client instances or stored requests is reached, for the cluster or for one principal.
+    /// Nothing was changed or stored.
     case overloaded
     /// The cluster was restored from a backup. It grants nothing until every claim that the old cluster may have
     /// granted has expired.
@@ -44,6 +45,10 @@ public enum LeaseError: Error, Hashable, Sendable {
     /// The acquire asked for the lease once per period, and its work has already succeeded in this period.
     case alreadyDone(Completion)
 
+    /// No rule gives this principal the right to this lease or prefix. For reads, `readable` has the prefixes of the
+    /// names that it may read.
+    case denied(principal: String, Right, name: String, readable: [String] = [])
+
     /// The claim that holds the lease.
     public struct CurrentHolder: Hashable, Sendable {
         /// The lease name.
@@ -54,6 +59,14 @@ public enum LeaseError: Error, Hashable, Sendable {
         public var token: FencingToken
         /// How long the holder's claim lasts unless it is renewed, measured from the entry that refused the command.
         public var remaining: Nanoseconds
+
+        /// Describes who holds a lease, for people.
+        package static func describe(
+            _ holder: String, of lease: String, token: UInt64, remaining: Nanoseconds
+        ) -> String {
+            "\(lease) is held by \(holder) under token \(token) for another \(formatRemaining(remaining)) unless it is "
+                + "renewed, including any lock-delay"
+        }
 
         /// Creates a value from its fields.
         public init(name: String, holder: String, token: FencingToken, remaining: Nanoseconds) {
@@ -86,6 +99,7 @@ public enum LeaseError: Error, Hashable, Sendable {
         case .budgetExceeded: "budget_exceeded"
         case .budgetInvalid: "budget_invalid"
         case .alreadyDone: "already_done"
+        case .denied: "denied"
         }
     }
 
@@ -93,7 +107,7 @@ public enum LeaseError: Error, Hashable, Sendable {
     /// may succeed.
     public var isAttemptSpecific: Bool {
         switch self {
-        case .requestExpired, .requestReused, .overloaded, .quarantined, .malformed, .quotaExceeded: true
+        case .requestExpired, .requestReused, .overloaded, .quarantined, .malformed, .quotaExceeded, .denied: true
         default: false
         }
     }

@@ -10,7 +10,7 @@ public enum Limits {
     /// A holder's label has 1 to 255 bytes of UTF-8 without control characters, otherwise ``LeaseError/holderInvalid``.
     public static let holderBytes = 255
     /// A principal has up to 255 bytes of UTF-8 without control characters, otherwise ``LeaseError/malformed``.
-    public static let principalBytes = 255
+    public static let principalBytes = Principal.maxBytes
     /// A value has up to 4 KiB, otherwise ``LeaseError/valueTooLong``.
     public static let valueBytes = 4096
     /// A client's renewal names up to 1,000 claims, otherwise ``LeaseError/malformed``.
@@ -23,6 +23,10 @@ public enum Limits {
     /// How many client instances and requests are stored beyond their limits for changes of settings. Without this
     /// reserve, an operator could not raise a limit once it is reached.
     public static let operatorReserve: UInt64 = 16
+    /// One principal uses up to a quarter of the claims, of the bytes for values, and of the stored client instances,
+    /// requests and successes. So no client can take them from all others. Anonymous clients count as many, and have no
+    /// such limit.
+    static func principalShare(of limit: UInt64) -> UInt64 { max(1, limit / 4) }
     /// A request's sequence number is less than 1,048,576 above its client's lowest unanswered one, otherwise
     /// ``LeaseError/malformed``. This bounds how many stored requests a single client can hold back.
     public static let sequenceWindow: UInt64 = 1 << 20
@@ -33,8 +37,10 @@ public enum Limits {
     /// The name of an administrator has 1 to 255 bytes, and the reason up to 255 bytes, of UTF-8 without control
     /// characters; otherwise ``LeaseError/malformed``.
     public static let noteBytes = 255
+    /// The maximum length of the text in a stored note: the name that an administrator has given, and the reason.
+    public static let storedNoteTextBytes = 2 * noteBytes + 2
     /// The maximum size of a stored note.
-    static let storedNoteBytes = 2 + 8 + 1 + 2 * noteBytes
+    public static let storedNoteBytes = 2 + 8 + 1 + noteBytes + storedNoteTextBytes
     /// A view of a lease has up to 1,000 holders. The next page continues after the last one.
     public static let holdersPerView = 1_000
     /// Positions in a queue are counted up to 1,000. Waiters further back report 1,000, and so do those for which an
@@ -42,18 +48,32 @@ public enum Limits {
     public static let maxQueuePosition: UInt32 = 1_000
     /// How many queue positions one entry counts for all claims that it renews.
     static let queuePositionsPerEntry = 20_000
+    /// After an entry has recorded this many expirations of the leases that it accesses, it leaves further leases to
+    /// later entries. Applies from ``Settings/rightsLevel`` on.
+    static let expirationsOnAccessPerEntry = 2_000
     /// A view of a lease ends with the holder that exceeds this size, so that a view with long values fits into a
     /// frame.
     public static let viewBytes = 256 << 10
     /// There are up to 64 quotas, otherwise ``LeaseError/overloaded``.
     public static let quotas = 64
+    /// There are up to 1,000 rules with 64 KiB of text, of which 64 match one principal, otherwise
+    /// ``LeaseError/malformed``.
+    public static let rules = 1_000
+    /// The maximum length of all patterns and prefixes in the rules.
+    public static let ruleBytes = 64 << 10
+    /// The maximum number of rules that match one principal.
+    public static let rulesPerPrincipal = 64
+    /// Up to 1,000 principals are blocked, otherwise ``LeaseError/overloaded``.
+    public static let blockedPrincipals = 1_000
+    /// There are up to 10,000 bearer tokens, otherwise ``BearerTokenOutcome/limitReached``.
+    public static let bearerTokens = 10_000
     /// A service has up to 1,000 claims that wait or hold under its disruption budgets, otherwise
     /// ``LeaseError/overloaded``.
     public static let budgetsPerService = 1_000
     /// The range of ``Acquire/oncePer``, otherwise ``LeaseError/malformed``.
     public static let oncePer: ClosedRange<Nanoseconds> = .seconds(60)...(.seconds(86_400))
     /// Up to 100,000 successes are stored. One more evicts the success that would expire next, whose work may then be
-    /// repeated within its period.
+    /// repeated within its period. Successes beyond the share of a principal are not stored.
     public static let completions = 100_000
     /// The range within which settings can limit TTLs. The upper bound also applies to lock-delays and to the grace
     /// period of a break, otherwise ``LeaseError/malformed``.

@@ -11,15 +11,18 @@ public import LeaseholdBase
 /// |---|---|
 /// | 1 | everything of the first version |
 /// | 2 | ``Acquire/oncePer``, ``Command/complete(_:_:)``, ``Command/endQuarantine(_:)``, ``StateMachine/longestHold`` |
+/// | 3 | request IDs that belong to a principal, shares of principals, limited expirations in renewals, principals in the history, ``Command/changeRights(_:_:)``, ``Command/changeBearerTokens(_:_:)`` |
 ///
 /// A node stops when it meets a level that it does not support, in the log or in a snapshot: applying the entry would
 /// make its state diverge. So nodes can be upgraded one by one, in any order. A member that is down for good holds the
 /// level back until it is removed. After the level has been raised, nodes cannot be downgraded.
 extension Settings {
     /// The highest level that this build supports.
-    public static let knownLevel: UInt64 = 2
+    public static let knownLevel: UInt64 = 3
     /// The level that introduced recorded successes and the early end of a quarantine.
     public static let completionLevel: UInt64 = 2
+    /// The level from which on a principal cannot affect the requests of another one.
+    public static let rightsLevel: UInt64 = 3
 
     /// Returns the command with which a leader raises the level. The request ID follows from the level, so repeating
     /// the command has no effect.
@@ -36,6 +39,8 @@ extension Settings {
 extension ClientInstance {
     /// The cluster's own client instance. Clients that use this number are refused.
     public static let cluster = ClientInstance(.max)
+    /// Whether only the cluster itself uses this number.
+    public var isReserved: Bool { rawValue >= .max - 1 }
 }
 
 /// A log entry or snapshot contains a command, setting or level that this build does not support. The node must stop,

@@ -109,6 +109,36 @@ public enum SettingKey: UInt16, Sendable, CaseIterable {
     /// ``Settings/valueBytes``
     case valueBytes = 16
 
+    /// The name on the command line and in the audit log.
+    public var name: String {
+        switch self {
+        case .level: "level"
+        case .expirationsPerEntry: "expirations-per-entry"
+        case .ttlMinimum: "ttl-minimum"
+        case .ttlMaximum: "ttl-maximum"
+        case .retention: "retention"
+        case .pulse: "pulse"
+        case .claims: "claims"
+        case .instances: "clients"
+        case .requestsPerInstance: "requests-per-client"
+        case .requests: "requests"
+        case .endedClaims: "ended-claims"
+        case .claimsPerLease: "claims-per-lease"
+        case .claimsPerPrincipal: "claims-per-principal"
+        case .tenuresPerLease: "tenures-per-lease"
+        case .tenures: "tenures"
+        case .valueBytes: "value-bytes"
+        }
+    }
+
+    /// Whether the value is a duration in nanoseconds.
+    public var isDuration: Bool {
+        switch self {
+        case .ttlMinimum, .ttlMaximum, .retention, .pulse: true
+        default: false
+        }
+    }
+
     /// The range of the setting. Durations are in nanoseconds.
     public var range: ClosedRange<UInt64> {
         switch self {

@@ -6,9 +6,18 @@ public struct ApplyOutput: Sendable {
     public internal(set) var outcome: Outcome?
     /// The state of each renewed claim, in the order of the renewal.
     public internal(set) var statuses: [ClaimStatus] = []
+    /// The time that each extended claim had left before the renewal.
+    public internal(set) var renewalMargins: [Nanoseconds] = []
     /// The events of the entry in order: first those of the command, then expirations.
     public internal(set) var events: [AppliedEvent] = []
-    /// The names, labels and values of the events, one after the other.
+    /// The claim that an administrator has ended, if it keeps its lease for some more time. The kind of the event names
+    /// the reason.
+    public internal(set) var scheduledEnd: AppliedEvent?
+    /// The rules that the command has replaced.
+    public internal(set) var replacedRules: [RightsRule]?
+    /// Whether this entry has executed its command. False for a retry: an earlier entry has.
+    public internal(set) var isExecuted = false
+    /// The names, labels, values and principals of the events, one after the other.
     var texts: [UInt8] = []
 
     /// Creates an empty output.
@@ -37,6 +46,13 @@ public struct ApplyOutput: Sendable {
         return unsafe texts.span.bytes.extracting(start..<start + event.valueCount)
     }
 
+    /// The identity that the claim belongs to; empty without one.
+    @_lifetime(borrow self)
+    public func principalBytes(of event: AppliedEvent) -> RawSpan {
+        let start = event.textStart + event.nameCount + event.holderCount + event.valueCount
+        return unsafe texts.span.bytes.extracting(start..<start + event.principalCount)
+    }
+
     /// Appends the encoded outcome, including the statuses of a renewal. Appends nothing if there is no outcome.
     public func encodeOutcome(into bytes: inout [UInt8]) {
         outcome?.encode(statuses: statuses.span, into: &bytes)
@@ -49,7 +65,11 @@ public struct ApplyOutput: Sendable {
 
     mutating func removeAll() {
         outcome = nil
+        isExecuted = false
+        if scheduledEnd != nil { scheduledEnd = nil }
+        if replacedRules != nil { replacedRules = nil }
         if !statuses.isEmpty { statuses.removeAll(keepingCapacity: true) }
+        if !renewalMargins.isEmpty { renewalMargins.removeAll(keepingCapacity: true) }
         if !events.isEmpty { events.removeAll(keepingCapacity: true) }
         if !texts.isEmpty { texts.removeAll(keepingCapacity: true) }
     }
@@ -57,7 +77,17 @@ public struct ApplyOutput: Sendable {
     /// Appends an event with the lease's name and the claim's label. Grants and updates include the value.
     mutating func appendEvent(
         _ kind: AppliedEvent.Kind, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote? = nil
-    ) {
+    ) { events.append(makeEvent(kind, slot, of: claimStore, note: note)) }
+
+    /// Records that an administrator has ended a claim that keeps its lease for some more time. Watchers learn of the
+    /// actual end.
+    mutating func recordScheduledEnd(
+        _ reason: EndReason, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote
+    ) { scheduledEnd = makeEvent(.ended(reason), slot, of: claimStore, note: note) }
+
+    private mutating func makeEvent(
+        _ kind: AppliedEvent.Kind, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote?
+    ) -> AppliedEvent {
         let claim = claimStore.claims[slot]
         let start = texts.count
         texts.append(bytes: claimStore.name(ofLease: claim.lease))
@@ -68,10 +98,12 @@ public struct ApplyOutput: Sendable {
             texts.append(bytes: claimStore.value(ofClaim: slot))
             valueCount = Int(claim.valueLength)
         }
-        events.append(
-            AppliedEvent(
-                kind: kind, claimID: claim.id, token: claim.token, client: claim.request.instance, note: note,
-                textStart: start, nameCount: nameCount, holderCount: Int(claim.holderLength), valueCount: valueCount))
+        if claim.principalLength > 0 { texts.append(bytes: claimStore.principal(ofClaim: slot)) }
+        return AppliedEvent(
+            kind: kind, claimID: claim.id, token: claim.token, deadline: claim.deadline, client: claim.request.instance,
+            note: note,
+            textStart: start, nameCount: nameCount, holderCount: Int(claim.holderLength), valueCount: valueCount,
+            principalCount: Int(claim.principalLength))
     }
 }
 
@@ -95,6 +127,8 @@ public struct AppliedEvent: Hashable, Sendable {
     public let claimID: ClaimID
     /// The claim's token; zero if it never held the lease.
     public let token: FencingToken
+    /// The claim's deadline.
+    public let deadline: LogTime
     /// The client instance that made the claim.
     public let client: ClientInstance
     /// Who ended the claim and why, or which claim received the lease.
@@ -103,4 +137,5 @@ public struct AppliedEvent: Hashable, Sendable {
     let nameCount: Int
     let holderCount: Int
     let valueCount: Int
+    let principalCount: Int
 }

@@ -2,7 +2,7 @@ public import LeaseholdBase
 
 /// Details about the end of a claim beyond the reason. Stored indirectly, because few claims have any.
 public indirect enum EndNote: Hashable, Sendable {
-    /// An administrator ended the claim.
+    /// An administrator ended the claim. `by` is a verified principal, or a name that the administrator has given.
     case administrator(by: String, note: String)
     /// The client transferred the lease to another claim.
     case transferred(to: ClaimID)
@@ -62,7 +62,7 @@ extension EndNote? {
 
     private static func encode(_ claim: ClaimID, _ label: String, _ text: String, into bytes: inout [UInt8]) {
         let label = label.utf8.prefix(Limits.noteBytes)
-        let text = text.utf8.prefix(Limits.noteBytes)
+        let text = text.utf8.prefix(Limits.storedNoteTextBytes)
         bytes.append(uint16: UInt16(headerBytes + label.count + text.count))
         bytes.append(uint64: claim.rawValue)
         bytes.append(UInt8(label.count))

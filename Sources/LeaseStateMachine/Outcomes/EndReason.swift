@@ -23,7 +23,7 @@ public enum EndReason: UInt8, BitwiseCopyable, Sendable, CaseIterable, CustomStr
         case .cancelled: "cancelled"
         case .revoked: "revoked"
         case .broken: "broken"
-        case .transferred: "handedOver"
+        case .transferred: "transferred"
         case .restored: "restored"
         }
     }

@@ -13,6 +13,9 @@ public import LeaseholdBase
 ///      9 transferred       claim 8, token 8
 ///     10 quota             empty
 ///     11 quarantine ended  remaining time 8
+///     12 rights changed    version 8
+///     13 rights unchanged  version 8
+///     14 bearer token      result 1 (1 created, 2 revoked, 3 unknown, 4 limit reached), index 8 (zero for none)
 extension Outcome {
     /// Appends the encoded outcome. `statuses` are the results of a renewal, and ignored for other outcomes.
     public func encode(statuses: Span<ClaimStatus> = Span(), into bytes: inout [UInt8]) {
@@ -49,6 +52,15 @@ extension Outcome {
         case .quarantineEnded(let remaining):
             bytes.append(11)
             bytes.append(uint64: UInt64(bitPattern: remaining.rawValue))
+        case .rightsChanged(let version):
+            bytes.append(12)
+            bytes.append(uint64: version)
+        case .rightsUnchanged(let version):
+            bytes.append(13)
+            bytes.append(uint64: version)
+        case .bearerToken(let outcome):
+            bytes.append(14)
+            outcome.encode(into: &bytes)
         case .refused(let error):
             bytes.append(7)
             error.encode(into: &bytes)
@@ -83,6 +95,9 @@ extension Outcome {
             self = .transferred(to: claim, token: FencingToken(try reader.uint64()))
         case 10: self = .quotaChanged
         case 11: self = .quarantineEnded(remaining: try reader.nanoseconds())
+        case 12: self = .rightsChanged(version: try reader.uint64())
+        case 13: self = .rightsUnchanged(version: try reader.uint64())
+        case 14: self = .bearerToken(try BearerTokenOutcome(decoding: &reader))
         default: throw .unsupported
         }
     }
@@ -128,6 +143,7 @@ extension Cancellation {
 ///     quotaExceeded   limit 8, prefix with a two-byte length
 ///     budgetExceeded  available 4, expected 4, service with a two-byte length
 ///     alreadyDone     ``Completion``
+///     denied          right 1, principal and name with a two-byte length each, count 1, readable prefixes like the name
 extension LeaseError {
     /// Appends the encoded error.
     public func encode(into bytes: inout [UInt8]) {
@@ -153,6 +169,12 @@ extension LeaseError {
             bytes.append(uint32: expected)
             bytes.append(shortText: service)
         case .alreadyDone(let completion): completion.encode(into: &bytes)
+        case .denied(let principal, let right, let name, let readable):
+            bytes.append(right.rawValue)
+            bytes.append(shortText: principal)
+            bytes.append(shortText: name)
+            bytes.append(UInt8(clamping: readable.count))
+            for prefix in readable.prefix(Int(UInt8.max)) { bytes.append(shortText: prefix) }
         default: break
         }
     }
@@ -195,6 +217,13 @@ extension LeaseError {
             self = .budgetExceeded(service: try reader.shortText(), available: available, expected: expected)
         case 19: self = .budgetInvalid
         case 20: self = .alreadyDone(try Completion(decoding: &reader))
+        case 21:
+            guard let right = Right(rawValue: try reader.byte()) else { throw .unsupported }
+            let principal = try reader.shortText()
+            let name = try reader.shortText()
+            var readable: [String] = []
+            for _ in 0..<(try reader.byte()) { readable.append(try reader.shortText()) }
+            self = .denied(principal: principal, right, name: name, readable: readable)
         default: throw .unsupported
         }
     }
@@ -221,6 +250,7 @@ extension LeaseError {
         case .budgetExceeded: 18
         case .budgetInvalid: 19
         case .alreadyDone: 20
+        case .denied: 21
         }
     }
 }

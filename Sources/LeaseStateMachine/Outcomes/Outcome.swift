@@ -22,6 +22,12 @@ public enum Outcome: Hashable, Sendable {
     case quotaChanged
     /// The quarantine has ended, `remaining` earlier than it would have by itself; zero if there was none.
     case quarantineEnded(remaining: Nanoseconds)
+    /// The rules or blocks were changed. The rules have this version.
+    case rightsChanged(version: UInt64)
+    /// Nothing was changed, because the new rules were made from an older version than this.
+    case rightsUnchanged(version: UInt64)
+    /// The result of creating or revoking a bearer token.
+    case bearerToken(BearerTokenOutcome)
     /// The command was refused and had no effect.
     case refused(LeaseError)
 }

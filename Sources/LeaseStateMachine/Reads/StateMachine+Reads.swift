@@ -43,7 +43,7 @@ extension StateMachine {
     /// The maximum size of a lease's encoded past tenures.
     /// - Complexity: O(past tenures of the lease).
     public func historyByteCount(ofLeaseNamed name: RawSpan) -> Int {
-        history(ofLeaseNamed: name).count * (64 + Limits.holderBytes + Limits.storedNoteBytes)
+        history(ofLeaseNamed: name).count * (64 + Limits.holderBytes + Limits.principalBytes + Limits.storedNoteBytes)
     }
 
     /// Whether a fencing token belongs to a current holder, for resources that cannot store the highest token
@@ -75,17 +75,26 @@ extension StateMachine {
                     claimID: record.claimID, token: record.token, holder: Text.string(historyStore.holder(next)),
                     logTimes: record.grantedAt..<record.endedAt, grantedAt: record.grantedAtWallTime,
                     endedAt: record.endedAtWallTime,
-                    reason: record.reason, note: EndNote.stored(historyStore.note(next))))
+                    reason: record.reason, note: EndNote.stored(historyStore.note(next)),
+                    principal: Text.string(historyStore.principal(next))))
             next = record.older
         }
         return tenures
     }
 
-    /// Appends the past tenures of a lease: count 4, then each tenure, most recent first.
-    public func encodeHistory(ofLeaseNamed name: RawSpan, into bytes: inout [UInt8]) {
+    /// Appends the past tenures of a lease: count 4, then each tenure, most recent first. If requested, the principal of
+    /// each holder follows, with a one-byte length.
+    public func encodeHistory(
+        ofLeaseNamed name: RawSpan, withPrincipals hasPrincipals: Bool = false, into bytes: inout [UInt8]
+    ) {
         let tenures = history(ofLeaseNamed: name)
         bytes.append(uint32: UInt32(clamping: tenures.count))
         for tenure in tenures { tenure.encode(into: &bytes) }
+        guard hasPrincipals else { return }
+        for tenure in tenures {
+            bytes.append(UInt8(truncatingIfNeeded: tenure.principal.utf8.count))
+            bytes.append(contentsOf: tenure.principal.utf8)
+        }
     }
 
     /// One page of the leases whose names begin with `prefix` and come after `after`, in byte order. A page ends after
@@ -106,9 +115,12 @@ extension StateMachine {
     }
 
     /// Appends the encoded page that ``list(prefix:after:limit:maxBytes:)`` returns, without creating it.
+    /// - Parameter includesPrincipals: Appends the principal of each holder in the page, with a two-byte length.
     public func encodeList(
-        prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, into bytes: inout [UInt8]
+        prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, includesPrincipals: Bool = false,
+        into bytes: inout [UInt8]
     ) {
+        var principals: [UInt8] = []
         bytes.append(uint64: appliedIndex.rawValue)
         let start = bytes.count
         bytes.append(0)
@@ -116,10 +128,17 @@ extension StateMachine {
         var count: UInt32 = 0
         let hasMore = visitLeases(prefix: prefix, after: after, limit: limit, maxBytes: maxBytes) { slot in
             count += 1
-            return encodeLease(slot, into: &bytes)
+            let principalsStart = principals.count
+            if includesPrincipals {
+                _ = visitHolders(ofLease: slot, after: ClaimID(0)) { claim, _ in
+                    principals.append(shortBytes: claimStore.principal(ofClaim: claim))
+                }
+            }
+            return encodeLease(slot, into: &bytes) + principals.count - principalsStart
         }
         bytes[start] = hasMore ? 1 : 0
         bytes.overwrite(uint32: count, at: start + 1)
+        bytes += principals
     }
 
     /// Calls the closure with each lease of a page. The closure returns the size of the lease's encoding. Returns

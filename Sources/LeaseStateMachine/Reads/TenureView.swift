@@ -19,12 +19,15 @@ public struct TenureView: Hashable, Sendable {
     public var reason: EndReason
     /// Who ended the tenure and why, or which claim received the lease.
     public var note: EndNote?
+    /// The verified identity of the holder. Empty without one, and for tenures that ended below
+    /// ``Settings/rightsLevel``.
+    public var principal: String
 
     /// Creates a value from its fields.
     public init(
         claimID: ClaimID, token: FencingToken, holder: String, logTimes: Range<LogTime>, grantedAt: WallTime,
         endedAt: WallTime,
-        reason: EndReason, note: EndNote? = nil
+        reason: EndReason, note: EndNote? = nil, principal: String = ""
     ) {
         self.claimID = claimID
         self.token = token
@@ -34,10 +37,11 @@ public struct TenureView: Hashable, Sendable {
         self.endedAt = endedAt
         self.reason = reason
         self.note = note
+        self.principal = principal
     }
 
     /// Appends the encoded tenure: claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in
-    /// wall-clock time, reason 1, note, label with a two-byte length.
+    /// wall-clock time, reason 1, note, label with a two-byte length. The principal is not part of it.
     public func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claimID.rawValue)
         bytes.append(uint64: token.rawValue)
@@ -63,5 +67,6 @@ public struct TenureView: Hashable, Sendable {
         reason = try EndReason(decoding: &reader)
         note = try EndNote?(decoding: &reader)
         holder = try reader.shortText()
+        principal = ""
     }
 }

@@ -7,8 +7,11 @@ struct HistoryCapture: Sendable {
     private let completionStore: CompletionStore
     private var nextTenure: UInt32
     private var nextCompletion: UInt32
+    /// Whether the principals of holders are written.
+    private let hasPrincipals: Bool
 
-    init(_ historyStore: HistoryStore, _ completionStore: CompletionStore) {
+    init(_ historyStore: HistoryStore, _ completionStore: CompletionStore, withPrincipals hasPrincipals: Bool) {
+        self.hasPrincipals = hasPrincipals
         self.historyStore = historyStore
         self.completionStore = completionStore
         nextTenure = historyStore.earliest
@@ -51,6 +54,10 @@ struct HistoryCapture: Sendable {
         bytes.append(bytes: historyStore.name(tenure.history))
         bytes.append(bytes: historyStore.holder(slot))
         bytes.append(bytes: historyStore.note(slot))
+        if hasPrincipals {
+            bytes.append(tenure.principalLength)
+            bytes.append(bytes: historyStore.principal(slot))
+        }
         SnapshotFormat.endRecord(start, in: &bytes)
     }
 
@@ -68,6 +75,10 @@ struct HistoryCapture: Sendable {
         bytes.append(completion.holderLength)
         bytes.append(bytes: completionStore.name(slot))
         bytes.append(bytes: completionStore.holder(slot))
+        if hasPrincipals {
+            bytes.append(completion.principalLength)
+            bytes.append(bytes: completionStore.principal(slot))
+        }
         SnapshotFormat.endRecord(start, in: &bytes)
     }
 }
@@ -84,17 +95,19 @@ extension SnapshotLoader {
         let name = try body.slice(nameBytes)
         let holder = try body.slice(holderBytes)
         let note = try body.slice(noteBytes)
+        let hasPrincipal = machine.settings.level >= Settings.rightsLevel
+        let principal = hasPrincipal ? try body.slice(Int(try body.byte())) : RawSpan()
         guard canHaveIssued(token, to: claimID), grantedAt <= endedAt, endedAt <= machine.logTime else {
             throw SnapshotRecordError("invalid claim or time of a tenure")
         }
-        guard CommandView.validationError(forName: name) == nil, holderBytes > 0, Text.isPrintable(holder),
-            noteBytes <= Limits.storedNoteBytes
+        guard CommandView.validationError(forName: name) == nil, holderBytes > 0, holder.isPrintableText,
+            noteBytes <= Limits.storedNoteBytes, principal.isPrintableText
         else { throw SnapshotRecordError("tenure exceeds a limit") }
         machine.historyStore.add(
             TenureRecord(
                 claimID: claimID, token: token, grantedAt: grantedAt, endedAt: endedAt,
                 grantedAtWallTime: grantedAtWallTime, endedAtWallTime: endedAtWallTime, history: noSlot, reason: reason),
-            named: name, holder: holder, note: note)
+            named: name, holder: holder, principal: principal, note: note)
     }
 
     @_lifetime(body: copy body)
@@ -106,16 +119,18 @@ extension SnapshotLoader {
         let (nameBytes, holderBytes) = (Int(try body.byte()), Int(try body.byte()))
         let name = try body.slice(nameBytes)
         let holder = try body.slice(holderBytes)
+        let hasPrincipal = machine.settings.level >= Settings.rightsLevel
+        let principal = hasPrincipal ? try body.slice(Int(try body.byte())) : RawSpan()
         guard canHaveIssued(token, to: claimID), requestedAt <= machine.logTime, Limits.oncePer.contains(period),
             machine.completionStore.count < Limits.completions
         else { throw SnapshotRecordError("invalid claim, period or time of a success") }
         guard CommandView.validationError(forName: name) == nil, machine.completionStore.completion(named: name) == nil,
-            holderBytes > 0, Text.isPrintable(holder)
+            holderBytes > 0, holder.isPrintableText, principal.isPrintableText
         else { throw SnapshotRecordError("success exceeds a limit") }
         machine.completionStore.add(
             CompletionRecord(
                 claimID: claimID, token: token, requestedAt: requestedAt, period: period, startedAt: startedAt,
-                endedAt: endedAt), named: name, holder: holder)
+                endedAt: endedAt), named: name, holder: holder, principal: principal)
     }
 
     /// Whether the entries up to the snapshot can have granted a claim with this token.

@@ -24,10 +24,16 @@ internal import LeaseholdBase
 ///
 ///     position   index 8, log time 8, retention floor 8, wall-clock time 8, digest 16, restored through 8,
 ///                quarantine until 8, counts of leases 8, claims 8, instances 8, requests 8, ended claims 8, tenures 8;
-///                from level 2 on also longest hold time 8, that of the previous window 8, start of the window 8
+///                from level 2 on also longest hold time 8, that of the previous window 8, start of the window 8;
+///                from level 3 on also the log time at which that level was reached 8
 ///     setting    key 2, value 8; all settings in the order of their keys
 ///     quota      limit 8, whether existing claims are still being counted 1, name length 1, last name counted,
 ///                prefix length 1, prefix; in the byte order of prefixes, after the settings
+///     rights     version of the rules 8; after the quotas, if there have ever been rules
+///     rule       right 1, principal length 1, prefix length 1, principal, prefix; in the order of the list
+///     block      principal; in byte order
+///     token      hash 32, id 8, created 8 in wall-clock time, principal length 1, creator length 1, note length 1,
+///                principal, creator, note; in the order of IDs
 ///     lease      capacity 4, name length 1, name; in the byte order of names, each followed by its claims
 ///     claim      id 8, token 8 (zero if waiting), deadline 8, ttl 8 (zero during a lock-delay, which ends at the
 ///                deadline), instance 8, sequence 8, granted 8 in log time and 8 in wall-clock time, label length 1,
@@ -36,13 +42,16 @@ internal import LeaseholdBase
 ///                Details: lock-delay 8, wait deadline 8, reason of a forced end 1, note length 2, note, budget kind 1
 ///                (zero for none), and with a budget amount 4, member 8, service length 2, service.
 ///                With a period, after the value: period 8, time of the acquire 8
-///     instance   instance 8, lowest unanswered 8, last contact 8; least recent first, each followed by its requests
+///     instance   instance 8, lowest unanswered 8, last contact 8; from level 3 on also principal length 1,
+///                principal; least recent first, each followed by its requests
 ///     request    sequence 8, content hash 8, claim 8, kind 1, answer length 2, answer; in the order of sequences
 ///     ended      id 8, ended 8, name tag 4, principal tag 4, reason 1, note with its length; oldest first
 ///     tenure     claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in wall-clock time,
-///                reason 1, name length 1, label length 1, note length 2, name, label, note; in the order of recording
+///                reason 1, name length 1, label length 1, note length 2, name, label, note; from level 3 on also
+///                principal length 1, principal; in the order of recording
 ///     completion claim 8, token 8, acquired 8, period 8, started 8 and ended 8 in wall-clock time, name length 1,
-///                label length 1, name, label; after the tenures, in the order of recording
+///                label length 1, name, label; from level 3 on also principal length 1, principal; after the
+///                tenures, in the order of recording
 ///     end        total size of all payloads before this record 8, checksum of their checksums 4
 enum SnapshotFormat {
     /// The format version that this build reads and writes. No released version wrote an earlier one.
@@ -112,6 +121,10 @@ enum SnapshotRecordKind: UInt8 {
     case tenure = 9
     case quota = 10
     case completion = 11
+    case rights = 12
+    case rule = 13
+    case block = 14
+    case bearerToken = 15
 }
 
 /// The header of a chunk.

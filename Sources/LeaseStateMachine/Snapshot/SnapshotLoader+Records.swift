@@ -30,6 +30,21 @@ extension SnapshotLoader {
         case (.tenure, .tenures): try readTenure(&body)
         case (.quota, .settings): try readQuota(&body)
         case (.completion, .tenures): try readCompletion(&body)
+        case (.rights, .settings): rules.version = try body.uint64()
+        case (.rule, .settings):
+            guard rules.list.count < Limits.rules else { throw SnapshotRecordError("too many rules") }
+            rules.list.append(try RightsRule(decoding: &body))
+        case (.block, .settings):
+            let principal = try body.slice(body.remaining)
+            guard Principal.Kind(of: principal) != nil, !machine.rights.isBlocked(principal),
+                machine.rights.setBlocked(principal, true)
+            else { throw SnapshotRecordError("invalid block") }
+        case (.bearerToken, .settings):
+            let hash = try BearerTokenHash(decoding: &body)
+            let token = try BearerToken(decoding: &body)
+            guard token.isValid, token.id.rawValue <= machine.appliedIndex.rawValue,
+                machine.bearerTokens.add(token, hash: hash)
+            else { throw SnapshotRecordError("invalid bearer token") }
         default: throw SnapshotRecordError("record is in the wrong section")
         }
     }
@@ -48,6 +63,8 @@ extension SnapshotLoader {
         var counts: [Int] = []
         for _ in 0..<6 { counts.append(Int(clamping: try body.uint64())) }
         if body.remaining > 0 { machine.longestHold = try readLongestHold(&body) }
+        if body.remaining > 0 { machine.identityFloor = LogTime(try body.uint64()) }
+        guard machine.identityFloor <= machine.logTime else { throw SnapshotRecordError("invalid time of a raise") }
         guard machine.retentionFloor <= machine.logTime else {
             throw SnapshotRecordError("retention floor is in the future")
         }
@@ -169,7 +186,7 @@ extension SnapshotLoader {
             deadline <= machine.logTime + (isBoundedByTTL ? ttl : Limits.ttl.upperBound),
             claim.grantedAt <= machine.logTime
         else { throw SnapshotRecordError("invalid deadline of a claim") }
-        guard holderBytes > 0, Text.isPrintable(holder), Text.isPrintable(principal), valueBytes <= Limits.valueBytes,
+        guard holderBytes > 0, holder.isPrintableText, principal.isPrintableText, valueBytes <= Limits.valueBytes,
             request.instance.rawValue > 0, request.sequence.rawValue > 0
         else { throw SnapshotRecordError("claim exceeds a limit") }
         lastClaim = id
@@ -211,14 +228,16 @@ extension SnapshotLoader {
         let number = ClientInstance(try body.uint64())
         let lowestUnanswered = RequestSequence(try body.uint64())
         let lastContact = LogTime(try body.uint64())
+        let hasPrincipal = machine.settings.level >= Settings.rightsLevel
+        let principal = hasPrincipal ? try body.slice(Int(try body.byte())) : RawSpan()
         let mostRecent = machine.requestStore.mostRecent
-        guard number.rawValue > 0, machine.requestStore.instance(number) == nil else {
-            throw SnapshotRecordError("invalid client instance")
-        }
+        guard number.rawValue > 0, machine.requestStore.instance(number, of: principal) == nil,
+            principal.isPrintableText
+        else { throw SnapshotRecordError("invalid client instance") }
         guard lastContact <= machine.logTime,
             mostRecent == noSlot || machine.requestStore.instances[mostRecent].lastContact <= lastContact
         else { throw SnapshotRecordError("instances are out of order") }
-        instance = machine.requestStore.addInstance(number, at: lastContact)
+        instance = machine.requestStore.addInstance(number, of: principal, at: lastContact)
         machine.requestStore.recordContact(with: instance, at: lastContact, lowestUnanswered: lowestUnanswered)
         lastSequence = RequestSequence(0)
     }

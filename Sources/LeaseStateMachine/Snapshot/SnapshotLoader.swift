@@ -18,6 +18,8 @@ public struct SnapshotLoader: Sendable {
     var lastClaim = ClaimID(0)
     var lastSequence = RequestSequence(0)
     var lastSetting: UInt16 = 0
+    /// The rules, until all have been read, and their version.
+    var rules: (list: [RightsRule], version: UInt64) = ([], 0)
     /// A buffer for checking that stored outcomes can be decoded.
     var statuses: [ClaimStatus] = []
 
@@ -186,6 +188,9 @@ public struct SnapshotLoader: Sendable {
             try finishLease()
             // The members of a service may follow the waiters that depend on it.
             if section == .leases { _ = machine.updatePendingGrants() }
+            if section == .settings, !machine.rights.setRules(rules.list, version: rules.version) {
+                throw SnapshotRecordError("invalid rules")
+            }
             if section == .settings, !machine.settings.areValid { throw SnapshotRecordError("setting out of range") }
         } catch {
             throw corrupt(error.reason)

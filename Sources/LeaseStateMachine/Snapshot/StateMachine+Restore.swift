@@ -6,6 +6,8 @@ public enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
     case clockBehind(snapshot: WallTime, clock: WallTime)
     /// There are no unused log indices above those of the old cluster.
     case exhausted
+    /// More principals would be blocked than a cluster can block.
+    case tooManyBlocks
 
     /// A one-line description.
     public var description: String {
@@ -14,6 +16,7 @@ public enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
             "this machine's clock (\(clock.rawValue / 1_000_000_000) s since 1970) is behind the snapshot's time "
                 + "(\(snapshot.rawValue / 1_000_000_000) s since 1970): correct the clock first"
         case .exhausted: "there are no unused log indices above those of the snapshot"
+        case .tooManyBlocks: "a cluster can block \(Limits.blockedPrincipals) principals"
         }
     }
 }
@@ -63,6 +66,17 @@ extension StateMachine {
         completionStore.removeAll()
         marks.hit(.restored)
         return base
+    }
+
+    /// Changes who may do what in a restored state, before its cluster starts.
+    /// - Parameters:
+    ///   - dropsRules: Whether to remove all rules.
+    ///   - principals: Principals to block, in addition to those that are.
+    /// - Returns: False if too many principals would be blocked.
+    public mutating func restoreRights(droppingRules dropsRules: Bool, blocking principals: [String]) -> Bool {
+        // The version must differ from all older ones, as after any other change.
+        if dropsRules, !rights.rules.isEmpty { _ = rights.setRules([], version: appliedIndex.rawValue) }
+        return principals.allSatisfy { name in unsafe rights.setBlocked(Array(name.utf8).span.bytes, true) }
     }
 
     /// The index before the first entry of a restored cluster, or nil if it would be too high.

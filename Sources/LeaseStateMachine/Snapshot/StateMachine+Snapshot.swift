@@ -16,13 +16,15 @@ extension StateMachine {
     /// Uses smaller chunks, for tests.
     package mutating func beginSnapshot(chunkBytes: Int) {
         claimStore.beginCapture(at: appliedIndex)
-        requestStore.beginCapture()
+        requestStore.beginCapture(withPrincipals: settings.level >= Settings.rightsLevel)
         endedClaimStore.beginCapture()
         var chunks = SnapshotChunkWriter(chunkBytes: min(chunkBytes, SnapshotFormat.chunkBytes))
         writePosition(into: &chunks)
         snapshotProgress = SnapshotProgress(
             index: appliedIndex, logTime: logTime, wallTime: wallTime, chunks: chunks,
-            history: HistoryCapture(historyStore, completionStore))
+            bearerTokens: BearerTokenCapture(bearerTokens),
+            history: HistoryCapture(
+                historyStore, completionStore, withPrincipals: settings.level >= Settings.rightsLevel))
         marks.hit(.snapshotBegun)
     }
 
@@ -48,6 +50,7 @@ extension StateMachine {
         var isDone = false
         while !isDone, !progress.chunks.hasReachedTurnLimit {
             switch progress.part {
+            case .bearerTokens: if progress.bearerTokens.write(into: &progress.chunks) { progress.part = .leases }
             case .leases: if claimStore.writeLeases(into: &progress.chunks) { progress.part = .instances }
             case .instances: if requestStore.writeInstances(into: &progress.chunks) { progress.part = .endedClaims }
             case .endedClaims: if endedClaimStore.writeEndedClaims(into: &progress.chunks) { progress.part = .history }
@@ -100,6 +103,7 @@ extension StateMachine {
             bytes.append(uint64: UInt64(bitPattern: longestHold.previous.rawValue))
             bytes.append(uint64: longestHold.since.rawValue)
         }
+        if settings.level >= Settings.rightsLevel { bytes.append(uint64: identityFloor.rawValue) }
         SnapshotFormat.endRecord(start, in: &bytes)
         unsafe chunks.add(bytes.span.bytes, to: .position)
         bytes.removeAll(keepingCapacity: true)
@@ -110,6 +114,7 @@ extension StateMachine {
             SnapshotFormat.endRecord(start, in: &bytes)
         }
         quotaStore.encode(into: &bytes)
+        rights.encodeRecords(into: &bytes)
         unsafe chunks.add(bytes.span.bytes, to: .settings)
     }
 }
@@ -133,12 +138,13 @@ public struct SnapshotPosition: Hashable, Sendable {
 
 /// The progress of a snapshot.
 struct SnapshotProgress: Sendable {
-    enum Part: Sendable { case leases, instances, endedClaims, history }
+    enum Part: Sendable { case bearerTokens, leases, instances, endedClaims, history }
 
     let index: LogIndex
     let logTime: LogTime
     let wallTime: WallTime
     var chunks: SnapshotChunkWriter
+    var bearerTokens: BearerTokenCapture
     var history: HistoryCapture
-    var part = Part.leases
+    var part = Part.bearerTokens
 }

@@ -54,6 +54,7 @@ extension ClaimStore {
         }
         let claim = claims[slot]
         var list = self[claim.phase, claim.lease]
+        if claim.phase == .waiting { waiterCount += 1 }
         let predecessor = predecessor(of: claim, in: list)
         let successor = predecessor == noSlot ? list.first : claims[predecessor].next
         claims[slot].previous = predecessor
@@ -90,6 +91,7 @@ extension ClaimStore {
         if claim.previous == noSlot { list.first = claim.next } else { claims[claim.previous].next = claim.next }
         if claim.next == noSlot { list.last = claim.previous } else { claims[claim.next].previous = claim.previous }
         list.count -= 1
+        if claim.phase == .waiting { waiterCount -= 1 }
         self[claim.phase, claim.lease] = list
         // The new first waiter has to be checked again.
         if claim.phase == .waiting, claim.previous == noSlot {

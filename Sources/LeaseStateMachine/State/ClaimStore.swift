@@ -24,6 +24,10 @@ struct ClaimStore: Sendable {
     var replacementOrder: [UInt32: [UnreplacedMember]] = [:]
     /// The total size of all values.
     private(set) var valueBytes: UInt64 = 0
+    /// The number of waiting claims.
+    var waiterCount = 0
+    /// The claims of each principal, including those in their lock-delay, and the size of their values.
+    private(set) var principalUsage: PrincipalUsage
     /// The sum of the hashes of the contents.
     var digest: UInt128 = 0
     /// The state of the snapshot in progress.
@@ -37,6 +41,7 @@ struct ClaimStore: Sendable {
     init(hash: SeededHash) {
         self.hash = hash
         budgetStore = BudgetStore(hash: hash)
+        principalUsage = PrincipalUsage(hash: hash)
     }
 
     // MARK: Lookups
@@ -62,12 +67,17 @@ struct ClaimStore: Sendable {
 
     /// Finds the live claim that a request made on a lease. Returns the oldest one if a client has reused the sequence
     /// number after the request was removed.
-    func claim(of request: RequestID, inLease lease: UInt32) -> ClaimID? {
+    func claim(
+        of request: RequestID, inLease lease: UInt32, principal: RawSpan, ofAnyPrincipal: Bool = false
+    ) -> ClaimID? {
         var oldest: ClaimID?
         var probe = claimByRequest.probe(hash(request.instance.rawValue, request.sequence.rawValue))
         while let slot = claimByRequest.next(&probe) {
             let claim = claims[slot]
-            if claim.request == request, claim.lease == lease { oldest = min(oldest ?? claim.id, claim.id) }
+            guard claim.request == request, claim.lease == lease,
+                ofAnyPrincipal || self.principal(ofClaim: slot).hasSameBytes(as: principal)
+            else { continue }
+            oldest = min(oldest ?? claim.id, claim.id)
         }
         return oldest
     }
@@ -158,7 +168,7 @@ struct ClaimStore: Sendable {
             claimByRequest.insert(
                 slot, hash: hash(claim.request.instance.rawValue, claim.request.sequence.rawValue))
         }
-        valueBytes += UInt64(claim.valueLength)
+        recordUsage(of: claim, count: 1, bytes: Int(claim.valueLength))
         let time = dueTime(of: slot)
         dueHeap.insert(slot, key: time.rawValue, tie: Self.tieBreaker(of: claim.id))
         recordDueTime(time, onLease: lease)
@@ -175,7 +185,7 @@ struct ClaimStore: Sendable {
         digest &-= Self.hash(of: claim.id, deadline: claim.deadline)
         dueHeap.remove(slot)
         if claim.phase != .lockDelayed { removeFromIndexes(slot) }
-        valueBytes -= UInt64(claim.valueLength)
+        recordUsage(of: claim, count: -1, bytes: -Int(claim.valueLength))
         unlink(slot)
         texts.remove(claim.textSlot, length: Int(claim.holderLength) + Int(claim.principalLength))
         texts.remove(claim.valueSlot, length: Int(claim.valueLength))
@@ -206,11 +216,17 @@ struct ClaimStore: Sendable {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         digest &-= hashOfValue(slot)
         texts.remove(claims[slot].valueSlot, length: Int(claims[slot].valueLength))
-        valueBytes -= UInt64(claims[slot].valueLength)
+        recordUsage(of: claims[slot], count: 0, bytes: value.byteCount - Int(claims[slot].valueLength))
         claims[slot].valueSlot = texts.insert(value)
         claims[slot].valueLength = UInt16(truncatingIfNeeded: value.byteCount)
-        valueBytes += UInt64(claims[slot].valueLength)
         digest &+= hashOfValue(slot)
+    }
+
+    /// Counts claims and the bytes of their values, in total and for the principal of a claim.
+    private mutating func recordUsage(of claim: ClaimRecord, count: Int, bytes: Int) {
+        valueBytes = UInt64(Int(valueBytes) + bytes)
+        let principal = Int(claim.holderLength)..<Int(claim.holderLength) + Int(claim.principalLength)
+        principalUsage.add(count: count, bytes: bytes, for: principal, ofText: claim.textSlot, in: texts)
     }
 
     mutating func addLease(named name: RawSpan, capacity: UInt32, hash: UInt64) -> UInt32 {

@@ -17,8 +17,10 @@ struct CompletionRecord: BitwiseCopyable, Sendable {
     var later = noSlot
     var nameSlot: UInt32 = 0
     var holderSlot: UInt32 = 0
+    var principalSlot: UInt32 = 0
     var nameLength: UInt8 = 0
     var holderLength: UInt8 = 0
+    var principalLength: UInt8 = 0
 
     /// From this time on, the success satisfies no acquire.
     var expiresAt: LogTime { requestedAt + Self.coveredTime(ofPeriod: period) }
@@ -47,9 +49,14 @@ struct CompletionStore: Sendable {
     private var latest = noSlot
     /// The sum of the hashes of the contents.
     private(set) var digest: UInt128 = 0
+    /// The number of successes of each principal.
+    private(set) var principalUsage: PrincipalUsage
     private let hash: SeededHash
 
-    init(hash: SeededHash) { self.hash = hash }
+    init(hash: SeededHash) {
+        self.hash = hash
+        principalUsage = PrincipalUsage(hash: hash)
+    }
 
     var count: Int { completions.count }
 
@@ -71,6 +78,12 @@ struct CompletionStore: Sendable {
         texts.bytes(completions[slot].holderSlot, length: Int(completions[slot].holderLength))
     }
 
+    /// Empty without an identity, and for successes from below ``Settings/rightsLevel``.
+    @_lifetime(borrow self)
+    func principal(_ slot: UInt32) -> RawSpan {
+        texts.bytes(completions[slot].principalSlot, length: Int(completions[slot].principalLength))
+    }
+
     /// The success as reported to clients.
     func view(_ slot: UInt32) -> Completion {
         let record = completions[slot]
@@ -82,7 +95,9 @@ struct CompletionStore: Sendable {
     // MARK: Changes
 
     /// Records the success of a claim's work, and replaces an earlier success of the same lease.
-    mutating func record(_ claim: UInt32, of claimStore: borrowing ClaimStore, at stamp: EntryStamp) {
+    mutating func record(
+        _ claim: UInt32, of claimStore: borrowing ClaimStore, for principal: RawSpan, at stamp: EntryStamp
+    ) {
         let record = claimStore.claims[claim]
         let details = claimStore.details(ofClaim: claim)
         let name = claimStore.name(ofLease: record.lease)
@@ -93,18 +108,21 @@ struct CompletionStore: Sendable {
         #if PLANTED_BUGS
         if planted(.periodFromRelease) { completion.requestedAt = stamp.logTime }
         #endif
-        add(completion, named: name, holder: claimStore.holder(ofClaim: claim))
+        add(completion, named: name, holder: claimStore.holder(ofClaim: claim), principal: principal)
         if completions.count > Limits.completions, let next = expirations.first { remove(next.slot) }
     }
 
     /// Adds a success for a lease without one. The store fills in the fields of the record that refer to texts and
     /// neighbors.
-    mutating func add(_ completion: CompletionRecord, named name: RawSpan, holder: RawSpan) {
+    mutating func add(_ completion: CompletionRecord, named name: RawSpan, holder: RawSpan, principal: RawSpan) {
         var completion = completion
         completion.nameSlot = texts.insert(name)
         completion.nameLength = UInt8(truncatingIfNeeded: name.byteCount)
         completion.holderSlot = texts.insert(holder)
         completion.holderLength = UInt8(truncatingIfNeeded: holder.byteCount)
+        completion.principalSlot = texts.insert(principal)
+        completion.principalLength = UInt8(truncatingIfNeeded: principal.byteCount)
+        principalUsage.add(count: 1, for: principal)
         completion.earlier = latest
         let slot = completions.insert(completion)
         if latest == noSlot { earliest = slot } else { completions[latest].later = slot }
@@ -135,6 +153,9 @@ struct CompletionStore: Sendable {
         if later == noSlot { latest = earlier } else { completions[later].earlier = earlier }
         texts.remove(completion.nameSlot, length: Int(completion.nameLength))
         texts.remove(completion.holderSlot, length: Int(completion.holderLength))
+        let principalLength = Int(completion.principalLength)
+        principalUsage.add(count: -1, for: 0..<principalLength, ofText: completion.principalSlot, in: texts)
+        texts.remove(completion.principalSlot, length: principalLength)
         completions.remove(slot)
     }
 
@@ -147,6 +168,7 @@ struct CompletionStore: Sendable {
         hash.add(UInt64(bitPattern: completion.period.rawValue))
         hash.add(name(slot))
         hash.add(holder(slot))
+        if completion.principalLength > 0 { hash.add(principal(slot)) }
         return hash.value
     }
 

@@ -20,6 +20,8 @@ struct TenureRecord: BitwiseCopyable, Sendable {
     var noteSlot: UInt32 = 0
     var noteLength: UInt16 = 0
     var holderLength: UInt8 = 0
+    /// The principal follows the label in memory.
+    var principalLength: UInt8 = 0
     var reason: EndReason
 }
 
@@ -63,7 +65,20 @@ struct HistoryStore: Sendable {
 
     @_lifetime(borrow self)
     func holder(_ tenure: UInt32) -> RawSpan {
-        texts.bytes(tenures[tenure].holderSlot, length: Int(tenures[tenure].holderLength))
+        holderAndPrincipal(tenure).extracting(0..<Int(tenures[tenure].holderLength))
+    }
+
+    /// The identity of the holder; empty without one.
+    @_lifetime(borrow self)
+    func principal(_ tenure: UInt32) -> RawSpan {
+        let texts = holderAndPrincipal(tenure)
+        return texts.extracting(Int(tenures[tenure].holderLength)..<texts.byteCount)
+    }
+
+    @_lifetime(borrow self)
+    private func holderAndPrincipal(_ tenure: UInt32) -> RawSpan {
+        let record = tenures[tenure]
+        return texts.bytes(record.holderSlot, length: Int(record.holderLength) + Int(record.principalLength))
     }
 
     @_lifetime(borrow self)
@@ -88,9 +103,10 @@ struct HistoryStore: Sendable {
     }
 
     /// Records the tenure of an ending claim. It ends at the claim's deadline if the expiration was recorded later.
+    /// - Parameter hasPrincipal: Whether to record the identity of the holder.
     mutating func add(
         _ claim: UInt32, of claimStore: borrowing ClaimStore, endedAt stamp: EntryStamp, _ reason: EndReason,
-        _ note: EndNote?
+        _ note: EndNote?, withPrincipal hasPrincipal: Bool
     ) {
         let record = claimStore.claims[claim]
         var noteBytes: [UInt8] = []
@@ -101,18 +117,27 @@ struct HistoryStore: Sendable {
             endedAtWallTime: stamp.wallTime, history: noSlot, reason: reason)
         unsafe add(
             tenure, named: claimStore.name(ofLease: record.lease), holder: claimStore.holder(ofClaim: claim),
-            note: noteBytes.span.bytes)
+            principal: hasPrincipal ? claimStore.principal(ofClaim: claim) : RawSpan(), note: noteBytes.span.bytes)
     }
 
     /// Appends a tenure. The store fills in the fields of the record that refer to texts, the history and neighbors.
-    mutating func add(_ tenure: TenureRecord, named name: RawSpan, holder: RawSpan, note: RawSpan) {
+    mutating func add(
+        _ tenure: TenureRecord, named name: RawSpan, holder: RawSpan, principal: RawSpan, note: RawSpan
+    ) {
         let history = history(named: name) ?? addHistory(named: name)
         var tenure = tenure
         tenure.history = history
         tenure.older = histories[history].newest
         tenure.earlier = latest
-        tenure.holderSlot = texts.insert(holder)
+        if principal.byteCount == 0 {
+            tenure.holderSlot = texts.insert(holder)
+        } else {
+            var text = holder.array
+            text.append(bytes: principal)
+            tenure.holderSlot = unsafe texts.insert(text.span.bytes)
+        }
         tenure.holderLength = UInt8(truncatingIfNeeded: holder.byteCount)
+        tenure.principalLength = UInt8(truncatingIfNeeded: principal.byteCount)
         tenure.noteSlot = texts.insert(note)
         tenure.noteLength = UInt16(truncatingIfNeeded: note.byteCount)
         let slot = tenures.insert(tenure)
@@ -148,7 +173,7 @@ struct HistoryStore: Sendable {
         }
         if tenure.earlier == noSlot { earliest = tenure.later } else { tenures[tenure.earlier].later = tenure.later }
         if tenure.later == noSlot { latest = tenure.earlier } else { tenures[tenure.later].earlier = tenure.earlier }
-        texts.remove(tenure.holderSlot, length: Int(tenure.holderLength))
+        texts.remove(tenure.holderSlot, length: Int(tenure.holderLength) + Int(tenure.principalLength))
         texts.remove(tenure.noteSlot, length: Int(tenure.noteLength))
         tenures.remove(slot)
         histories[history].count -= 1
@@ -169,6 +194,7 @@ struct HistoryStore: Sendable {
         hash.add(name(tenure.history))
         hash.add(holder(slot))
         if tenure.noteLength > 0 { hash.add(note(slot)) }
+        if tenure.principalLength > 0 { hash.add(principal(slot)) }
         return hash.value
     }
 }

@@ -21,32 +21,18 @@ struct QuotaStore: Sendable {
         }
     }
 
-    private struct Principal: BitwiseCopyable, Sendable {
-        var textSlot: UInt32
-        var textLength: UInt8
-        var count: UInt64 = 0
-    }
-
     /// In the byte order of prefixes.
     var quotas: [PrefixQuota] = []
-    private var principals = SlotPool<Principal>()
-    private var texts = ByteArena()
-    private var principalByName = LookupTable(segmentBits: 4)
-    /// The number of claims without a principal. Without authentication these are all claims.
-    private var anonymous: UInt64 = 0
-    private let hash: SeededHash
+    /// The waiting and holding claims.
+    private var activeClaims: PrincipalUsage
 
-    init(hash: SeededHash) { self.hash = hash }
+    init(hash: SeededHash) { activeClaims = PrincipalUsage(hash: hash) }
 
     // MARK: Counting
 
     private mutating func add(name: RawSpan, principal: RawSpan) {
         if !quotas.isEmpty { updateCounts(forName: name) { $0 += 1 } }
-        if principal.byteCount == 0 {
-            anonymous += 1
-        } else {
-            principals[slot(of: principal) ?? insert(principal)].count += 1
-        }
+        activeClaims.add(count: 1, for: principal)
     }
 
     /// Counts a claim that was added to the store.
@@ -65,42 +51,14 @@ struct QuotaStore: Sendable {
 
     private mutating func remove(name: RawSpan, principal: RawSpan) {
         if !quotas.isEmpty { updateCounts(forName: name) { $0 -= 1 } }
-        guard principal.byteCount > 0 else {
-            anonymous -= 1
-            return
-        }
-        guard let slot = slot(of: principal) else { return }
-        principals[slot].count -= 1
-        guard principals[slot].count == 0 else { return }
-        principalByName.remove(slot, hash: hash(principal))
-        texts.remove(principals[slot].textSlot, length: principal.byteCount)
-        principals.remove(slot)
+        activeClaims.add(count: -1, for: principal)
     }
 
-    /// The number of claims of a principal.
-    func count(of principal: RawSpan) -> UInt64 {
-        principal.byteCount == 0 ? anonymous : slot(of: principal).map { principals[$0].count } ?? 0
-    }
+    /// The number of waiting and holding claims of a principal.
+    func count(of principal: RawSpan) -> UInt64 { UInt64(activeClaims.usage(of: principal).count) }
 
     private mutating func updateCounts(forName name: RawSpan, _ update: (inout UInt64) -> Void) {
         for index in quotas.indices where quotas[index].includesClaims(named: name) { update(&quotas[index].count) }
-    }
-
-    private func slot(of principal: RawSpan) -> UInt32? {
-        var probe = principalByName.probe(hash(principal))
-        while let slot = principalByName.next(&probe) {
-            let text = texts.bytes(principals[slot].textSlot, length: Int(principals[slot].textLength))
-            if text.hasSameBytes(as: principal) { return slot }
-        }
-        return nil
-    }
-
-    private mutating func insert(_ principal: RawSpan) -> UInt32 {
-        let slot = principals.insert(
-            Principal(
-                textSlot: texts.insert(principal), textLength: UInt8(truncatingIfNeeded: principal.byteCount)))
-        principalByName.insert(slot, hash: hash(principal))
-        return slot
     }
 
     // MARK: Limits

@@ -1,6 +1,6 @@
 internal import LeaseholdBase
 
-/// A client instance.
+/// A client instance. Two principals may use the same number.
 struct InstanceRecord: BitwiseCopyable, Sendable {
     var instance: ClientInstance
     /// The lowest unanswered request that the client has reported. Lower requests are no longer stored, and are
@@ -17,6 +17,16 @@ struct InstanceRecord: BitwiseCopyable, Sendable {
     var contactNumber: UInt64 = 0
     /// The number of the last snapshot for which the instance needs no further saving.
     var captureNumber: UInt32 = 0
+    /// The principal that the instance belongs to. None without an identity, and below ``Settings/rightsLevel``.
+    var principal = noSlot
+}
+
+/// A principal with client instances.
+struct RequestOwner: BitwiseCopyable, Sendable {
+    var nameSlot: UInt32
+    var nameLength: UInt8
+    var instanceCount: UInt64 = 0
+    var requestCount: UInt64 = 0
 }
 
 /// A request with a stored outcome.
@@ -52,6 +62,8 @@ struct RequestStore: Sendable {
     var texts = ByteArena()
     var instanceByNumber = LookupTable(segmentBits: 10)
     var requestByID = LookupTable(segmentBits: 10)
+    private var principals = SlotPool<RequestOwner>()
+    private var principalByName = LookupTable(segmentBits: 4)
     /// The instances with the least and most recent contact.
     var leastRecent: UInt32 = noSlot
     var mostRecent: UInt32 = noSlot
@@ -67,20 +79,53 @@ struct RequestStore: Sendable {
 
     // MARK: Lookups
 
-    func instance(_ number: ClientInstance) -> UInt32? {
+    func instance(_ number: ClientInstance, of principal: RawSpan) -> UInt32? {
         var probe = instanceByNumber.probe(hash(number.rawValue))
         while let slot = instanceByNumber.next(&probe) {
-            if instances[slot].instance == number { return slot }
+            guard instances[slot].instance == number else { continue }
+            if self.principal(of: slot).hasSameBytes(as: principal) { return slot }
         }
         return nil
     }
 
-    func request(_ id: RequestID) -> UInt32? {
-        var probe = requestByID.probe(hash(id.instance.rawValue, id.sequence.rawValue))
+    /// The principal of an instance.
+    @_lifetime(borrow self)
+    func principal(of instance: UInt32) -> RawSpan {
+        let owner = instances[instance].principal
+        if owner == noSlot { return RawSpan() }
+        return texts.bytes(principals[owner].nameSlot, length: Int(principals[owner].nameLength))
+    }
+
+    /// How many instances a principal has. Zero without an identity.
+    func instanceCount(of principal: RawSpan) -> UInt64 {
+        slot(ofPrincipal: principal).map { principals[$0].instanceCount } ?? 0
+    }
+
+    /// How many requests a principal has. Zero without an identity.
+    func requestCount(of principal: RawSpan) -> UInt64 {
+        slot(ofPrincipal: principal).map { principals[$0].requestCount } ?? 0
+    }
+
+    /// How many requests the principal of an instance has. Zero without an identity.
+    func requestCount(ofOwnerOf instance: UInt32) -> UInt64 {
+        let owner = instances[instance].principal
+        return owner == noSlot ? 0 : principals[owner].requestCount
+    }
+
+    private func slot(ofPrincipal name: RawSpan) -> UInt32? {
+        guard name.byteCount > 0 else { return nil }
+        var probe = principalByName.probe(hash(name))
+        while let slot = principalByName.next(&probe) {
+            let known = texts.bytes(principals[slot].nameSlot, length: Int(principals[slot].nameLength))
+            if known.hasSameBytes(as: name) { return slot }
+        }
+        return nil
+    }
+
+    func request(_ sequence: RequestSequence, of instance: UInt32) -> UInt32? {
+        var probe = requestByID.probe(hash(instances[instance].instance.rawValue, sequence.rawValue))
         while let slot = requestByID.next(&probe) {
-            if requests[slot].sequence == id.sequence, instances[requests[slot].owner].instance == id.instance {
-                return slot
-            }
+            if requests[slot].sequence == sequence, requests[slot].owner == instance { return slot }
         }
         return nil
     }
@@ -94,15 +139,39 @@ struct RequestStore: Sendable {
     // MARK: Instances
 
     /// Adds a client instance that is not stored yet. Returns its slot.
-    mutating func addInstance(_ instance: ClientInstance, at time: LogTime) -> UInt32 {
+    mutating func addInstance(_ instance: ClientInstance, of principal: RawSpan, at time: LogTime) -> UInt32 {
+        var owner = noSlot
+        if principal.byteCount > 0 {
+            owner = slot(ofPrincipal: principal) ?? addPrincipal(principal)
+            principals[owner].instanceCount += 1
+        }
         let slot = instances.insert(
             InstanceRecord(
                 instance: instance, lowestUnanswered: RequestSequence(0), lastContact: time, earlier: noSlot,
-                later: noSlot, firstRequest: noSlot, requestCount: 0, captureNumber: capture.number))
+                later: noSlot, firstRequest: noSlot, requestCount: 0, captureNumber: capture.number,
+                principal: owner))
         linkAsMostRecent(slot)
         instanceByNumber.insert(slot, hash: hash(instance.rawValue))
-        digest &+= Self.hash(of: instances[slot])
+        digest &+= hashOfInstance(slot)
         return slot
+    }
+
+    private mutating func addPrincipal(_ name: RawSpan) -> UInt32 {
+        let slot = principals.insert(
+            RequestOwner(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
+        principalByName.insert(slot, hash: hash(name))
+        return slot
+    }
+
+    /// Uncounts an instance, and removes a principal with its last one.
+    private mutating func removeInstance(fromPrincipal slot: UInt32) {
+        guard slot != noSlot else { return }
+        principals[slot].instanceCount -= 1
+        guard principals[slot].instanceCount == 0 else { return }
+        let (nameSlot, length) = (principals[slot].nameSlot, Int(principals[slot].nameLength))
+        principalByName.remove(slot, hash: hash(texts.bytes(nameSlot, length: length)))
+        texts.remove(nameSlot, length: length)
+        principals.remove(slot)
     }
 
     /// Records contact with an instance and raises its lowest unanswered request. Removes the requests below it, whose
@@ -115,14 +184,14 @@ struct RequestStore: Sendable {
         let lowestUnanswered = max(previous, lowestUnanswered)
         guard mostRecent != slot || instances[slot].lastContact != time || lowestUnanswered > previous else { return }
         if capture.isActive { saveInstanceForSnapshot(slot) }
-        digest &-= Self.hash(of: instances[slot])
+        digest &-= hashOfInstance(slot)
         if mostRecent != slot {
             unlink(slot)
             linkAsMostRecent(slot)
         }
         instances[slot].lastContact = time
         instances[slot].lowestUnanswered = lowestUnanswered
-        digest &+= Self.hash(of: instances[slot])
+        digest &+= hashOfInstance(slot)
         if lowestUnanswered > previous { removeRequests(of: slot, from: previous, below: lowestUnanswered) }
     }
 
@@ -130,7 +199,7 @@ struct RequestStore: Sendable {
         if end - start <= UInt64(instances[slot].requestCount) {
             var sequence = start
             while sequence < end {
-                if let request = request(sequence, of: slot) { removeRequest(request) }
+                if let request = recentRequest(sequence, of: slot) { removeRequest(request) }
                 sequence = sequence.next
             }
         } else {
@@ -148,10 +217,10 @@ struct RequestStore: Sendable {
 
     /// Finds a request of an instance. The newest one needs no lookup, and most clients have only one request in
     /// flight.
-    private func request(_ sequence: RequestSequence, of slot: UInt32) -> UInt32? {
+    private func recentRequest(_ sequence: RequestSequence, of slot: UInt32) -> UInt32? {
         let first = instances[slot].firstRequest
         if first != noSlot, requests[first].sequence == sequence { return first }
-        return request(RequestID(instance: instances[slot].instance, sequence: sequence))
+        return request(sequence, of: slot)
     }
 
     /// Removes instances without contact since `time`, until about `count` instances and requests are removed. Returns
@@ -164,8 +233,9 @@ struct RequestStore: Sendable {
             remaining -= 1 + Int(instances[slot].requestCount)
             if capture.isActive { saveInstanceForSnapshot(slot) }
             while instances[slot].firstRequest != noSlot { removeRequest(instances[slot].firstRequest) }
-            digest &-= Self.hash(of: instances[slot])
+            digest &-= hashOfInstance(slot)
             instanceByNumber.remove(slot, hash: hash(instances[slot].instance.rawValue))
+            removeInstance(fromPrincipal: instances[slot].principal)
             unlink(slot)
             instances.remove(slot)
         }
@@ -206,6 +276,7 @@ struct RequestStore: Sendable {
         if first != noSlot { requests[first].previous = slot }
         instances[owner].firstRequest = slot
         instances[owner].requestCount += 1
+        if instances[owner].principal != noSlot { principals[instances[owner].principal].requestCount += 1 }
         requestByID.insert(slot, hash: hash(instances[owner].instance.rawValue, sequence.rawValue))
         digest &+= hashOfRequest(slot)
     }
@@ -219,7 +290,9 @@ struct RequestStore: Sendable {
             requests[request.previous].next = request.next
         }
         if request.next != noSlot { requests[request.next].previous = request.previous }
+        let principal = instances[request.owner].principal
         instances[request.owner].requestCount -= 1
+        if principal != noSlot { principals[principal].requestCount -= 1 }
         requestByID.remove(
             slot, hash: hash(instances[request.owner].instance.rawValue, request.sequence.rawValue))
         texts.remove(request.textSlot, length: Int(request.textLength))
@@ -228,11 +301,13 @@ struct RequestStore: Sendable {
 
     // MARK: Hashes
 
-    static func hash(of instance: InstanceRecord) -> UInt128 {
+    func hashOfInstance(_ slot: UInt32) -> UInt128 {
+        let instance = instances[slot]
         var hash = StateHash(.instance)
         hash.add(instance.instance.rawValue)
         hash.add(instance.lowestUnanswered.rawValue)
         hash.add(instance.lastContact.rawValue)
+        if instance.principal != noSlot { hash.add(principal(of: slot)) }
         return hash.value
     }
 

@@ -22,6 +22,8 @@ struct StateHash {
         case tenure = 12
         case quota = 13
         case completion = 14
+        case rights = 15
+        case bearerToken = 16
     }
 
     private var low: UInt64

@@ -12,7 +12,8 @@ extension LeaseClient {
     /// }
     /// ```
     /// - Parameter name: The name of the person or tool: 1 to 255 bytes of plain text. The holder sees it, and the
-    ///   history of the lease records it.
+    ///   history of the lease records it. Over TLS, both have the verified identity of the client instead, and the name
+    ///   becomes part of the note.
     public func administrator(named name: String) -> LeaseAdministrator { LeaseAdministrator(name: name, client: self) }
 }
 
@@ -39,7 +40,7 @@ public struct LeaseAdministrator: Sendable {
     @discardableResult
     public func breakLease(
         _ lease: String, claim: Lease.ClaimID, grace: Duration, note: String = "", timeout: Duration? = nil
-    ) async throws(LeaseholdError) -> Duration {
+    ) async throws -> Duration {
         try await end(.broken(grace: Nanoseconds(grace)), lease, claim, note, timeout)
     }
 
@@ -56,19 +57,19 @@ public struct LeaseAdministrator: Sendable {
     @discardableResult
     public func revoke(
         _ lease: String, claim: Lease.ClaimID, immediately: Bool = false, note: String = "", timeout: Duration? = nil
-    ) async throws(LeaseholdError) -> Duration {
+    ) async throws -> Duration {
         try await end(immediately ? .revokedNow : .revoked, lease, claim, note, timeout)
     }
 
     private func end(
         _ end: ForcedEndMode, _ lease: String, _ claim: Lease.ClaimID, _ note: String, _ timeout: Duration?
-    ) async throws(LeaseholdError) -> Duration {
+    ) async throws -> Duration {
         // An empty name would match the claim of any lease.
-        guard !lease.isEmpty else { throw .refused(.nameInvalid) }
+        guard !lease.isEmpty else { throw LeaseholdError.refused(.nameInvalid) }
         let reference = ClaimReference(id: ClaimID(claim.rawValue), name: lease)
         let administration = ForcedEnd(claim: reference, mode: end, by: name, note: note)
-        let answer = try await client.thread.perform(.administer(administration), timeout: timeout)
-        guard case .administered(let status) = answer else { throw .refused(.malformed) }
+        let answer = try await client.thread.call(.administer(administration), timeout: timeout)
+        guard case .administered(let status) = answer else { throw LeaseholdError.refused(.malformed) }
         guard case .ending(_, let validFor, _) = status else { return .zero }
         return Duration(validFor)
     }
@@ -83,17 +84,17 @@ public struct LeaseAdministrator: Sendable {
     ///   - prefix: The beginning of the lease names: 1 to 255 bytes.
     ///   - maxClaims: The limit, or nil to remove it.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
-    public func setQuota(prefix: String, maxClaims: Int?, timeout: Duration? = nil) async throws(LeaseholdError) {
+    public func setQuota(prefix: String, maxClaims: Int?, timeout: Duration? = nil) async throws {
         let quota = Quota(prefix: prefix, maxClaims: maxClaims.map { UInt32(clamping: $0) })
-        guard case .quotaChanged = try await client.thread.perform(.quota(quota), timeout: timeout) else {
-            throw .refused(.malformed)
+        guard case .quotaChanged = try await client.thread.call(.quota(quota), timeout: timeout) else {
+            throw LeaseholdError.refused(.malformed)
         }
     }
 
     /// Reads all quotas and their use, in the byte order of their prefixes. There are at most 64.
-    public func quotas(timeout: Duration? = nil) async throws(LeaseholdError) -> [ClaimQuota] {
-        guard case .quotas(let uses) = try await client.thread.perform(.quotas, timeout: timeout) else {
-            throw .refused(.malformed)
+    public func quotas(timeout: Duration? = nil) async throws -> [ClaimQuota] {
+        guard case .quotas(let uses) = try await client.thread.call(.quotas, timeout: timeout) else {
+            throw LeaseholdError.refused(.malformed)
         }
         return uses.map { use in
             ClaimQuota(

@@ -2,6 +2,24 @@ internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 
+/// What a lease is used for. This decides what happens to it when its client shuts down.
+enum LeaseUse: Sendable {
+    /// The caller of `acquire` releases the lease.
+    case unscoped
+    /// The body of `withLease` or `withPermit` runs under the lease.
+    case scoped
+    /// The body of `lead` runs under the lease. It never ends by itself.
+    case leadership
+    /// The registration of a service member.
+    case registration
+
+    /// Whether the lease is released by the call that runs its body, after the body has returned.
+    var hasBody: Bool { self == .scoped || self == .leadership }
+
+    /// Whether the lease ends as soon as its client drains.
+    var endsWhenDraining: Bool { self == .leadership || self == .registration }
+}
+
 /// The parameters of an acquire, for all functions of the client that need a lease.
 struct AcquireOptions: Sendable {
     let name: String
@@ -12,6 +30,7 @@ struct AcquireOptions: Sendable {
     let lockDelay: Duration
     let budget: DisruptionBudget?
     let renewal: Lease.Renewal
+    let use: LeaseUse
     /// The work under the lease succeeds once in this period.
     let oncePer: Duration?
     /// A lost tenure that the cluster may still count as held. It is resumed if possible. Only for leases with
@@ -19,45 +38,53 @@ struct AcquireOptions: Sendable {
     var previousLease: HeldLease?
 
     init(
-        _ name: String, _ ttl: Duration, _ value: some Sequence<UInt8>, _ wait: LeaseWait, capacity: Int = 1,
-        lockDelay: Duration = .zero, budget: DisruptionBudget? = nil, renewal: Lease.Renewal = .always,
-        oncePer: Duration? = nil
+        _ name: String, _ ttl: Duration, _ value: some Sequence<UInt8>, _ wait: LeaseWait, for use: LeaseUse,
+        capacity: Int = 1, lockDelay: Duration = .zero, budget: DisruptionBudget? = nil,
+        renewal: Lease.Renewal = .always, oncePer: Duration? = nil
     ) {
-        (self.name, self.ttl, self.value, self.wait) = (name, ttl, [UInt8](value), wait)
+        (self.name, self.ttl, self.value, self.wait, self.use) = (name, ttl, [UInt8](value), wait, use)
         (self.capacity, self.lockDelay, self.budget, self.renewal) = (capacity, lockDelay, budget, renewal)
         self.oncePer = oncePer
     }
 
-    func request(holder: String, isScoped: Bool) -> CallRequest {
-        let acquire = Acquire(
+    func acquire(holder: String) -> Acquire {
+        Acquire(
             name: name, holder: holder, ttl: Nanoseconds(ttl), value: value, capacity: UInt32(clamping: capacity),
             wait: wait.core, lockDelay: Nanoseconds(lockDelay), budget: budget?.core,
             oncePer: oncePer.map { Nanoseconds($0) })
+    }
+
+    func request(holder: String) -> CallRequest {
         var checkInterval: Nanoseconds?
         if case .whileChecked(let interval) = renewal { checkInterval = Nanoseconds(interval) }
-        return .acquire(acquire, resuming: previousLease, checkInterval: checkInterval, isScoped: isScoped)
+        return .acquire(acquire(holder: holder), resuming: previousLease, checkInterval: checkInterval, for: use)
     }
 }
 
 extension LeaseClient {
     /// Acquires a lease. If the task is cancelled after the grant, the lease is released again (trap 66).
-    func acquire(_ options: AcquireOptions, isScoped: Bool, _ timeout: Duration?) async throws(LeaseholdError)
-        -> SharedTenure
-    {
-        guard let tenure = try await acquireUnlessDone(options, isScoped: isScoped, timeout) else {
-            throw .refused(.malformed)
-        }
+    func acquire(_ options: AcquireOptions, _ timeout: Duration?) async throws(LeaseholdError) -> SharedTenure {
+        guard let tenure = try await acquireUnlessDone(options, timeout) else { throw .refused(.malformed) }
         return tenure
     }
 
     /// Acquires a lease. Returns nil if its work has already succeeded in the period of the options.
     func acquireUnlessDone(
-        _ options: AcquireOptions, isScoped: Bool, _ timeout: Duration?
+        _ options: AcquireOptions, _ timeout: Duration?
     ) async throws(LeaseholdError) -> SharedTenure? {
         if Task.isCancelled { throw .notDone(.cancelled) }
-        let request = options.request(holder: thread.configuration.holder, isScoped: isScoped)
+        if options.wait != .none, options.capacity == 1, HeldLeases.includes(options.name, of: thread) {
+            throw .notDone(.deadlock)
+        }
+        let answer: CallAnswer
+        do throws(LeaseholdError) {
+            answer = try await thread.perform(options.request(holder: holder), timeout: timeout)
+        } catch {
+            // The client cancels the acquire before it ends.
+            throw error.isStop ? .notDone(.stopped) : error
+        }
         let tenure: SharedTenure
-        switch try await thread.perform(request, timeout: timeout) {
+        switch answer {
         case .acquired(let granted): tenure = granted
         case .alreadyDone: return nil
         default: throw .refused(.malformed)
@@ -65,5 +92,13 @@ extension LeaseClient {
         guard Task.isCancelled else { return tenure }
         _ = try await thread.release(tenure, timeout: timeout)
         throw .unknown(.cancelled)
+    }
+
+    /// Acquires a lease for a call that runs a body. Returns nil if its work has already succeeded in the period of the
+    /// options.
+    func acquireForCaller(_ options: AcquireOptions, _ timeout: Duration?) async throws -> SharedTenure? {
+        do throws(LeaseholdError) { return try await acquireUnlessDone(options, timeout) } catch {
+            throw error.forCaller
+        }
     }
 }

@@ -1,41 +1,37 @@
+internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdSystem
 
 /// The body of a scoped lease: its task, its cancellation, and the release that follows.
 extension LeaseClient {
-    /// How a body ended.
-    struct BodyOutcome<Value: Sendable>: Sendable {
-        /// What the body returned or threw.
-        let result: Result<Value, any Error>
-        /// The loss of its lease, or the end by an administrator that cancelled it.
-        let loss: LeaseLostError?
+    /// How the body of a lease ended, and the tenure with it.
+    struct BodyEnd {
+        /// What the body threw.
+        var error: (any Error)?
+        /// The loss of the lease, or the end by an administrator that cancelled the body.
+        var loss: LeaseLostError?
         /// Whether the lease was lost, transferred, or ended by an administrator before the body returned. A leader
         /// then campaigns again (trap 61).
-        let hasTenureEnded: Bool
+        var hasTenureEnded = false
 
-        /// Returns the result of the body. Its own error takes precedence over the loss, unless it only reports the
+        /// What the caller gets. The body's own error takes precedence over the loss, unless it only reports the
         /// cancellation.
-        func get() throws -> Value {
-            guard let loss else { return try result.get() }
-            if case .failure(let error) = result, !(error is CancellationError), !(error is LeaseLostError) {
-                throw error
-            }
-            throw loss
+        var errorForCaller: (any Error)? {
+            guard let loss, let error else { return loss ?? error }
+            return error is CancellationError || error is LeaseLostError ? loss : error
         }
     }
 
     /// The task of a body. It can be cancelled before it has started.
-    private final class BodyTask<Value: Sendable>: Sendable {
-        private let state = Monitor<(task: Task<Value, any Error>?, isCancelled: Bool)>((nil, false))
+    private final class BodyTask: Sendable {
+        private let state = Monitor<(task: Task<Void, any Error>?, isCancelled: Bool)>((nil, false))
 
-        func start(_ body: @escaping @Sendable () async throws -> Value) -> Task<Value, any Error> {
-            let task = Task { try await body() }
+        func attach(_ task: Task<Void, any Error>) {
             let isCancelled = state.withLock { state in
                 state.task = task
                 return state.isCancelled
             }
             if isCancelled { task.cancel() }
-            return task
         }
 
         var isCancelled: Bool { state.withLock { state in state.isCancelled } }
@@ -50,48 +46,121 @@ extension LeaseClient {
         }
     }
 
-    /// Runs a body under a tenure, and releases the lease when the body has returned.
-    func runBody<Value: Sendable>(
-        _ body: @escaping @Sendable (_ lease: Lease) async throws -> Value, under tenure: SharedTenure,
-        _ onLoss: LossPolicy, _ timeout: Duration?, recordsSuccess: Bool = false
-    ) async -> BodyOutcome<Value> {
-        let lease = Lease(tenure, thread: thread)
+    /// Acquires a lease, runs a body under it, and releases it. Returns nil if the work has already succeeded in the
+    /// period of the options.
+    func runScoped<Result: ~Copyable>(
+        _ options: AcquireOptions, _ onLoss: LossPolicy, _ timeout: Duration?,
+        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
+    ) async throws -> Result? {
+        guard let tenure = try await acquireForCaller(options, timeout) else { return nil }
+        var end = BodyEnd()
+        let result = await runBody(body, under: tenure, onLoss, timeout, recordsSuccess: options.oncePer != nil, &end)
+        if let error = end.errorForCaller { throw error }
+        return result
+    }
+
+    /// Runs a body under a tenure, and releases the lease when the body has returned. Returns nil if the body threw, or
+    /// did not run.
+    func runBody<Result: ~Copyable>(
+        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result, under tenure: SharedTenure,
+        _ onLoss: LossPolicy, _ timeout: Duration?, recordsSuccess: Bool = false, _ end: inout BodyEnd
+    ) async -> Result? {
         // The client's thread cancels the task, even if all threads of the pool are blocked (trap 65).
-        let task = BodyTask<Value>()
-        let result: Result<Value, any Error>
+        let task = BodyTask()
+        var result: Result?
         if tenure.beginWork(SharedTenure.Work(cancel: { task.cancel() }, policy: onLoss)) {
             // The lease ended, or the client was stopped, before the body could start.
             var isStopping = false
             if case .held = tenure.status { isStopping = tenure.pendingEndReason == nil }
-            result = .failure(isStopping ? LeaseholdError.notDone(.stopped) : CancellationError())
+            end.error = isStopping ? LeaseholdError.notDone(.stopped) : CancellationError()
         } else {
-            result = await withTaskCancellationHandler {
-                await task.start { try await body(lease) }.result
-            } onCancel: {
-                task.cancel()
+            thread.environment?.beginWait()
+            defer { thread.environment?.endWait() }
+            do { result = try await run(body, under: tenure, in: task, isolation: #isolation) } catch {
+                end.error = error
             }
         }
-        var reason = tenure.finishWork()
-        let hasTenureEnded = reason != nil || tenure.isTransferred || tenure.pendingEndReason != nil
-        // An administrator's end cancelled the body. If the body returned normally, the end is no loss.
-        if reason == nil, !Task.isCancelled, case .failure(let error) = result, error is CancellationError {
-            reason = tenure.pendingEndReason
-        }
+        let lostReason = tenure.finishWork()
+        end.hasTenureEnded = lostReason != nil || tenure.isTransferred || tenure.pendingEndReason != nil
         // A cancelled body may have returned before its work was done.
-        if recordsSuccess, reason == nil, !task.isCancelled, case .success = result {
+        if recordsSuccess, lostReason == nil, end.error == nil, !task.isCancelled {
             tenure.withValidity { validity, _ in validity.recordsSuccess = true }
         }
-        await releaseAfterBody(tenure, timeout)
-        return BodyOutcome(result: result, loss: reason.map(tenure.lostError), hasTenureEnded: hasTenureEnded)
+        // An administrator's end cancelled the body. If the body returned normally, the end is no loss.
+        if lostReason == nil, !Task.isCancelled, end.error is CancellationError {
+            end.loss = tenure.pendingEndReason.map(tenure.lostError)
+        }
+        let endReason = await releaseAfterBody(tenure, timeout)
+        // Only the client's thread knows why a lease expired.
+        if let lostReason { end.loss = tenure.lostError(endReason ?? lostReason) }
+        return result
     }
 
-    /// Releases a lease, even if the calling task is cancelled. After its TTL the lease has expired in any case.
-    func releaseAfterBody(_ tenure: SharedTenure, _ timeout: Duration?) async {
-        let limit = min(timeout ?? thread.configuration.requestTimeout, tenure.ttl)
+    /// Runs a body in a task of its own on the caller's actor, so that the body can be cancelled without the caller.
+    ///
+    /// The caller waits until the body has returned, and both run on the same actor. So the body is never concurrent
+    /// with the caller's code: it can use the state of the actor, local variables, and values that are not `Sendable`.
+    /// The compiler cannot see this, hence `nonisolated(unsafe)`. It holds only if
+    /// - this function never returns before the body has, and
+    /// - every closure between the task and the body captures `isolation`. Without it, the body would run outside of
+    ///   the actor, and the compiler reports no error.
+    private func run<Result: ~Copyable>(
+        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result, under tenure: SharedTenure,
+        in bodyTask: BodyTask, isolation: isolated (any Actor)?
+    ) async throws -> Result? {
+        let lease = Lease(tenure, thread: thread)
+        let held = HeldLeases.adding(tenure, of: thread)
+        let executor = Self.preferredExecutor()
+        nonisolated(unsafe) var result: Result?
+        try await withoutActuallyEscaping(body) { body in
+            nonisolated(unsafe) let body = body
+            let task = Task {
+                _ = isolation
+                try await HeldLeases.$current.withValue(held.ofThisTask()) {
+                    _ = isolation
+                    if let executor {
+                        try await withTaskExecutorPreference(executor) {
+                            _ = isolation
+                            unsafe result = try await body(lease)
+                        }
+                    } else {
+                        unsafe result = try await body(lease)
+                    }
+                }
+            }
+            bodyTask.attach(task)
+            try await withTaskCancellationHandler {
+                try await task.value
+            } onCancel: {
+                // This also records the cancellation: a cancelled body does not count as a success.
+                bodyTask.cancel()
+            }
+        }
+        return unsafe result.take()
+    }
+
+    /// The caller's task executor preference. Only child tasks inherit it by themselves.
+    private static func preferredExecutor() -> (any TaskExecutor)? {
+        guard #available(macOS 26.4, iOS 26.4, watchOS 26.4, tvOS 26.4, visionOS 26.4, *) else { return nil }
+        return unsafe withUnsafeCurrentTask { task in unsafe task?.unownedTaskExecutor?.asTaskExecutor() }
+    }
+
+    /// Releases a lease, even if the calling task is cancelled. Returns why its tenure ended; nil if the release failed.
+    ///
+    /// The call waits for the cluster's answer, but not beyond the deadline of the lease. For a lease that is lost it
+    /// does not wait at all.
+    @discardableResult
+    func releaseAfterBody(_ tenure: SharedTenure, _ timeout: Duration?) async -> TenureEndReason? {
+        let limit = min(timeout ?? thread.configuration.requestTimeout, tenure.remaining)
+        // A body that has released the lease itself knows the result. The claim may have expired since.
+        let wasReleased = tenure.isReleased
         do throws(LeaseholdError) {
-            _ = try await thread.release(tenure, timeout: limit, ignoresCancellation: true)
+            return try await thread.release(tenure, timeout: limit, ignoresCancellation: true)
         } catch {
-            thread.callbackQueue.notify(.releaseFailed(name: tenure.name, token: tenure.token, error))
+            if !wasReleased {
+                thread.callbackQueue.notify(.releaseFailed(name: tenure.name, token: tenure.token, error))
+            }
+            return nil
         }
     }
 }

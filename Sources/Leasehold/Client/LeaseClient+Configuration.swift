@@ -7,15 +7,21 @@ extension LeaseClient {
     public struct Configuration: Hashable, Sendable {
         /// The addresses of nodes: `host:port`, `[v6]:port` or `unix:path`. One is enough to find the others.
         public var endpoints: [String]
+        /// How the client proves who it is, and recognizes the nodes. Nil: it connects without TLS.
+        public var tls: TLS?
+        /// A secret that identifies the client instead of a certificate. It is sent only over TLS, or to a node on the same
+        /// machine.
+        public var bearerToken: BearerToken?
         /// A label for people, which other clients see when they ask for the same lease. The default contains the host
         /// name and the process ID. Clients with the same label are still different clients.
         public var holder: String
         /// How long a call may take if it has no timeout of its own; at most one day.
         public var requestTimeout: Duration = .seconds(10)
-        /// How many calls may be in flight, at most 32,768. Further calls fail with `.notDone(.clientLimitReached)`.
+        /// How many calls may be in flight, at most 32,768. Further calls wait for their turn. If the timeout of a call has
+        /// passed by then, it fails with `.notDone(.clientLimitReached)`.
         public var maxConcurrentRequests = 8_192
-        /// How many leases the client may hold, at most a million. Further acquires fail with
-        /// `.notDone(.clientLimitReached)`.
+        /// How many leases the client may hold, at most a million. Further acquires wait until others are released, or
+        /// until their timeout has passed.
         public var maxLeases = 10_000
         /// The ID of the only cluster to use: the 32 digits that `leasehold status` shows.
         ///
@@ -39,6 +45,7 @@ extension LeaseClient {
             core.maxConcurrentRequests = maxConcurrentRequests
             core.maxLeases = maxLeases
             core.connectsEagerly = connectsEagerly
+            core.keepsSpareConnection = tls != nil
             return core
         }
 
@@ -46,6 +53,16 @@ extension LeaseClient {
             guard !endpoints.isEmpty else { throw .noEndpoint }
             guard endpoints.count <= ClientLimits.endpoints else { throw .tooManyEndpoints(ClientLimits.endpoints) }
             for endpoint in endpoints where Endpoint(endpoint) == nil { throw .endpointInvalid(endpoint) }
+            if let tls {
+                do throws(TLSError) { _ = try DialCredentials(folder: tls.path) } catch {
+                    throw .tlsInvalid("\(error)")
+                }
+            }
+            if let bearerToken {
+                do throws(TLSError) { _ = try BearerTokenFile(bearerToken.path) } catch {
+                    throw .bearerTokenInvalid("\(error)")
+                }
+            }
             if let clusterID, Self.parseClusterID(clusterID) == nil { throw .clusterIDInvalid(clusterID) }
         }
 
@@ -58,6 +75,24 @@ extension LeaseClient {
         }
     }
 
+    /// The identity of a client.
+    public struct TLS: Hashable, Sendable {
+        let path: String
+
+        /// The identity in a folder that `leasehold cert client` has made, with the files `ca.crt`, `tls.crt` and
+        /// `tls.key`. The client reads them before each connection, so they can be replaced while it runs.
+        public static func folder(_ path: String) -> TLS { TLS(path: path) }
+    }
+
+    /// A secret that identifies a client.
+    public struct BearerToken: Hashable, Sendable {
+        let path: String
+
+        /// The token in a file, as `leasehold token create` prints it. The client reads the file before each connection, so
+        /// it can be replaced while the client runs.
+        public static func file(_ path: String) -> BearerToken { BearerToken(path: path) }
+    }
+
     /// Why a configuration is invalid.
     public enum ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
         /// There is no endpoint.
@@ -68,6 +103,10 @@ extension LeaseClient {
         case endpointInvalid(String)
         /// A cluster ID does not consist of 32 hexadecimal digits, or is zero.
         case clusterIDInvalid(String)
+        /// The certificate folder cannot be used, or OpenSSL is not installed. Contains the reason.
+        case tlsInvalid(String)
+        /// The file with the bearer token cannot be read, or contains none. Contains the reason.
+        case bearerTokenInvalid(String)
 
         /// A sentence for people.
         public var description: String {
@@ -77,6 +116,7 @@ extension LeaseClient {
             case .endpointInvalid(let text): "invalid endpoint '\(text)': use host:port, [v6]:port or unix:path"
             case .clusterIDInvalid(let text):
                 "invalid cluster ID '\(text)': use the 32 hexadecimal digits that `leasehold status` shows"
+            case .tlsInvalid(let reason), .bearerTokenInvalid(let reason): reason
             }
         }
     }

@@ -9,8 +9,10 @@ extension LeaseClient {
     /// as necessary, through failovers and outages.
     ///
     /// The call ends when the body returns or throws while the lease is held, when its task is cancelled, or when the
-    /// client is stopped. It never ends because of a loss (trap 61). After a loss, or when an administrator ends the
-    /// lease, the body is cancelled, and its result is ignored.
+    /// client is drained or stopped. It never ends because of a loss (trap 61). After a loss, or when an administrator
+    /// ends the lease, the body is cancelled, and its result is ignored.
+    ///
+    /// The body runs on the actor of the caller. It can use the actor's state and local variables.
     ///
     /// ```swift
     /// try await client.lead("services/scheduler", ttl: .seconds(10), value: "10.0.0.1:80".utf8) { leadership in
@@ -27,53 +29,79 @@ extension LeaseClient {
     ///   - renewal: Whether the lease is renewed always, or only while the body calls ``Lease/ensureHeld()``.
     ///   - onLoss: What happens if the body does not return after a loss. The next campaign begins when it has
     ///     returned.
+    ///   - onError: Whether an error of the body ends the call, or lets it become a candidate again.
     ///   - timeout: Limits each request, without the time in the queue. The default is
     ///     ``Configuration/requestTimeout``.
     ///   - body: The work of the leader. It runs again for each tenure.
-    /// - Returns: The result of the body.
-    /// - Throws: What the body threw while the lease was held; `CancellationError`; `LeaseholdError.notDone(.stopped)`
-    ///   if the client was stopped; another ``LeaseholdError`` if no cluster would grant the lease, for example because
-    ///   its name is too long.
-    public func lead<Result: Sendable>(
+    /// - Returns: The result of the body; nil if the client was drained or stopped.
+    /// - Throws: What the body threw while the lease was held; `CancellationError` if the task was cancelled;
+    ///   ``LeaseholdError`` if no cluster would grant the lease, for example because its name is too long.
+    @discardableResult
+    public func lead<Result: ~Copyable>(
         _ name: String, ttl: Duration, value: some Sequence<UInt8> = [UInt8](), renewal: Lease.Renewal = .always,
-        onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
-        _ body: @escaping @Sendable (_ leadership: Lease) async throws -> Result
-    ) async throws -> Result {
-        let options = AcquireOptions(name, ttl, value, .forever, renewal: renewal)
+        onLoss: LossPolicy = .waitForBody, onError: ErrorPolicy = .throwError, timeout: Duration? = nil,
+        _ body: nonisolated(nonsending) (_ leadership: Lease) async throws -> Result
+    ) async throws -> Result? {
+        let options = AcquireOptions(name, ttl, value, .forever, for: .leadership, renewal: renewal)
         var pacer = RetryPacer(seed: .random(in: 0...UInt64.max))
-        while true {
-            let tenure = try await acquireWithRetries(options, isScoped: true, timeout, &pacer)
-            let outcome = await runBody(body, under: tenure, onLoss, timeout)
-            guard outcome.hasTenureEnded || outcome.loss != nil else {
-                // The body was cancelled, but neither by a loss nor by the caller: the client was stopped.
-                if case .failure(let error) = outcome.result, error is CancellationError, !Task.isCancelled {
-                    throw LeaseholdError.notDone(.stopped)
+        var failures = ErrorPolicy.Failures(onError)
+        while let tenure = try await acquireWithRetries(options, timeout, &pacer) {
+            let startedAt = thread.now
+            var end = BodyEnd()
+            let result = await runBody(body, under: tenure, onLoss, timeout, &end)
+            var delay = Duration(pacer.nextDelay())
+            if !end.hasTenureEnded, end.loss == nil {
+                guard let error = end.error else { return result }
+                guard !isDraining else {
+                    reportErrorAtEnd(error, of: tenure)
+                    return nil
                 }
-                return try outcome.result.get()
+                guard !Task.isCancelled, let retryDelay = failures.record(after: Duration(thread.now - startedAt))
+                else { throw error }
+                delay = retryDelay
+                thread.callbackQueue.notify(
+                    .bodyFailed(name: name, token: tenure.token, error: "\(error)", retryAfter: delay))
             }
             try Task.checkCancellation()
-            try await Task.sleep(for: Duration(pacer.nextDelay()))
+            try await thread.pause(for: delay)
         }
+        return nil
     }
 
-    /// Retries an acquire until it is granted, as long as the obstacle may be temporary.
-    func acquireWithRetries(
-        _ options: AcquireOptions, isScoped: Bool, _ timeout: Duration?, _ pacer: inout RetryPacer
-    ) async throws -> SharedTenure {
+    /// Reports what a body threw after the client had cancelled it, unless it only reports that.
+    private func reportErrorAtEnd(_ error: any Error, of tenure: SharedTenure) {
+        if error is CancellationError || (error as? LeaseholdError)?.isStop == true { return }
+        thread.callbackQueue.notify(
+            .bodyFailed(name: tenure.name, token: tenure.token, error: "\(error)", retryAfter: nil))
+    }
+
+    /// Retries an acquire until it is granted, as long as the obstacle may be temporary. Returns nil if the client was
+    /// drained or stopped.
+    private func acquireWithRetries(
+        _ options: AcquireOptions, _ timeout: Duration?, _ pacer: inout RetryPacer
+    ) async throws -> SharedTenure? {
         while true {
             do throws(LeaseholdError) {
-                let tenure = try await acquire(options, isScoped: isScoped, timeout)
+                let tenure = try await acquire(options, timeout)
                 pacer.recordSuccess()
                 return tenure
             } catch {
                 try Task.checkCancellation()
-                // The queued claim may still exist. It expires by itself.
-                if error == .unknown(.stopped) { throw LeaseholdError.notDone(.stopped) }
-                guard error.isTransient else { throw error }
-                let delay = Duration(pacer.nextDelay(atLeast: error.retryAfter.map { Nanoseconds($0) } ?? .zero))
-                thread.callbackQueue.notify(.acquireFailed(name: options.name, error, retryAfter: delay))
-                try await Task.sleep(for: delay)
+                if error.isStop { return nil }
+                guard error.isTransient else { throw error.forCaller }
+                try await thread.pause(after: error, acquiring: options.name, &pacer)
             }
         }
+    }
+}
+
+extension ClientThread {
+    /// Reports that an acquire failed, and waits before the next one.
+    func pause(
+        after error: LeaseholdError, acquiring name: String, _ pacer: inout RetryPacer
+    ) async throws(CancellationError) {
+        let delay = Duration(pacer.nextDelay(atLeast: error.retryAfter.map { Nanoseconds($0) } ?? .zero))
+        callbackQueue.notify(.acquireFailed(name: name, error, retryAfter: delay))
+        try await pause(for: delay)
     }
 }

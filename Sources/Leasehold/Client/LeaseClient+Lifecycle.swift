@@ -24,12 +24,41 @@ extension LeaseClient {
         try Task.checkCancellation()
     }
 
+    /// Whether ``drain()`` or ``stop(within:)`` was called.
+    public var isDraining: Bool { thread.isDraining }
+
+    /// Ends everything of this client that would never end by itself. Call this when the process shuts down, before
+    /// servers and other services stop, and ``stop(within:)`` after them.
+    ///
+    /// | What | Ends |
+    /// |---|---|
+    /// | `register` | The member disappears. The body continues |
+    /// | `lead` | The body is cancelled. The lease is released when it has returned, and the call returns nil |
+    /// | `watch`, `leaderChanges` | The sequences end |
+    /// | acquires that wait forever | They fail with `.notDone(.stopped)` |
+    ///
+    /// Everything else works until the client is stopped: requests that a server still handles can use leases.
+    ///
+    /// The call returns when other clients no longer find the members that this client had registered, at the latest
+    /// when their TTL has passed. It does not wait for the bodies of `lead`.
+    public func drain() async {
+        guard thread.beginDrain() else { return }
+        // If the client ends meanwhile, its registrations end too.
+        _ = try? await thread.performUncancelled(.drain, timeout: nil)
+    }
+
     /// Stops the client gracefully, and returns when it has ended.
     ///
-    /// New acquires fail from now on. The bodies of `withLease` are cancelled, and their leases are released when they
-    /// have returned. All other leases are released at once, and calls in flight are completed. If this takes longer
-    /// than the limit, the remaining leases are lost with ``TenureEndReason/stopped``, and others get them when they
-    /// expire.
+    /// The client is drained (``drain()``), and new acquires fail from now on. The bodies of `withLease` are cancelled,
+    /// and their leases are released when they have returned. All other leases are released at once, and calls in flight
+    /// are completed. If this takes longer than the limit, the remaining leases are lost with
+    /// ``TenureEndReason/stopped``, and others get them when they expire.
+    ///
+    /// Until the client has ended, it still accepts other calls, such as reads, so that work in progress can finish.
+    /// After that, every call fails with `.notDone(.stopped)`.
+    ///
+    /// If the cluster cannot be reached, the call returns when the last lease has expired, or after half a second if
+    /// there is none.
     ///
     /// If the calling task is cancelled, the limit becomes zero. Further calls have no effect. A stopped client cannot
     /// be started again.

@@ -1,9 +1,9 @@
-internal import LeaseholdClientCore
-internal import LeaseholdSystem
-
 extension LeaseClient {
-    /// Holds a lease while a body runs: acquires it, runs the body in a new task, and releases the lease when the body
-    /// has returned.
+    /// Holds a lease while a body runs: acquires it, runs the body, and releases the lease when the body has returned.
+    ///
+    /// The body runs on the actor of the caller, in a task of its own. It can use the state of the actor and local
+    /// variables, and return any value. A body that computes for long blocks the actor: begin it with
+    /// `{ @concurrent lease in` to run it elsewhere.
     ///
     /// If the lease is lost, the task of the body is cancelled. The ``LossPolicy`` defines what happens if the body
     /// does not return. The body is also cancelled when an administrator ends the lease (``Lease/pendingEndReason``),
@@ -32,17 +32,20 @@ extension LeaseClient {
     ///   - body: The work under the lease.
     /// - Returns: The result of the body.
     /// - Throws: ``LeaseholdError`` if the lease was not granted, and the body did not run; ``LeaseLostError`` if the
-    ///   lease was lost before the body returned; otherwise what the body threw. A failed release is only reported as
-    ///   an event.
-    public func withLease<Result: Sendable>(
+    ///   lease was lost before the body returned; `CancellationError` if the task was cancelled; otherwise what the body
+    ///   threw. A failed release is only reported as an event.
+    public func withLease<Result: ~Copyable>(
         _ name: String, ttl: Duration, value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
         lockDelay: Duration = .zero, budget: DisruptionBudget? = nil, renewal: Lease.Renewal = .always,
         onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
-        _ body: @escaping @Sendable (_ lease: Lease) async throws -> Result
+        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
     ) async throws -> Result {
-        let options = AcquireOptions(name, ttl, value, wait, lockDelay: lockDelay, budget: budget, renewal: renewal)
-        let tenure = try await acquire(options, isScoped: true, timeout)
-        return try await runBody(body, under: tenure, onLoss, timeout).get()
+        let options = AcquireOptions(
+            name, ttl, value, wait, for: .scoped, lockDelay: lockDelay, budget: budget, renewal: renewal)
+        guard let result = try await runScoped(options, onLoss, timeout, body) else {
+            throw LeaseholdError.refused(.malformed)
+        }
+        return result
     }
 
     /// Runs a body once per period on one of several clients, for example a scheduled job that all machines start.
@@ -74,14 +77,14 @@ extension LeaseClient {
     /// - Returns: The result of the body, or nil if another client has run it in this period.
     /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``.
     ///   `.refused(.notSupported)` means that a node of the cluster runs an older version.
-    public func withLease<Result: Sendable>(
+    public func withLease<Result: ~Copyable>(
         _ name: String, oncePer period: Duration, ttl: Duration, value: some Sequence<UInt8> = [UInt8](),
         wait: LeaseWait? = nil, renewal: Lease.Renewal = .always, onLoss: LossPolicy = .waitForBody,
-        timeout: Duration? = nil, _ body: @escaping @Sendable (_ lease: Lease) async throws -> Result
+        timeout: Duration? = nil, _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
     ) async throws -> Result? {
-        let options = AcquireOptions(name, ttl, value, wait ?? .upTo(period), renewal: renewal, oncePer: period)
-        guard let tenure = try await acquireUnlessDone(options, isScoped: true, timeout) else { return nil }
-        return try await runBody(body, under: tenure, onLoss, timeout, recordsSuccess: true).get()
+        let options = AcquireOptions(
+            name, ttl, value, wait ?? .upTo(period), for: .scoped, renewal: renewal, oncePer: period)
+        return try await runScoped(options, onLoss, timeout, body)
     }
 
     /// Holds one of several permits while a body runs: a semaphore for all clients of the cluster.
@@ -107,13 +110,15 @@ extension LeaseClient {
     ///   - body: The work under the permit.
     /// - Returns: The result of the body.
     /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``.
-    public func withPermit<Result: Sendable>(
+    public func withPermit<Result: ~Copyable>(
         _ name: String, of count: Int, ttl: Duration, wait: LeaseWait = .none, budget: DisruptionBudget? = nil,
         onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
-        _ body: @escaping @Sendable (_ permit: Lease) async throws -> Result
+        _ body: nonisolated(nonsending) (_ permit: Lease) async throws -> Result
     ) async throws -> Result {
-        let options = AcquireOptions(name, ttl, [], wait, capacity: count, budget: budget)
-        let tenure = try await acquire(options, isScoped: true, timeout)
-        return try await runBody(body, under: tenure, onLoss, timeout).get()
+        let options = AcquireOptions(name, ttl, [], wait, for: .scoped, capacity: count, budget: budget)
+        guard let result = try await runScoped(options, onLoss, timeout, body) else {
+            throw LeaseholdError.refused(.malformed)
+        }
+        return result
     }
 }

@@ -1,9 +1,14 @@
+internal import LeaseholdClientCore
+
 extension LeaseClient {
     /// Registers a member of a service while a body runs. Others find it with ``members(of:consistency:timeout:)``.
     ///
-    /// The registration is renewed automatically, and restored after a loss. An outage of the cluster, or a pause of
-    /// the process, does not cancel the body. A member that has died disappears after its TTL. When the client is
-    /// stopped, the registration ends at once, and the body continues.
+    /// The body starts at once, also while the cluster cannot be reached. The member is registered in the background,
+    /// again after every loss, and its registration is renewed. An outage of the cluster, or a pause of the process,
+    /// does not cancel the body. A member that has died disappears after its TTL.
+    ///
+    /// The registration ends when the body returns, when the task is cancelled, and when the client is drained or
+    /// stopped. In the last case the body continues: it can finish its work after others no longer find it.
     ///
     /// ```swift
     /// try await client.register("services/api", value: "10.0.0.1:80".utf8, ttl: .seconds(10)) { _ in
@@ -19,16 +24,17 @@ extension LeaseClient {
     ///   - timeout: Limits each request. The default is ``Configuration/requestTimeout``.
     ///   - body: The work of the member. It may change the value of the registration.
     /// - Returns: The result of the body.
-    /// - Throws: ``LeaseholdError`` if the first registration failed, and the body did not run; otherwise what the body
-    ///   threw.
-    public func register<Result>(
+    /// - Throws: What the body threw; ``LeaseholdError`` if no cluster would accept the name, the value or the TTL, and
+    ///   the body did not run. What a cluster refuses later is reported as
+    ///   ``Event/acquireFailed(name:_:retryAfter:)``.
+    public func register<Result: ~Copyable>(
         _ service: String, value: some Sequence<UInt8>, ttl: Duration, replacementTimeout: Duration = .seconds(600),
         timeout: Duration? = nil, _ body: (_ registration: Registration) async throws -> Result
     ) async throws -> Result {
         let options = AcquireOptions(
-            service, ttl, value, .none, capacity: Lease.unlimited, lockDelay: replacementTimeout)
-        let tenure = try await acquire(options, isScoped: false, timeout)
-        let registration = Registration(options, tenure, client: self, timeout)
+            service, ttl, value, .none, for: .registration, capacity: Lease.unlimited, lockDelay: replacementTimeout)
+        if let refusal = ClientCore.refusal(of: options.acquire(holder: holder)) { throw LeaseholdError(refusal) }
+        let registration = Registration(options, client: self, timeout)
         // This child task is cancelled and awaited when the body has ended.
         async let _ = registration.maintain()
         return try await body(registration)
@@ -48,7 +54,7 @@ extension LeaseClient {
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
     public func members(
         of service: String, consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
-    ) async throws(LeaseholdError) -> [LeaseHolder] {
+    ) async throws -> [LeaseHolder] {
         try await get(service, consistency: consistency, timeout: timeout).holders
     }
 }

@@ -16,34 +16,50 @@ internal import LeaseholdWire
 ///
 /// One client is enough for a process. Any task can use it, and all leases are renewed together. The first call, or
 /// ``run()``, starts a thread. It finds the leader, follows it after failovers, retries requests until their timeout,
-/// and renews leases even if all tasks of the process are busy. Each call can be cancelled; a cancelled acquire is
-/// undone.
+/// and renews leases even if all tasks of the process are busy. Each call can be cancelled, and then throws
+/// `CancellationError`. A cancelled acquire is undone.
 ///
 /// End a client with ``stop(within:)``. A client without references runs until its last lease has ended.
 public final class LeaseClient: Sendable {
     let thread: ClientThread
 
-    /// Creates a client of the cluster at these endpoints.
+    /// Creates a client of the cluster at these endpoints, with the most common options.
+    ///
+    /// ```swift
+    /// let client = try LeaseClient(
+    ///     endpoints: ["10.0.0.1:7401", "10.0.0.2:7401"], holder: "api-7",
+    ///     eventHandlers: [LeaseLogger(logger: logger)])
+    /// ```
     /// - Parameters:
     ///   - endpoints: `host:port`, `[v6]:port` or `unix:path`. One is enough to find the others.
-    ///   - eventHandler: Receives the events of the client's leases. Attach logging or metrics here.
+    ///   - tls: How the client proves who it is, such as `.folder("certs/client-worker")`. Nil: it connects without TLS.
+    ///   - bearerToken: A secret that identifies the client instead of a certificate, such as `.file("worker.token")`.
+    ///   - holder: The label that other clients see. The default contains the host name and the process ID.
+    ///   - requestTimeout: How long a call may take if it has no timeout of its own. The default is ten seconds.
+    ///   - eventHandlers: Receive the events of the client. Attach logging and metrics here.
     public convenience init(
-        endpoints: [String], eventHandler: (any EventHandler)? = nil
+        endpoints: [String], tls: TLS? = nil, bearerToken: BearerToken? = nil, holder: String? = nil,
+        requestTimeout: Duration? = nil, eventHandlers: [any EventHandler] = []
     ) throws(ConfigurationError) {
-        try self.init(configuration: Configuration(endpoints: endpoints), eventHandler: eventHandler)
+        var configuration = Configuration(endpoints: endpoints)
+        configuration.tls = tls
+        configuration.bearerToken = bearerToken
+        if let holder { configuration.holder = holder }
+        if let requestTimeout { configuration.requestTimeout = requestTimeout }
+        try self.init(configuration: configuration, eventHandlers: eventHandlers)
     }
 
     /// Creates a client with a configuration.
-    public init(configuration: Configuration, eventHandler: (any EventHandler)? = nil) throws(ConfigurationError) {
+    public init(configuration: Configuration, eventHandlers: [any EventHandler] = []) throws(ConfigurationError) {
         try configuration.validate()
-        thread = ClientThread(configuration: configuration, eventHandler: eventHandler)
+        thread = ClientThread(configuration: configuration, eventHandlers: eventHandlers)
     }
 
     /// Creates a client with a simulated network and clock, for tests of users.
     package init(
-        configuration: Configuration, eventHandler: (any EventHandler)?, in environment: any ClientEnvironment
+        configuration: Configuration, eventHandlers: [any EventHandler], in environment: any ClientEnvironment
     ) {
-        thread = ClientThread(configuration: configuration, eventHandler: eventHandler, in: environment)
+        thread = ClientThread(configuration: configuration, eventHandlers: eventHandlers, in: environment)
     }
 
     /// The simulated network and clock, if the client has one.
@@ -54,10 +70,11 @@ public final class LeaseClient: Sendable {
 
     deinit { thread.enqueue(.clientUnreferenced) }
 
-    /// Acquires a lease, and returns it without a scope. The caller has to release it.
+    /// Acquires a lease, and returns it without a scope. The caller has to keep it, and to release it.
     ///
     /// Prefer ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``, which releases the lease in
-    /// any case.
+    /// any case. It also lets the client report a task that waits for its own lease. After this call, such a task waits
+    /// until the lease ends: release it before you ask for it again.
     ///
     /// ```swift
     /// let lease = try await client.acquire("services/scheduler", ttl: .seconds(10), value: "10.0.0.1:80".utf8)
@@ -82,10 +99,14 @@ public final class LeaseClient: Sendable {
         _ name: String, ttl: Duration, value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
         capacity: Int = 1, lockDelay: Duration = .zero, budget: DisruptionBudget? = nil,
         renewal: Lease.Renewal = .always, timeout: Duration? = nil
-    ) async throws(LeaseholdError) -> Lease {
+    ) async throws -> Lease {
         let options = AcquireOptions(
-            name, ttl, value, wait, capacity: capacity, lockDelay: lockDelay, budget: budget, renewal: renewal)
-        return Lease(try await acquire(options, isScoped: false, timeout), thread: thread)
+            name, ttl, value, wait, for: .unscoped, capacity: capacity, lockDelay: lockDelay, budget: budget,
+            renewal: renewal)
+        guard let tenure = try await acquireForCaller(options, timeout) else {
+            throw LeaseholdError.refused(.malformed)
+        }
+        return Lease(tenure, thread: thread)
     }
 
     /// Reads a lease and its holders. An unknown lease has none.
@@ -95,9 +116,9 @@ public final class LeaseClient: Sendable {
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
     public func get(
         _ name: String, consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
-    ) async throws(LeaseholdError) -> LeaseStatus {
-        let answer = try await thread.perform(.get(name: name, isStale: consistency == .stale), timeout: timeout)
-        guard case .lease(let lease) = answer else { throw .refused(.malformed) }
+    ) async throws -> LeaseStatus {
+        let answer = try await thread.call(.get(name: name, isStale: consistency == .stale), timeout: timeout)
+        guard case .lease(let lease) = answer else { throw LeaseholdError.refused(.malformed) }
         return LeaseStatus(lease.lease, ReadPoint(lease.preface))
     }
 
@@ -120,11 +141,11 @@ public final class LeaseClient: Sendable {
     public func list(
         prefix: String = "", after: String = "", limit: Int = 1_000, consistency: ReadConsistency = .linearizable,
         timeout: Duration? = nil
-    ) async throws(LeaseholdError) -> LeasePage {
+    ) async throws -> LeasePage {
         let request = CallRequest.list(
             prefix: prefix, after: after, limit: min(max(limit, 1), 1_000), isStale: consistency == .stale)
-        guard case .page(let page) = try await thread.perform(request, timeout: timeout) else {
-            throw .refused(.malformed)
+        guard case .page(let page) = try await thread.call(request, timeout: timeout) else {
+            throw LeaseholdError.refused(.malformed)
         }
         return LeasePage(page)
     }

@@ -3,9 +3,9 @@ package import LeaseholdSystem
 
 /// A simulated clock and network for one client, for tests of users. It replaces the kernel's.
 ///
-/// Only the client's thread calls these functions, except for ``now``.
+/// Only the client's thread calls these functions, unless they say otherwise.
 package protocol ClientEnvironment: AnyObject, Sendable {
-    /// The simulated time.
+    /// The simulated time, for any thread.
     var now: MonotonicTime { get }
     /// Attaches the client's thread. It is woken when an event arrives for it.
     func attach(_ wakeUp: WakeUp)
@@ -18,6 +18,10 @@ package protocol ClientEnvironment: AnyObject, Sendable {
     /// Takes the events that have arrived. If there are none, the client waits, and is woken by the next event or at
     /// this time.
     func takeEvents(waitingUntil time: MonotonicTime) -> [EnvironmentEvent]
+    /// Records that a task of the program begins to wait for the client. Any thread may call this.
+    func beginWait()
+    /// Records that a task of the program no longer waits. Any thread may call this.
+    func endWait()
     /// Detaches the client's thread, which has ended.
     func detach()
 }

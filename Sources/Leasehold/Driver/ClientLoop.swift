@@ -1,6 +1,7 @@
 package import LeaseholdBase
 package import LeaseholdClientCore
 package import LeaseholdSystem
+package import LeaseholdWire
 
 /// An event loop for client cores and their sockets, on one thread. The SDK, the command line and `bench` use it.
 ///
@@ -38,7 +39,18 @@ package struct ClientLoop: ~Copyable {
     /// The events of the last turn, in order. Ranges in them are valid until the next turn.
     package private(set) var coreEvents: [CoreEvent] = []
 
-    private var loop: ConnectionLoop
+    /// The events of the last turn on connections that a listener has accepted, in order.
+    package private(set) var connectionEvents: [LoopEvent] = []
+
+    /// Why the last connection could not be protected. Nil if a node has answered since.
+    package private(set) var tlsFailure: TLSFailure?
+
+    /// Nil: connect without TLS.
+    private var credentials: DialCredentials?
+    /// The secret that identifies the clients instead of a certificate, if there is one.
+    private var bearerToken: BearerTokenFile?
+    /// The sockets. The owner uses them for connections that it accepts itself.
+    package var loop: ConnectionLoop
     /// Ends a long wait on time, even if the machine was suspended: the loss of a lease must be reported at once (trap
     /// 67).
     private let timer: MonotonicTimer
@@ -48,19 +60,24 @@ package struct ClientLoop: ~Copyable {
     private var events: [LoopEvent] = []
     /// Indexed by the slot of the connection.
     private var owners: [Owner?] = []
+    /// The credentials of cores that act for somebody else. They take precedence over the bearer token.
+    private var coreCredentials: [ClientCredential?] = []
     private var isScheduled: [Bool] = []
     /// How many effects of each core have been performed in this turn.
     private var performedEffects: [Int] = []
     private var scheduledCores: [Int] = []
-    /// Cores whose effects are cleared in the next turn.
-    private var usedCores: [Int] = []
+    /// The cores that took part in the last turn. Their effects are cleared in the next one.
+    package private(set) var usedCores: [Int] = []
 
     /// Creates a loop without clients.
     /// - Parameters:
     ///   - maxConnections: The limit on connections of all clients together.
+    ///   - credentials: How the clients prove who they are. Nil: they connect without TLS.
+    ///   - bearerToken: A secret that identifies the clients instead of a certificate.
     ///   - environment: A simulated clock and network, which replace the kernel's.
     package init(
-        maxConnections: Int, in environment: (any ClientEnvironment)? = nil
+        maxConnections: Int, credentials: DialCredentials? = nil, bearerToken: BearerTokenFile? = nil,
+        in environment: (any ClientEnvironment)? = nil
     ) throws(SystemError) {
         var loop = try ConnectionLoop(maxConnections: maxConnections)
         var link: EnvironmentLink?
@@ -73,6 +90,8 @@ package struct ClientLoop: ~Copyable {
         let timer = try MonotonicTimer()
         try loop.watch(timer, tag: Self.timerTag)
         self.timer = timer
+        self.credentials = credentials
+        self.bearerToken = bearerToken
         self.loop = loop
         self.environment = link
     }
@@ -82,12 +101,19 @@ package struct ClientLoop: ~Copyable {
     private var now: MonotonicTime { environment?.environment.now ?? SystemClocks.monotonic }
 
     /// Adds a client, and returns its index in ``cores``.
-    package mutating func add(_ core: ClientCore) -> Int {
+    package mutating func add(_ core: ClientCore, as credential: ClientCredential? = nil) -> Int {
+        coreCredentials.append(credential)
         cores.append(core)
         isScheduled.append(false)
         performedEffects.append(0)
         scheduleTurn(of: cores.count - 1)
         return cores.count - 1
+    }
+
+    /// Replaces a client that has shut down, and whose last events were handled.
+    package mutating func replace(_ index: Int, with core: ClientCore, as credential: ClientCredential?) {
+        (cores[index], coreCredentials[index], performedEffects[index]) = (core, credential, 0)
+        scheduleTurn(of: index)
     }
 
     /// Leaves the simulated environment, which then no longer waits for this client.
@@ -128,6 +154,7 @@ package struct ClientLoop: ~Copyable {
     /// If ``coreEvents`` is not empty after sending, the function returns without waiting.
     package mutating func runTurn(until limit: MonotonicTime) throws(SystemError) {
         coreEvents.removeAll(keepingCapacity: true)
+        connectionEvents.removeAll(keepingCapacity: true)
         let start = now
         for core in usedCores {
             // Calls since the last turn may have had effects at once, for example an abandoned request.
@@ -217,11 +244,14 @@ package struct ClientLoop: ~Copyable {
         // The client reads answers even if much output is queued. Otherwise both sides could wait for the other to
         // read.
         limits.outputHighWatermark = limits.maxOutputBytes
+        let node = cores[core].expectedNode(of: endpoint)?.rawValue
         let dialed: ConnectionID? =
             if let environment {
                 environment.environment.dial(address)
             } else {
-                Endpoint(address).flatMap { loop.dial($0, limits: limits) }
+                Endpoint(address).flatMap { endpoint in
+                    loop.dial(endpoint, limits: limits, security: credentials?.nextConnection(to: node))
+                }
             }
         guard let connection = dialed else { return cores[core].dialFailed(endpoint, now: now) }
         while owners.count <= connection.slot { owners.append(nil) }
@@ -246,19 +276,35 @@ package struct ClientLoop: ~Copyable {
         switch event {
         case .connected(let connection):
             guard let owner = owner(of: connection) else { return loop.abort(connection) }
-            cores[owner.core].connected(owner.endpoint, connection, now: now)
             scheduleTurn(of: owner.core)
-        case .dialFailed(let connection, _):
+            let credential = coreCredentials[owner.core] ?? (bearerToken?.nextConnection()).map { .bearerToken($0) }
+            guard credential == nil || loop.isPrivate(connection) else {
+                // Nothing was sent. Others on the network could read the token.
+                tlsFailure = .required
+                owners[connection.slot] = nil
+                loop.abort(connection)
+                return cores[owner.core].dialFailed(owner.endpoint, now: now)
+            }
+            tlsFailure = nil
+            cores[owner.core].connected(owner.endpoint, connection, credential: credential, now: now)
+        case .dialFailed(let connection, let failure):
+            if case .tls(let reason) = failure { tlsFailure = reason }
             guard let owner = owner(of: connection) else { return }
             owners[connection.slot] = nil
             cores[owner.core].dialFailed(owner.endpoint, now: now)
             scheduleTurn(of: owner.core)
         case .received(let connection):
-            guard let owner = owner(of: connection) else { return }
+            guard let owner = owner(of: connection) else { return connectionEvents.append(event) }
+            tlsFailure = nil
             Self.receive(connection, from: &loop, by: &cores[owner.core], now: now)
             scheduleTurn(of: owner.core)
-        case .closed(let connection, _): handleEnd(of: connection, now: now)
-        case .accepted, .ready, .readingPaused: break
+        case .closed(let connection, let reason):
+            guard owner(of: connection) != nil else { return connectionEvents.append(event) }
+            // A node refuses the certificate of a client only after the client has completed its handshake.
+            if case .tls(let failure) = reason { tlsFailure = failure }
+            handleEnd(of: connection, now: now)
+        case .accepted, .unexpectedProtocol, .handshakeFailed: connectionEvents.append(event)
+        case .ready, .readingPaused: break
         }
     }
 

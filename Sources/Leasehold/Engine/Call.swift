@@ -5,24 +5,58 @@ internal import LeaseholdWire
 
 /// What a call asks of the client's thread.
 enum CallRequest: Sendable {
-    case acquire(Acquire, resuming: HeldLease?, checkInterval: Nanoseconds?, isScoped: Bool)
+    case acquire(Acquire, resuming: HeldLease?, checkInterval: Nanoseconds?, for: LeaseUse)
     case release(SharedTenure)
     case update(SharedTenure, [UInt8])
     case transfer(SharedTenure, to: ClaimID)
     case administer(ForcedEnd)
     case quota(Quota)
-    case get(name: String, isStale: Bool)
+    /// The reader of a sequence or an observation ends with the client's drain, and must not wait for an answer then.
+    case get(name: String, isStale: Bool, endsWhenDraining: Bool = false)
     case list(prefix: String, after: String, limit: Int, isStale: Bool)
     case check(FencingToken, name: String)
     case history(name: String)
     case queue(name: String)
     case quotas
+    /// Waits for this time on the client's clock, or until the client drains. This sends nothing.
+    case pause(Duration)
+    /// Drains the client, and waits until its registrations have ended.
+    case drain
 
     /// Whether the request continues after its caller was cancelled.
     var continuesWhenAbandoned: Bool {
         switch self {
         case .release, .transfer: true
-        case .acquire, .update, .administer, .quota, .get, .list, .check, .history, .queue, .quotas: false
+        case .acquire, .update, .administer, .quota, .get, .list, .check, .history, .queue, .quotas, .pause, .drain:
+            false
+        }
+    }
+
+    /// Whether the request would never end by itself, so that it ends when the client drains.
+    var endsWhenDraining: Bool {
+        switch self {
+        case .acquire(let acquire, _, _, let use): acquire.wait == .forever || use.endsWhenDraining
+        case .get(_, _, let endsWhenDraining): endsWhenDraining
+        case .pause: true
+        default: false
+        }
+    }
+
+    /// The kind of the request in events; nil if it sends nothing.
+    var event: LeaseClient.Event.Request? {
+        switch self {
+        case .acquire: .acquire
+        case .release: .release
+        case .update: .update
+        case .transfer: .transfer
+        case .administer: .administer
+        case .quota, .quotas: .quota
+        case .get: .get
+        case .list: .list
+        case .check: .check
+        case .history: .history
+        case .queue: .waiters
+        case .pause, .drain: nil
         }
     }
 }
@@ -43,6 +77,9 @@ enum CallAnswer: Sendable {
     case history([TenureView])
     case queue([QueueView.Waiter])
     case quotas([QuotaUsage])
+    /// The time of a pause has passed, or the client drains.
+    case paused
+    case drained
 }
 
 typealias CallResult = Result<CallAnswer, LeaseholdError>
@@ -54,8 +91,12 @@ typealias CallResult = Result<CallAnswer, LeaseholdError>
 @safe final class Call: @unchecked Sendable {
     let request: CallRequest
     let timeout: Nanoseconds?
+    /// When the client's thread got the call.
+    var startedAt = MonotonicTime.zero
     /// The calling task was cancelled.
     var isAbandoned = false
+    /// The client has ended the call, because it drains.
+    var isEndedByDrain = false
     /// The request of the core, after it was submitted.
     var handle: RequestHandle?
 

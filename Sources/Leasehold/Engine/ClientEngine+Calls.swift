@@ -5,21 +5,91 @@ internal import LeaseholdWire
 
 /// Calls: from the caller to the core, and back.
 extension ClientEngine {
-    /// Submits the request of a call to the core.
+    /// Begins a call. If the client has reached a limit, the call waits for its turn.
     mutating func submit(_ call: Call, _ continuation: CheckedContinuation<CallResult, Never>, _ now: MonotonicTime) {
         if call.isAbandoned, !call.request.continuesWhenAbandoned {
             return continuation.resume(returning: .failure(.notDone(.cancelled)))
         }
-        let handle: RequestHandle
-        do throws(SubmissionError) { handle = try submitRequest(of: call, now) } catch {
-            return continuation.resume(returning: .failure(LeaseholdError(error)))
+        if isDraining, call.request.endsWhenDraining {
+            return continuation.resume(returning: .failure(.notDone(.stopped)))
         }
-        add(OpenCall(handle: handle, call: call, continuation: continuation))
-        if call.isAbandoned { resumeAbandoned(Int(handle.slot)) }
+        call.startedAt = now
+        switch call.request {
+        case .pause(let time):
+            pauses.append(Pause(call: call, continuation: continuation, end: now + Nanoseconds(time)))
+            return
+        case .drain:
+            drainCalls.append(continuation)
+            return beginDrain(now)
+        case .release(let tenure):
+            if let reason = endIfLost(tenure, now) { return continuation.resume(returning: .success(.ended(reason))) }
+        default: break
+        }
+        let timeout = call.timeout ?? Nanoseconds(thread.configuration.requestTimeout)
+        let entry = WaitingCalls.Entry(call: call, continuation: continuation, deadline: now + timeout)
+        // Earlier calls come first.
+        guard waitingCalls.isEmpty(WaitingCalls.Queue(call.request)), begin(entry, now) else {
+            return waitingCalls.append(entry)
+        }
     }
 
-    private mutating func submitRequest(of call: Call, _ now: MonotonicTime) throws(SubmissionError) -> RequestHandle {
-        let timeout = call.timeout
+    /// Submits the request of a call to the core. Returns false if the client has reached a limit.
+    private mutating func begin(_ entry: WaitingCalls.Entry, _ now: MonotonicTime) -> Bool {
+        let handle: RequestHandle
+        do throws(SubmissionError) {
+            handle = try submitRequest(of: entry.call, timeout: entry.deadline - now, now)
+        } catch {
+            if error == .tooManyRequests || error == .tooManyLeases { return false }
+            finish(entry.call, entry.continuation, .failure(LeaseholdError(error)))
+            return true
+        }
+        add(OpenCall(handle: handle, call: entry.call, continuation: entry.continuation))
+        if entry.call.isAbandoned { resumeAbandoned(Int(handle.slot)) }
+        return true
+    }
+
+    /// Begins waiting calls while the limits allow it, and ends those that have waited for too long.
+    mutating func submitWaitingCalls() {
+        guard !waitingCalls.isEmpty else { return }
+        let now = thread.now
+        let countBefore = waitingCalls.count
+        if now >= waitingCalls.nextDeadline {
+            for entry in waitingCalls.remove(where: { now >= $0.deadline }) {
+                finish(entry.call, entry.continuation, .failure(.notDone(.clientLimitReached)))
+            }
+        }
+        var waiting = WaitingCalls()
+        swap(&waiting, &waitingCalls)
+        for queue in WaitingCalls.Queue.allCases { waiting.removeFirst(of: queue) { entry in begin(entry, now) } }
+        swap(&waiting, &waitingCalls)
+        if waitingCalls.count < countBefore { loop.scheduleTurn(of: 0) }
+    }
+
+    /// Ends the pauses whose time has passed, or all if the client drains.
+    mutating func endPauses() {
+        guard !pauses.isEmpty else { return }
+        let (now, isDraining) = (thread.now, isDraining)
+        pauses.removeAll { pause in
+            guard isDraining || now >= pause.end else { return false }
+            pause.continuation.resume(returning: .success(.paused))
+            return true
+        }
+    }
+
+    /// Resumes a caller, and reports the request.
+    private func finish(
+        _ call: Call, _ continuation: CheckedContinuation<CallResult, Never>, _ result: CallResult
+    ) {
+        continuation.resume(returning: result)
+        guard thread.callbackQueue.hasEventHandlers, let request = call.request.event else { return }
+        var error: LeaseholdError?
+        if case .failure(let failure) = result { error = failure }
+        thread.callbackQueue.notify(.requestCompleted(request, Duration(thread.now - call.startedAt), error))
+    }
+
+    private mutating func submitRequest(
+        of call: Call, timeout: Nanoseconds, _ now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
         switch call.request {
         case .acquire(let acquire, let previous, _, _):
             return try loop.cores[0].acquire(
@@ -36,7 +106,7 @@ extension ClientEngine {
         case .administer(let administration):
             return try loop.cores[0].administer(administration, timeout: timeout, now: now)
         case .quota(let quota): return try loop.cores[0].setQuota(quota, timeout: timeout, now: now)
-        case .get(let name, let isStale):
+        case .get(let name, let isStale, _):
             return try loop.cores[0].get(name: name, stale: isStale, timeout: timeout, now: now)
         case .list(let prefix, let after, let limit, let isStale):
             return try loop.cores[0].list(
@@ -45,6 +115,7 @@ extension ClientEngine {
         case .history(let name): return try loop.cores[0].getHistory(of: name, timeout: timeout, now: now)
         case .queue(let name): return try loop.cores[0].getQueue(of: name, timeout: timeout, now: now)
         case .quotas: return try loop.cores[0].getSettings(timeout: timeout, now: now)
+        case .pause, .drain: throw .invalid(.malformed)
         }
     }
 
@@ -72,7 +143,7 @@ extension ClientEngine {
     /// Handles the cancellation of a calling task. It may arrive before the call itself.
     mutating func abandon(_ call: Call, _ now: MonotonicTime) {
         call.isAbandoned = true
-        guard let handle = call.handle else { return }
+        guard let handle = call.handle else { return endUnsubmitted(call) }
         let slot = Int(handle.slot)
         guard slot < calls.count, let open = calls[slot], open.handle == handle else { return }
         if call.request.continuesWhenAbandoned {
@@ -82,12 +153,23 @@ extension ClientEngine {
         }
     }
 
+    /// Ends a cancelled call that has sent nothing. A release continues to wait for its turn.
+    private mutating func endUnsubmitted(_ call: Call) {
+        if let index = pauses.firstIndex(where: { $0.call === call }) {
+            pauses.remove(at: index).continuation.resume(returning: .failure(.notDone(.cancelled)))
+        }
+        guard !waitingCalls.isEmpty, !call.request.continuesWhenAbandoned else { return }
+        for entry in waitingCalls.remove(where: { $0.call === call }) {
+            finish(call, entry.continuation, .failure(.notDone(.cancelled)))
+        }
+    }
+
     /// Resumes a cancelled caller. The request continues.
     private mutating func resumeAbandoned(_ slot: Int) {
         guard let open = calls[slot] else { return }
         calls[slot] = nil
         tenures.abandonWait(for: open.handle)
-        open.continuation.resume(returning: .failure(.unknown(.cancelled)))
+        finish(open.call, open.continuation, .failure(.unknown(.cancelled)))
     }
 
     // MARK: Effects of the core
@@ -98,7 +180,7 @@ extension ClientEngine {
         case .completed(let handle, let result):
             tenures.handleCompletion(of: handle, result)
             guard let open = remove(handle) else { return }
-            open.continuation.resume(returning: callResult(for: open.call, result))
+            finish(open.call, open.continuation, callResult(for: open.call, result))
         case .leaseChanged(let handle, let state): handleLeaseChange(handle, state)
         case .watchUpdated(let handle, let update): handleWatchUpdate(update, of: handle)
         case .clusterChanged(let old, let new):
@@ -110,9 +192,16 @@ extension ClientEngine {
     private mutating func callResult(for call: Call, _ result: RequestResult) -> CallResult {
         switch result {
         case .notDone(.abandoned): .failure(.notDone(call.isAbandoned ? .cancelled : .stopped))
+        case .notDone(.unreachable(let code)):
+            .failure(
+                .notDone(
+                    LeaseholdError.NotDoneReason(
+                        unreachable: code, message: loop.cores[0].connectionError?.message ?? "", loop.tlsFailure)))
         case .notDone(let reason): .failure(LeaseholdError(reason))
         case .unknown:
-            .failure(.unknown(call.isAbandoned ? .cancelled : stopDeadline == nil ? .timedOut : .stopped))
+            .failure(
+                .unknown(
+                    call.isAbandoned ? .cancelled : stopDeadline != nil || call.isEndedByDrain ? .stopped : .timedOut))
         case .done(let answer): callResult(for: call, answer)
         }
     }
@@ -140,7 +229,9 @@ extension ClientEngine {
             }
         case .outcome(.refused(.alreadyDone)): .success(.alreadyDone)
         case .outcome(.refused(let error)): .failure(LeaseholdError(error))
-        case .outcome, .renewed, .status, .leadershipTransferred, .members, .snapshot: .failure(.refused(.malformed))
+        case .outcome, .renewed, .status, .rights, .bearerTokens, .callerStatus, .leadershipTransferred, .members,
+            .snapshot:
+            .failure(.refused(.malformed))
         }
     }
 }

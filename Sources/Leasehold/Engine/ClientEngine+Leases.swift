@@ -7,7 +7,7 @@ internal import LeaseholdSystem
 extension ClientEngine {
     /// Handles the answer to an acquire.
     mutating func handleGrant(_ call: Call, _ acquired: AcquiredClaim) -> CallResult {
-        guard case .acquire(_, _, let checkInterval, let isScoped) = call.request else {
+        guard case .acquire(_, _, let checkInterval, let use) = call.request else {
             return .failure(.refused(.malformed))
         }
         let (lease, details): (LeaseHandle, HeldLease)
@@ -19,10 +19,11 @@ extension ClientEngine {
         }
         let now = thread.now
         let tenure = SharedTenure(
-            details, lease: lease, checkInterval: checkInterval, isScoped: isScoped, now: now,
-            clock: thread.environment)
+            details, lease: lease, for: use, checkInterval: checkInterval, now: now, clock: thread.environment)
         thread.callbackQueue.notify(.acquired(name: details.name, token: Lease.Token(details.token)))
-        guard tenures.add(tenure, isAbandoned: call.isAbandoned, &loop.cores[0], now: now) else {
+        // The grant may arrive in the same turn in which the client begins to drain.
+        let isUnwanted = call.isAbandoned || isDraining && call.request.endsWhenDraining
+        guard tenures.add(tenure, isAbandoned: isUnwanted, &loop.cores[0], now: now) else {
             releaseUnused(tenure, now)
             return .failure(.unknown(call.isAbandoned ? .cancelled : .stopped))
         }
@@ -61,6 +62,40 @@ extension ClientEngine {
         thread.markReleased(tenure)
         tenures.releaseUnawaited(tenure, &loop.cores[0], now: now)
         loop.scheduleTurn(of: 0)
+    }
+
+    /// Ends a tenure that was lost before its release, and returns why. Nil if the client holds the lease until it is
+    /// released.
+    ///
+    /// Nobody waits for the release of such a lease: without the cluster, the answer would come a whole TTL later.
+    mutating func endIfLost(_ tenure: SharedTenure, _ now: MonotonicTime) -> TenureEndReason? {
+        guard !tenure.isReleased else { return nil }
+        if tenure.isOpen {
+            // The deadline has passed. The core may notice it only now, and knows whether the process was paused.
+            loop.cores[0].tick(now: now)
+            var reason = LossReason.expiredLocally
+            for case .leaseChanged(tenure.lease, .lost(let found)) in loop.cores[0].effects { reason = found }
+            reason = tenure.withValidity { validity, now in validity.refinedReason(reason, now: now) }
+            endLostTenure(tenure, reason, now)
+        }
+        let reason = tenure.endReason ?? .expiredLocally
+        switch reason {
+        case .expiredLocally, .processPaused, .workStalled, .dropped:
+            // The cluster may still count the lease as held.
+            tenures.releaseLost(tenure, &loop.cores[0], now: now)
+            loop.scheduleTurn(of: 0)
+        default: break
+        }
+        return reason
+    }
+
+    /// Lets a lease expire that the program has dropped without a release. Its work may still run.
+    mutating func stopRenewing(_ tenure: SharedTenure, _ now: MonotonicTime) {
+        guard case .held = tenure.status else { return }
+        tenure.withValidity { validity, _ in validity.isDropped = true }
+        loop.cores[0].limitRenewal(of: tenure.lease, until: now, now: now)
+        thread.callbackQueue.notify(
+            .dropped(name: tenure.name, token: tenure.token, remaining: tenure.remaining))
     }
 
     /// Reports failed releases that no caller waits for.

@@ -8,14 +8,44 @@ extension ClientEngine {
     struct OpenWatch {
         let handle: WatchHandle
         let subscription: Subscription
+        let openedAt: MonotonicTime
+        /// Whether the reader knows that no node confirms its state.
+        var isStale = false
+    }
+
+    /// After this time without a confirmation, the observed state is stale. Nodes report every second.
+    private static var stalenessLimit: Nanoseconds { .seconds(3) }
+
+    /// When the state of a watch becomes stale, unless a node confirms it.
+    private func staleAt(_ watch: OpenWatch) -> MonotonicTime {
+        max(loop.cores[0].watchesConfirmedAt, watch.openedAt) + Self.stalenessLimit
+    }
+
+    /// When the next watch becomes stale.
+    var nextStalenessChange: MonotonicTime {
+        watches.reduce(.never) { next, watch in
+            watch.subscription.reportsStaleness && !watch.isStale ? min(next, staleAt(watch)) : next
+        }
+    }
+
+    /// Tells the readers that want to know whether a node confirms their state.
+    mutating func updateStaleness() {
+        guard !watches.isEmpty else { return }
+        let now = thread.now
+        for index in watches.indices where watches[index].subscription.reportsStaleness {
+            let isStale = now >= staleAt(watches[index])
+            guard isStale != watches[index].isStale else { continue }
+            watches[index].isStale = isStale
+            watches[index].subscription.setIsStale(isStale)
+        }
     }
 
     /// Starts a watch at the position of its subscription.
     mutating func watch(_ subscription: Subscription, _ now: MonotonicTime) {
-        guard stopDeadline == nil else { return subscription.finish(nil) }
+        guard !isDraining else { return subscription.finish(nil) }
         do throws(SubmissionError) {
             let handle = try loop.cores[0].watch(subscription.scope, after: subscription.position, now: now)
-            watches.append(OpenWatch(handle: handle, subscription: subscription))
+            watches.append(OpenWatch(handle: handle, subscription: subscription, openedAt: now))
         } catch { subscription.finish(LeaseholdError(error)) }
     }
 
@@ -43,7 +73,7 @@ extension ClientEngine {
         }
     }
 
-    /// Ends all watches, because the client stops.
+    /// Ends all watches, because the client drains.
     mutating func endWatches(_ now: MonotonicTime) {
         for watch in watches {
             loop.cores[0].unwatch(watch.handle, now: now)

@@ -14,6 +14,13 @@ struct ClientEngine: ~Copyable {
         let continuation: CheckedContinuation<CallResult, Never>
     }
 
+    /// A call that waits for some time, and nothing else.
+    struct Pause {
+        let call: Call
+        let continuation: CheckedContinuation<CallResult, Never>
+        let end: MonotonicTime
+    }
+
     /// A cancelled body that has not returned yet.
     struct CancelledBody {
         let tenure: SharedTenure
@@ -30,15 +37,27 @@ struct ClientEngine: ~Copyable {
     var calls: [OpenCall?] = []
     /// Calls whose slot was reused before their result was handled.
     var supersededCalls: [OpenCall] = []
+    /// Calls that have not begun, because a limit was reached.
+    var waitingCalls = WaitingCalls()
+    var pauses: [Pause] = []
     /// Watches that have a reader, and room for more events.
     var watches: [OpenWatch] = []
     var tenures = TenureRegistry<SharedTenure>()
     var cancelledBodies: [CancelledBody] = []
-    /// When the client ends at the latest, after it was stopped.
+    /// Whether the client was drained or stopped.
+    var isDraining = false
+    /// The registrations that ended when the client drained, and the calls that wait for their releases.
+    var drainedRegistrations: [SharedTenure] = []
+    var drainCalls: [CheckedContinuation<CallResult, Never>] = []
+    /// When the client ends at the latest, after it was stopped: the caller's limit.
+    private var stopLimit = MonotonicTime.never
+    /// When a stopped client next checks whether it has anything to wait for; nil before it is stopped.
     var stopDeadline: MonotonicTime?
     /// The client object no longer exists. The thread ends with its last lease.
     var isClientUnreferenced = false
 
+    /// How long a stopping client without leases waits for answers.
+    private static let answerGrace = Nanoseconds.milliseconds(500)
     /// The core's limit, and as many again that are still closing.
     private static let maxConnections = ClientLimits.endpoints * 2
 
@@ -49,7 +68,16 @@ struct ClientEngine: ~Copyable {
     }
 
     private static func makeLoop(_ thread: ClientThread, _ wakeUp: WakeUp) throws(SystemError) -> ClientLoop {
-        var loop = try ClientLoop(maxConnections: maxConnections, in: thread.environment)
+        let configuration = thread.configuration
+        var credentials: DialCredentials?
+        var bearerToken: BearerTokenFile?
+        // The configuration was valid. The files may have disappeared since.
+        do throws(TLSError) {
+            if let tls = configuration.tls { credentials = try DialCredentials(folder: tls.path) }
+            if let token = configuration.bearerToken { bearerToken = try BearerTokenFile(token.path) }
+        } catch { throw SystemError(call: .open, code: .ioError) }
+        var loop = try ClientLoop(
+            maxConnections: maxConnections, credentials: credentials, bearerToken: bearerToken, in: thread.environment)
         try loop.watch(wakeUp)
         let core = ClientCore(
             configuration: thread.configuration.coreConfiguration, instance: ClientInstance(try SystemRandom.next()),
@@ -62,6 +90,7 @@ struct ClientEngine: ~Copyable {
         self.thread = thread
         self.wakeUp = wakeUp
         self.loop = loop
+        isDraining = thread.isDraining
     }
 
     private mutating func runUntilEnd() -> LeaseholdError.NotDoneReason {
@@ -69,10 +98,14 @@ struct ClientEngine: ~Copyable {
         do throws(SystemError) {
             while true {
                 handleCommands()
+                submitWaitingCalls()
+                endPauses()
+                updateStaleness()
                 applyLossPolicies()
                 sendQueuedReleases()
                 notifyReleaseFailures()
-                if isDone { break }
+                completeDrain()
+                if isDone() { break }
                 try runTurn()
             }
         } catch { reason = .system("\(error)") }
@@ -87,8 +120,10 @@ struct ClientEngine: ~Copyable {
 
     /// Lets the core send, waits, and handles its effects.
     private mutating func runTurn() throws(SystemError) {
-        var limit = stopDeadline ?? .never
+        var limit = min(stopLimit, stopDeadline ?? .never)
         for body in cancelledBodies { limit = min(limit, body.deadline) }
+        for pause in pauses { limit = min(limit, pause.end) }
+        limit = min(limit, waitingCalls.nextDeadline, nextStalenessChange, drainDeadline)
         // Commands that are queued from here on wake the thread.
         let mayWait = thread.commandQueue.withLock { queue in
             guard queue.commands.isEmpty else { return false }
@@ -97,6 +132,17 @@ struct ClientEngine: ~Copyable {
         }
         try loop.runTurn(until: mayWait ? limit : .zero)
         for event in loop.coreEvents { handleEffect(event.effect) }
+        notifyConnectionChanges()
+    }
+
+    private mutating func notifyConnectionChanges() {
+        for change in loop.cores[0].takeConnectionChanges() {
+            switch change.kind {
+            case .opened: thread.callbackQueue.notify(.connected(address: change.address))
+            case .closed: thread.callbackQueue.notify(.disconnected(address: change.address))
+            case .failed: thread.callbackQueue.notify(.connectFailed(address: change.address))
+            }
+        }
     }
 
     private mutating func handleCommands() {
@@ -122,15 +168,71 @@ struct ClientEngine: ~Copyable {
         case .stop(let deadline): beginStop(deadline, now)
         case .watch(let subscription): watch(subscription, now)
         case .unwatch(let subscription): unwatch(subscription, now)
+        case .leaseDropped(let tenure): stopRenewing(tenure, now)
         case .clientUnreferenced: isClientUnreferenced = true
         }
     }
 
     /// Whether the thread can end.
-    private var isDone: Bool {
-        let isIdle = tenures.isDone(loop.cores[0])
-        if let stopDeadline { return isIdle || thread.now >= stopDeadline }
-        return isClientUnreferenced && isIdle
+    private mutating func isDone() -> Bool {
+        let isIdle = tenures.isDone(loop.cores[0]) && waitingCalls.isEmpty
+        guard let stopDeadline else { return isClientUnreferenced && isIdle && pauses.isEmpty }
+        let now = thread.now
+        if isIdle || now >= stopLimit { return true }
+        guard now >= stopDeadline else { return false }
+        // Leases under which bodies still run were renewed in the meantime.
+        let next = min(stopLimit, tenures.lastDeadline)
+        self.stopDeadline = next
+        return now >= next
+    }
+
+    // MARK: Drain
+
+    /// Ends everything that would never end by itself.
+    mutating func beginDrain(_ now: MonotonicTime) {
+        guard !isDraining else { return }
+        isDraining = true
+        endWatches(now)
+        for tenure in tenures.all {
+            switch tenure.use {
+            case .registration:
+                drainedRegistrations.append(tenure)
+                releaseUnused(tenure, now)
+            case .leadership:
+                // A body that has not begun will not begin.
+                _ = tenure.withValidity { validity, _ in validity.stop() }
+                if let work = tenure.work { thread.callbackQueue.run(work.cancel) }
+            case .scoped, .unscoped: break
+            }
+        }
+        endPauses()
+        for entry in waitingCalls.remove(where: { $0.call.request.endsWhenDraining }) {
+            entry.continuation.resume(returning: .failure(.notDone(.stopped)))
+        }
+        for case .some(let open) in calls where open.call.request.endsWhenDraining {
+            open.call.isEndedByDrain = true
+            loop.cores[0].abandon(open.handle, now: now)
+        }
+        loop.scheduleTurn(of: 0)
+    }
+
+    /// When the last drained registration expires, if its release is not answered before.
+    private var drainDeadline: MonotonicTime {
+        drainedRegistrations.reduce(drainCalls.isEmpty ? .never : .zero) { last, tenure in
+            max(last, tenure.withValidity { validity, _ in validity.heldUntil })
+        }
+    }
+
+    /// Resumes the callers of `drain()` when others no longer find the registrations of this client.
+    private mutating func completeDrain() {
+        guard !drainCalls.isEmpty else { return }
+        let now = thread.now
+        drainedRegistrations.removeAll { tenure in
+            !tenures.isReleasing(tenure) || now >= tenure.withValidity { validity, _ in validity.heldUntil }
+        }
+        guard drainedRegistrations.isEmpty else { return }
+        for call in drainCalls { call.resume(returning: .success(.drained)) }
+        drainCalls = []
     }
 
     // MARK: The end
@@ -143,8 +245,9 @@ struct ClientEngine: ~Copyable {
 
     /// Cancels all bodies, whose leases are released when they have returned (trap 60), and releases all other leases.
     private mutating func beginStop(_ deadline: MonotonicTime, _ now: MonotonicTime) {
-        stopDeadline = min(stopDeadline ?? .never, deadline)
-        endWatches(now)
+        stopLimit = min(stopLimit, deadline)
+        guard stopDeadline == nil else { return }
+        beginDrain(now)
         for (tenure, action) in tenures.stop(&loop.cores[0], now: now) {
             switch action {
             // The body may have returned in the meantime.
@@ -153,6 +256,11 @@ struct ClientEngine: ~Copyable {
             case .release: releaseUnused(tenure, now)
             }
         }
+        for entry in waitingCalls.remove(where: { !$0.call.request.continuesWhenAbandoned }) {
+            entry.continuation.resume(returning: .failure(.notDone(.stopped)))
+        }
+        // Without the cluster, nothing is gained by waiting until the last lease has expired.
+        stopDeadline = max(tenures.lastDeadline, now + Self.answerGrace)
         loop.scheduleTurn(of: 0)
     }
 
@@ -168,6 +276,13 @@ struct ClientEngine: ~Copyable {
             open?.continuation.resume(returning: .failure(.unknown(.stopped)))
         }
         (calls, supersededCalls) = ([], [])
+        for entry in waitingCalls.remove(where: { _ in true }) {
+            entry.continuation.resume(returning: .failure(.notDone(reason)))
+        }
+        isDraining = true
+        endPauses()
+        for call in drainCalls { call.resume(returning: .success(.drained)) }
+        drainCalls = []
         for tenure in tenures.shutDown() { endLostTenure(tenure, .shutDown, thread.now) }
         notifyReleaseFailures(reason)
         thread.handleThreadEnd(reason)

@@ -13,12 +13,12 @@ final class ClientThread: Sendable {
     let commandQueue = Monitor(CommandQueue())
 
     init(
-        configuration: LeaseClient.Configuration, eventHandler: (any LeaseClient.EventHandler)?,
+        configuration: LeaseClient.Configuration, eventHandlers: [any LeaseClient.EventHandler],
         in environment: (any ClientEnvironment)? = nil
     ) {
         self.configuration = configuration
         self.environment = environment
-        callbackQueue = CallbackQueue(eventHandler: eventHandler)
+        callbackQueue = CallbackQueue(eventHandlers: eventHandlers)
     }
 
     /// The time for all decisions of this client.
@@ -26,9 +26,28 @@ final class ClientThread: Sendable {
 
     // MARK: Calls
 
+    /// Makes a call of the program. If the task is cancelled, the call is abandoned and throws `CancellationError`.
+    func call(_ request: CallRequest, timeout: Duration?) async throws -> CallAnswer {
+        do throws(LeaseholdError) { return try await perform(request, timeout: timeout) } catch {
+            throw error.forCaller
+        }
+    }
+
+    /// Waits for some time on the client's clock, or until the client drains.
+    func pause(for time: Duration) async throws(CancellationError) {
+        do throws(LeaseholdError) { _ = try await perform(.pause(time), timeout: nil) } catch {
+            if error.forCaller is CancellationError { throw CancellationError() }
+            if error.isStop { return }
+            // The thread could not be started. Without a delay, callers would retry in a busy loop.
+            do { try await Task.sleep(for: time) } catch { throw CancellationError() }
+        }
+    }
+
     /// Makes a call and waits for its result. If the task is cancelled, the call is abandoned.
     func perform(_ request: CallRequest, timeout: Duration?) async throws(LeaseholdError) -> CallAnswer {
         let call = Call(request, timeout: timeout)
+        environment?.beginWait()
+        defer { environment?.endWait() }
         let result = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in submit(call, continuation) }
         } onCancel: {
@@ -40,10 +59,13 @@ final class ClientThread: Sendable {
     /// Makes a call and waits for its result, even if the task is cancelled.
     func performUncancelled(_ request: CallRequest, timeout: Duration?) async throws(LeaseholdError) -> CallAnswer {
         let call = Call(request, timeout: timeout)
+        environment?.beginWait()
+        defer { environment?.endWait() }
         return try await withCheckedContinuation { continuation in submit(call, continuation) }.get()
     }
 
-    /// Ends a tenure and releases its lease. Returns why the tenure ended.
+    /// Ends a tenure and releases its lease. Returns why the tenure ended. If the lease was lost before, the call does not
+    /// wait for the cluster.
     func release(
         _ tenure: SharedTenure, timeout: Duration?, ignoresCancellation: Bool = false
     ) async throws(LeaseholdError) -> TenureEndReason {
@@ -56,9 +78,9 @@ final class ClientThread: Sendable {
         return reason
     }
 
-    /// Ends a tenure that this client releases. The request follows.
+    /// Ends a tenure that this client releases, unless its deadline has passed. The request follows.
     func markReleased(_ tenure: SharedTenure) {
-        guard tenure.end(.released, isReleased: true) != nil else { return }
+        guard tenure.release() else { return }
         callbackQueue.notify(.lost(tenure.lostError(.released)))
     }
 
@@ -141,7 +163,7 @@ final class ClientThread: Sendable {
             switch command {
             case .submit(_, let continuation): continuation.resume(returning: .failure(.notDone(reason)))
             case .watch(let subscription): subscription.finish(nil)
-            case .unwatch, .abandon, .workChecked, .stop, .clientUnreferenced: break
+            case .unwatch, .abandon, .workChecked, .leaseDropped, .stop, .clientUnreferenced: break
             }
         }
         for waiter in unhandled.endWaiters { waiter.resume() }
@@ -149,6 +171,8 @@ final class ClientThread: Sendable {
 
     /// Waits until the thread has ended, and returns why.
     func waitForEnd() async -> LeaseholdError.NotDoneReason {
+        environment?.beginWait()
+        defer { environment?.endWait() }
         await withCheckedContinuation { continuation in
             let hasEnded = commandQueue.withLock { queue in
                 if case .ended = queue.phase { return true }
@@ -163,9 +187,22 @@ final class ClientThread: Sendable {
         }
     }
 
+    /// Whether the client was drained or stopped.
+    var isDraining: Bool { commandQueue.withLock { queue in queue.isDraining } }
+
+    /// Marks the client as draining. Returns whether its thread has to end anything.
+    func beginDrain() -> Bool {
+        commandQueue.withLock { queue in
+            queue.isDraining = true
+            if case .running = queue.phase { return true }
+            return false
+        }
+    }
+
     /// Stops the client within a time. A client that was never used ends at once.
     func stop(within limit: Duration) {
         let unhandled = commandQueue.withLock { queue -> CommandQueue.Unhandled? in
+            queue.isDraining = true
             switch queue.phase {
             case .notStarted: return queue.end(.stopped)
             case .running: queue.enqueue(.stop(deadline: now + Nanoseconds(limit)))

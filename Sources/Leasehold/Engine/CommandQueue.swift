@@ -14,6 +14,8 @@ struct CommandQueue {
         case watch(Subscription)
         /// A watch has no reader any more.
         case unwatch(Subscription)
+        /// The program has dropped its last reference to a lease that it did not release.
+        case leaseDropped(SharedTenure)
         /// The client object no longer exists.
         case clientUnreferenced
     }
@@ -38,13 +40,15 @@ struct CommandQueue {
         case woken
     }
 
-    /// The limit on queued calls.
-    static let maxCommands = 65_536
+    /// The limit on queued calls. Each of them belongs to a suspended task, which needs far more memory.
+    static let maxCommands = 1_000_000
 
     var commands: [Command] = []
     var phase = Phase.notStarted
     var threadState = ThreadState.working
     var wakeUp: WakeUp?
+    /// Whether the client was drained or stopped.
+    var isDraining = false
     /// Tasks that wait for the end of the thread.
     var endWaiters: [CheckedContinuation<Void, Never>] = []
 

@@ -23,6 +23,9 @@ public enum TenureEndReason: Hashable, Sendable {
     /// ``Lease/ensureHeld()`` was not called as often as the acquire had promised, so that the lease was no longer
     /// renewed.
     case workStalled
+    /// The program dropped its last reference to the lease without releasing it, so that the lease was no longer
+    /// renewed.
+    case dropped
     /// The holder released the lease.
     case released
     /// The cluster counts the lease as expired.
@@ -53,6 +56,7 @@ extension TenureEndReason: CustomStringConvertible {
         case .expiredLocally: "no renewal was confirmed in time"
         case .processPaused(let time): "the process was paused for \(time)"
         case .workStalled: "its work has stalled"
+        case .dropped: "the program dropped it without releasing it"
         case .released: "released"
         case .expired: "expired"
         case .cancelled: "cancelled"

@@ -1,11 +1,12 @@
-internal import LeaseStateMachine
+package import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdWire
+package import LeaseholdSystem
+package import LeaseholdWire
 
 extension LeaseholdError {
     /// Converts a refusal by the state machine, or by the validation of a request.
-    init(_ error: LeaseError) {
+    package init(_ error: LeaseError) {
         switch error {
         case .nameInvalid: self = .refused(.nameInvalid)
         case .holderInvalid: self = .refused(.holderInvalid)
@@ -27,9 +28,29 @@ extension LeaseholdError {
         case .budgetExceeded(let service, let available, let expected):
             self = .refused(.budgetExceeded(service: service, available: Int(available), expected: Int(expected)))
         case .budgetInvalid: self = .refused(.budgetInvalid)
+        case .denied(let principal, let right, let name, let readable):
+            self = .notDone(.denied(Self.describeDenial(of: right, to: principal, name: name, readable: readable)))
         // `alreadyDone` answers only an acquire with a period, which handles it as a result.
         case .alreadyDone, .requestReused, .malformed, .settingInvalid: self = .refused(.malformed)
         }
+    }
+
+    /// Returns the phrase for a refusal. The command line and the HTTP interface use it too.
+    @Sendable package static func words(for error: LeaseError) -> String { LeaseholdError(error).reason }
+
+    /// Prefixes beyond this number are only counted.
+    private static let maxListedPrefixes = 8
+
+    private static func describeDenial(
+        of right: Right, to principal: String, name: String, readable: [String]
+    ) -> String {
+        let who = principal.isEmpty ? "a client without an identity" : principal
+        guard right < .administer else { return "\(who) is no administrator" }
+        let what = "\(who) may not \(right.name) \(name.isEmpty ? "all leases" : name)"
+        guard !readable.isEmpty else { return "\(what): no rule allows it" }
+        let others = readable.count - maxListedPrefixes
+        return "\(what), but it may read \(readable.prefix(maxListedPrefixes).joined(separator: ", "))"
+            + (others > 0 ? " and \(others) others" : "")
     }
 
     /// Converts the reason why a request was not submitted.
@@ -55,7 +76,8 @@ extension LeaseholdError {
     private init(_ refusal: LeaseholdWire.Refusal) {
         switch refusal.code {
         case .diskLow: self = .notDone(.diskLow)
-        case .denied: self = .notDone(.denied)
+        case .denied, .unauthenticated:
+            self = .notDone(.denied(refusal.message.isEmpty ? "the cluster does not allow it" : refusal.message))
         case .notSupported: self = .refused(.notSupported)
         case .malformed: self = .refused(.malformed)
         case .overloaded, .notReady, .shuttingDown, .deadlinePassed, .internalError, .memberUnknown, .transferFailed,
@@ -66,6 +88,34 @@ extension LeaseholdError {
             self = .notDone(.unavailable(message, retryAfter: delay))
         }
     }
+}
+
+extension LeaseholdError.NotDoneReason {
+    /// Creates the reason for a request that no node has served.
+    /// - Parameters:
+    ///   - code: The reason that a node gave for closing the last connection. Nil if it gave none.
+    ///   - message: The message of that node.
+    ///   - failure: Why the last connection could not be protected. Nil if it failed for another reason.
+    package init(unreachable code: ConnectionErrorCode?, message: String, _ failure: TLSFailure?) {
+        if code == .authentication {
+            self = .unauthenticated(message)
+        } else {
+            self = .unreachable(code?.name ?? failure.map { "\($0)" })
+        }
+    }
+}
+
+extension LeaseholdError {
+    /// The error that a caller gets. A cancelled call throws `CancellationError`, like other Swift code.
+    var forCaller: any Error {
+        switch self {
+        case .notDone(.cancelled), .unknown(.cancelled): CancellationError()
+        default: self
+        }
+    }
+
+    /// Whether the call ended because its client was stopped.
+    var isStop: Bool { self == .notDone(.stopped) || self == .unknown(.stopped) }
 }
 
 extension TenureEndReason {
@@ -89,6 +139,7 @@ extension TenureEndReason {
             case .unauthorized: .unauthorized
             case .shutDown: .stopped
             case .workStalled: .workStalled
+            case .dropped: .dropped
             }
     }
 }

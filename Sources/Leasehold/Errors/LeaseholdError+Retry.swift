@@ -4,7 +4,7 @@ extension LeaseholdError {
     /// After an unknown outcome, check the state first: a blind retry could act twice.
     ///
     /// ```swift
-    /// catch let error where error.isTransient { … }   // call again later
+    /// catch let error as LeaseholdError where error.isTransient { … }   // call again later
     /// ```
     public var isTransient: Bool {
         switch self {
@@ -15,7 +15,7 @@ extension LeaseholdError {
                 .notSupported, .malformed:
                 false
             }
-        case .notDone(.stopped), .notDone(.system), .notDone(.leaseLost), .unknown(.stopped): false
+        case .notDone(.stopped), .notDone(.system), .notDone(.leaseLost), .notDone(.deadlock), .unknown(.stopped): false
         case .notDone, .unknown: true
         }
     }

@@ -1,10 +1,22 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+
 extension LeaseholdError: CustomStringConvertible {
     /// The code, and a sentence for people.
     public var description: String {
         switch self {
-        case .refused(let refusal): "\(code): \(refusal)"
-        case .notDone(let reason): "\(code): nothing was done: \(reason)"
-        case .unknown(let reason): "\(code): the call may have taken effect: \(reason)"
+        case .refused: "\(code): \(reason)"
+        case .notDone: "\(code): nothing was done: \(reason)"
+        case .unknown: "\(code): the call may have taken effect: \(reason)"
+        }
+    }
+
+    /// The phrase for people. `leasehold` uses it too, and adds which command helps.
+    package var reason: String {
+        switch self {
+        case .refused(let refusal): "\(refusal)"
+        case .notDone(let reason): "\(reason)"
+        case .unknown(let reason): "\(reason)"
         }
     }
 
@@ -43,23 +55,36 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
     /// A phrase for people.
     public var description: String {
         switch self {
-        case .held(let holder, let token, _): "\(holder) holds the lease with token \(token)"
-        case .nameInvalid: "a name needs 1 to 255 bytes of UTF-8 without control characters"
-        case .holderInvalid: "a holder's label needs 1 to 255 bytes of UTF-8 without control characters"
-        case .valueTooLong: "a value can have at most 4096 bytes"
-        case .ttlOutOfRange(let shortest, let longest): "this cluster allows a TTL from \(shortest) to \(longest)"
-        case .capacityMismatch: "the lease exists with another capacity"
-        case .notSupported: "the cluster does not support this request: upgrade all nodes"
-        case .ended(let reason): "the claim has ended (\(reason))"
-        case .claimUnknown: "the cluster does not know the claim"
-        case .notWaiting: "the claim is not in the queue of the lease"
-        case .quotaExceeded("", let limit): "the limit of \(limit) claims for one principal is reached"
-        case .quotaExceeded(let prefix, let limit): "the limit of \(limit) claims under '\(prefix)' is reached"
+        case .held(let holder, let token, let remaining):
+            LeaseError.CurrentHolder.describe(
+                holder, of: "the lease", token: token.rawValue, remaining: Nanoseconds(remaining))
+        case .nameInvalid:
+            "a lease name needs 1 to \(Limits.nameBytes) bytes of UTF-8 without control characters"
+        case .holderInvalid:
+            "a holder label needs 1 to \(Limits.holderBytes) bytes of UTF-8 without control characters"
+        case .valueTooLong:
+            "a value can have at most \(Limits.valueBytes) bytes; store larger data elsewhere and its address here"
+        case .ttlOutOfRange(let shortest, let longest):
+            "the TTL must be from \(formatRemaining(Nanoseconds(shortest))) to "
+                + "\(formatRemaining(Nanoseconds(longest))) in this cluster"
+        case .capacityMismatch: "the lease is in use with another capacity"
+        case .notSupported: "the cluster does not support this yet: upgrade all nodes"
+        case .ended(let reason): "the claim has ended (\(reason)) and cannot be renewed"
+        case .claimUnknown: "the lease has no such claim: it never existed, or ended long ago"
+        case .notWaiting: "the target claim is not waiting for the lease"
+        case .quotaExceeded("", let limit): "one principal can have at most \(limit) claims"
+        case .quotaExceeded(let prefix, 0): "a quota allows no claims under \(prefix)"
+        case .quotaExceeded(let prefix, let limit):
+            "there are already \(limit) claims under \(prefix), as many as its quota allows"
+        case .budgetExceeded("", _, _): "another client waits until the disruption budget of its service has room"
+        case .budgetExceeded(let service, _, 0):
+            "\(service) has no registered members, so none can be taken down"
         case .budgetExceeded(let service, let available, let expected):
-            "no further member of \(service) may become unavailable: \(available) of \(expected) are available"
-        case .budgetInvalid: "the budget can never be met, is always met, or refers to the lease itself"
-        case .requestExpired: "the request is too old: make a new one"
-        case .malformed: "the cluster did not understand the request"
+            "no other member of \(service) may be unavailable now: \(available) of \(expected) are available"
+        case .budgetInvalid:
+            "such a budget would allow every request or none, or it counts the holders of the lease itself"
+        case .requestExpired: "the cluster no longer remembers requests of that age; send a new one"
+        case .malformed: "the cluster could not decode the request"
         }
     }
 }
@@ -73,9 +98,11 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .quarantined: "quarantined"
         case .diskLow: "disk_low"
         case .denied: "denied"
+        case .unauthenticated: "unauthenticated"
         case .cancelled: "cancelled"
         case .stopped: "stopped"
         case .clientLimitReached: "client_limit_reached"
+        case .deadlock: "deadlock"
         case .leaseLost: "lost"
         case .system: "internal"
         }
@@ -87,12 +114,15 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .unreachable(let error): error.map { "no node could be reached (\($0))" } ?? "no node could be reached"
         case .unavailable(let reason, let delay): delay.map { "\(reason), retry after \($0)" } ?? reason
         case .quarantined(let remaining):
-            "the cluster was restored from a backup and grants no lease for \(remaining)"
-        case .diskLow: "the disk space for the cluster's journal is almost used up"
-        case .denied: "the cluster does not allow it"
+            "the cluster was restored from a backup and grants no leases for another "
+                + "\(formatRemaining(Nanoseconds(remaining))), because clients of the old cluster may still hold some"
+        case .diskLow: "the disk space reserved for the journal is nearly used up"
+        case .denied(let reason): reason
+        case .unauthenticated(let reason): "the nodes refuse this identity: \(reason)"
         case .cancelled: "the task was cancelled"
         case .stopped: "the client was stopped"
-        case .clientLimitReached: "the client has reached its limit on calls or leases"
+        case .clientLimitReached: "the client has reached its limit on calls or leases, and made no room in time"
+        case .deadlock: "the calling task holds the lease already, and would wait for itself"
         case .leaseLost(let reason): "the lease was lost (\(reason))"
         case .system(let error): error
         }

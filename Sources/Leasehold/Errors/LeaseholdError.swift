@@ -6,13 +6,20 @@
 /// ```swift
 /// do {
 ///     let lease = try await client.acquire("jobs/nightly", ttl: .seconds(15))
-/// } catch .refused(.held(let holder, let token, _)) {
+/// } catch LeaseholdError.refused(.held(let holder, let token, _)) {
 ///     print("\(holder) holds the lease with token \(token)")
-/// } catch .notDone(let reason) {
+/// } catch LeaseholdError.notDone(let reason) {
 ///     print("nothing was done: \(reason)")   // safe to call again
-/// } catch .unknown {
+/// } catch LeaseholdError.unknown {
 ///     print("no answer in time")             // the client cancels the acquire itself
 /// }
+/// ```
+/// A call whose task was cancelled throws `CancellationError` instead.
+///
+/// Foundation shows the `description` of an error only if the program declares it:
+///
+/// ```swift
+/// extension LeaseholdError: @retroactive LocalizedError { public var errorDescription: String? { description } }
 /// ```
 public enum LeaseholdError: Error, Hashable, Sendable {
     /// The cluster refused the request, or the client found it invalid. Nothing was changed.
@@ -69,14 +76,18 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case quarantined(remaining: Duration)
         /// The disk space for the cluster's journal is almost used up. New leases are refused.
         case diskLow
-        /// The cluster does not allow this client to do it.
-        case denied
-        /// The calling task was cancelled.
+        /// The cluster does not allow this client to do it. Contains the missing right, and what the client may read.
+        case denied(String)
+        /// The nodes do not accept the identity of this client. Contains their reason.
+        case unauthenticated(String)
+        /// The calling task was cancelled. Only events report this: the call throws `CancellationError`.
         case cancelled
         /// The client was stopped.
         case stopped
-        /// The client has reached its limit on calls or leases.
+        /// The client had reached its limit on calls or leases, and the call could not begin within its timeout.
         case clientLimitReached
+        /// The calling task already holds the lease in a surrounding `withLease` or `lead`, and would wait for itself.
+        case deadlock
         /// The lease of the call was already lost.
         case leaseLost(TenureEndReason)
         /// The operating system provided no thread, no file descriptor, or another resource.
@@ -87,7 +98,7 @@ public enum LeaseholdError: Error, Hashable, Sendable {
     public enum OutcomeUnknownReason: Hashable, Sendable {
         /// No answer arrived in time.
         case timedOut
-        /// The calling task was cancelled.
+        /// The calling task was cancelled. Only events report this: the call throws `CancellationError`.
         case cancelled
         /// The client was stopped.
         case stopped

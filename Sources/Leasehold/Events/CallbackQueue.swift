@@ -2,81 +2,104 @@ internal import LeaseholdSystem
 
 /// Runs code of the user: event handlers, and the cancellation handlers of bodies.
 ///
-/// Events and cancellations have separate threads, which are started when needed. So code that blocks delays only other
-/// code of the user (trap 65), and a blocked event handler delays no cancellation. One thread handles the events in
-/// order. Up to 16 threads cancel bodies, so that one blocked handler does not keep others from learning that their
+/// Each event handler has a thread, which is started with the first event. Up to 16 more threads cancel bodies. So code
+/// that blocks delays only itself (trap 65), and one blocked handler does not keep other bodies from learning that their
 /// lease is lost.
 final class CallbackQueue: Sendable {
-    private struct Queue<Job: Sendable>: Sendable {
-        var jobs: [Job] = []
-        let maxThreads: Int
-        var threadCount = 0
-        /// Events dropped since the last one that was queued.
-        var droppedCount = 0
+    private let handlers: [EventQueue]
+    private let cancellations = Monitor<(jobs: [@Sendable () -> Void], threadCount: Int)>(([], 0))
 
-        /// Adds a job. Returns whether a thread has to be started for it.
-        mutating func add(_ job: Job) -> Bool {
-            jobs.append(job)
-            guard threadCount < maxThreads else { return false }
-            threadCount += 1
-            return true
-        }
+    private static var maxCancellationThreads: Int { 16 }
 
-        /// Takes the next jobs for a thread. If there are none, the thread ends.
-        mutating func take() -> [Job] {
-            if jobs.isEmpty { threadCount -= 1 }
-            // Several threads take one job each, because the others of a batch would wait for one that blocks.
-            guard maxThreads == 1 else { return jobs.popLast().map { [$0] } ?? [] }
-            defer { jobs.removeAll() }
-            return jobs
-        }
-    }
+    init(eventHandlers: [any LeaseClient.EventHandler]) { handlers = eventHandlers.map { EventQueue($0) } }
 
-    private let eventHandler: (any LeaseClient.EventHandler)?
-    private let events = Monitor(Queue<LeaseClient.Event>(maxThreads: 1))
-    private let cancellations = Monitor(Queue<@Sendable () -> Void>(maxThreads: 16))
+    /// Whether anybody receives events.
+    var hasEventHandlers: Bool { !handlers.isEmpty }
 
-    init(eventHandler: (any LeaseClient.EventHandler)?) { self.eventHandler = eventHandler }
-
-    /// Queues an event for the handler. It is dropped if too many wait.
+    /// Queues an event for each handler.
     func notify(_ event: @autoclosure () -> LeaseClient.Event) {
-        guard let eventHandler else { return }
+        guard hasEventHandlers else { return }
         let event = event()
-        let mustStart = events.withLock { queue in
-            guard queue.jobs.count < LeaseClient.Event.maxQueuedEvents else {
-                queue.droppedCount += 1
-                return false
-            }
-            let droppedCount = queue.droppedCount
-            queue.droppedCount = 0
-            let starts = droppedCount > 0 && queue.add(.eventsDropped(droppedCount))
-            return queue.add(event) || starts
-        }
-        if mustStart { start("lease-events") { Self.runJobs(of: self.events) { eventHandler.handle($0) } } }
+        for handler in handlers { handler.enqueue(event) }
     }
 
     /// Queues the cancellation of a body. It is never dropped: there is at most one for each lease.
     func run(_ cancellation: @escaping @Sendable () -> Void) {
-        let mustStart = cancellations.withLock { $0.add(cancellation) }
-        if mustStart { start("lease-canceller") { Self.runJobs(of: self.cancellations) { $0() } } }
+        let mustStart = cancellations.withLock { queue in
+            queue.jobs.append(cancellation)
+            guard queue.threadCount < Self.maxCancellationThreads else { return false }
+            queue.threadCount += 1
+            return true
+        }
+        guard mustStart else { return }
+        Self.startThread("lease-canceller") { [cancellations] in
+            // A thread takes one job at a time, because others would wait for one that blocks.
+            while let job = cancellations.withLock({ queue in
+                if queue.jobs.isEmpty { queue.threadCount -= 1 }
+                return queue.jobs.popLast()
+            }) { job() }
+        }
     }
 
     /// Runs a function on a thread of its own. It may block for as long as it likes.
-    func runOnOwnThread(_ body: @escaping @Sendable () -> Void) { start("lease-overdue", body) }
+    func runOnOwnThread(_ body: @escaping @Sendable () -> Void) { Self.startThread("lease-overdue", body) }
 
-    private func start(_ name: String, _ body: @escaping @Sendable () -> Void) {
+    private static func startThread(_ name: String, _ body: @escaping @Sendable () -> Void) {
         do throws(SystemError) { _ = try SystemThread(name: name, body) } catch {
             // Without a thread, running here is better than never.
             body()
         }
     }
+}
 
-    /// Runs jobs until there are none. Then the thread ends, and the next job starts another.
-    private static func runJobs<Job>(of queue: Monitor<Queue<Job>>, _ body: (Job) -> Void) {
+/// The events that wait for one handler, and its thread.
+private final class EventQueue: Sendable {
+    private struct State: Sendable {
+        var events: [LeaseClient.Event] = []
+        /// Events dropped since the last one that was queued.
+        var droppedCount = 0
+        var hasThread = false
+        /// No further event follows.
+        var isFinished = false
+    }
+
+    private let handler: any LeaseClient.EventHandler
+    private let state = Monitor(State())
+
+    init(_ handler: any LeaseClient.EventHandler) { self.handler = handler }
+
+    deinit { state.withLockAndNotify { state in state.isFinished = true } }
+
+    /// Queues an event. It is dropped if too many wait.
+    func enqueue(_ event: LeaseClient.Event) {
+        let maxCount = LeaseClient.Event.maxQueuedEvents / (event.level == .trace ? 2 : 1)
+        let mustStart = state.withLockAndNotify { state in
+            guard state.events.count < maxCount else {
+                state.droppedCount += 1
+                return false
+            }
+            if state.droppedCount > 0 { state.events.append(.eventsDropped(state.droppedCount)) }
+            state.droppedCount = 0
+            state.events.append(event)
+            defer { state.hasThread = true }
+            return !state.hasThread
+        }
+        guard mustStart else { return }
+        do throws(SystemError) {
+            // The thread retains only the state, so that the queue can end.
+            _ = try SystemThread(name: "lease-events") { [handler, state] in Self.handleEvents(state, with: handler) }
+        } catch { state.withLock { state in state.hasThread = false } }  // The next event tries again.
+    }
+
+    private static func handleEvents(_ state: Monitor<State>, with handler: any LeaseClient.EventHandler) {
         while true {
-            let jobs = queue.withLock { $0.take() }
-            guard !jobs.isEmpty else { return }
-            for job in jobs { body(job) }
+            let events = state.wait { state -> [LeaseClient.Event]? in
+                if state.events.isEmpty { return state.isFinished ? [] : nil }
+                defer { state.events.removeAll() }
+                return state.events
+            }
+            guard !events.isEmpty else { return }
+            for event in events { handler.handle(event) }
         }
     }
 }

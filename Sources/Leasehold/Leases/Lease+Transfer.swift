@@ -20,11 +20,11 @@ extension Lease {
     /// - Returns: The token of the new holder.
     /// - Throws: `.refused(.notWaiting)` if the claim is not in the queue.
     @discardableResult
-    public func transfer(to claim: ClaimID, timeout: Duration? = nil) async throws(LeaseholdError) -> Token {
-        if case .ended(let reason) = tenure.status { throw .notDone(.leaseLost(reason)) }
+    public func transfer(to claim: ClaimID, timeout: Duration? = nil) async throws -> Token {
+        if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }
         let successor = LeaseholdBase.ClaimID(claim.rawValue)
-        let answer = try await thread.perform(.transfer(tenure, to: successor), timeout: timeout)
-        guard case .transferred(let token) = answer else { throw .refused(.malformed) }
+        let answer = try await thread.call(.transfer(tenure, to: successor), timeout: timeout)
+        guard case .transferred(let token) = answer else { throw LeaseholdError.refused(.malformed) }
         return token
     }
 }

@@ -18,7 +18,9 @@ internal import LeaseholdSystem
 /// A process can be paused between a check and the next write. Only the ``token`` protects against that: a resource
 /// that rejects tokens lower than the highest one it has seen is safe with any clock.
 ///
-/// The client continues to renew a lease without references until the client ends. Always call ``release(timeout:)``.
+/// Keep a reference while the work runs, and then call ``release(timeout:)``. A lease whose last reference is dropped is
+/// no longer renewed, and runs to its deadline. It is not released, because the work may still run.
+/// ``LeaseClient/Event/dropped(name:token:remaining:)`` reports it.
 public final class Lease: Sendable {
     let tenure: SharedTenure
     let thread: ClientThread
@@ -27,6 +29,8 @@ public final class Lease: Sendable {
         self.tenure = tenure
         self.thread = thread
     }
+
+    deinit { if tenure.use == .unscoped, tenure.isOpen { thread.enqueue(.leaseDropped(tenure)) } }
 
     /// A fencing token. Each grant of a lease has a higher token than the one before.
     ///
@@ -130,9 +134,9 @@ public final class Lease: Sendable {
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
     /// - Throws: `.refused(.ended)` if the cluster has ended the claim; `.notDone(.leaseLost)` if the lease was already
     ///   lost.
-    public func update(value: some Sequence<UInt8>, timeout: Duration? = nil) async throws(LeaseholdError) {
-        if case .ended(let reason) = tenure.status { throw .notDone(.leaseLost(reason)) }
-        _ = try await thread.perform(.update(tenure, [UInt8](value)), timeout: timeout)
+    public func update(value: some Sequence<UInt8>, timeout: Duration? = nil) async throws {
+        if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }
+        _ = try await thread.call(.update(tenure, [UInt8](value)), timeout: timeout)
     }
 
     /// Releases the lease, so that others need not wait until it expires. Any task may call this, also repeatedly.
@@ -141,8 +145,10 @@ public final class Lease: Sendable {
     /// may have to wait until the lease expires. If the task is cancelled, the call returns, and the release continues.
     /// - Returns: Why the tenure ended: `.released`, or an earlier reason.
     @discardableResult
-    public func release(timeout: Duration? = nil) async throws(LeaseholdError) -> TenureEndReason {
-        try await thread.release(tenure, timeout: timeout)
+    public func release(timeout: Duration? = nil) async throws -> TenureEndReason {
+        do throws(LeaseholdError) { return try await thread.release(tenure, timeout: timeout) } catch {
+            throw error.forCaller
+        }
     }
 }
 

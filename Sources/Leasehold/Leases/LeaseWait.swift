@@ -8,6 +8,9 @@ public enum LeaseWait: Hashable, Sendable {
     /// The acquire waits for this time, and then fails with `.refused(.held)`.
     case upTo(Duration)
     /// The acquire waits until it is granted.
+    ///
+    /// A task that holds the lease itself would wait for itself. Inside `withLease` and `lead`, such an acquire fails with
+    /// `.notDone(.deadlock)`. After a plain `acquire` it waits, because another task may release the lease.
     case forever
 
     var core: Wait {

@@ -16,7 +16,8 @@ public final class Registration: Sendable {
     private struct State {
         /// The options of the next registration, with the newest value.
         var options: AcquireOptions
-        var tenure: SharedTenure
+        /// The current registration, or the last one; nil before the first.
+        var tenure: SharedTenure?
         /// The value that the cluster has confirmed; nil while an update is in flight.
         var confirmedValue: [UInt8]?
     }
@@ -24,96 +25,161 @@ public final class Registration: Sendable {
     private let state: Monitor<State>
     private let client: LeaseClient
     private let timeout: Duration?
+    private let firstRegistration = Latch()
 
-    init(_ options: AcquireOptions, _ tenure: SharedTenure, client: LeaseClient, _ timeout: Duration?) {
-        state = Monitor(State(options: options, tenure: tenure, confirmedValue: options.value))
+    /// The name of the service.
+    public let service: String
+
+    init(_ options: AcquireOptions, client: LeaseClient, _ timeout: Duration?) {
+        state = Monitor(State(options: options))
+        service = options.name
         (self.client, self.timeout) = (client, timeout)
     }
 
-    private var tenure: SharedTenure { state.withLock { state in state.tenure } }
-
-    /// The name of the service.
-    public var service: String { tenure.name }
+    private var tenure: SharedTenure? { state.withLock { state in state.tenure } }
 
     /// Whether others can find the member at this moment, as far as this client knows. After a loss it is registered
     /// again.
     public var isRegistered: Bool {
-        if case .held = tenure.status { return true }
+        if case .held = tenure?.status { return true }
         return false
     }
 
-    /// Identifies the registration. It may change after a loss.
-    public var claimID: Lease.ClaimID { tenure.claimID }
+    /// Identifies the registration. It may change after a loss, and is nil before the first registration.
+    public var claimID: Lease.ClaimID? { tenure?.claimID }
+
+    /// Waits until the member was registered for the first time. Without an outage, that takes milliseconds.
+    /// - Throws: `CancellationError` if the waiting task is cancelled, or if the client is drained or stopped before.
+    public func waitUntilRegistered() async throws(CancellationError) {
+        guard await firstRegistration.wait() else { throw CancellationError() }
+    }
 
     /// Changes the value that others can read, now and in later registrations.
+    ///
+    /// If the member is not registered at this moment, the next registration has the new value.
     /// - Parameters:
     ///   - value: At most 4 KiB.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
     /// - Throws: ``LeaseholdError`` if the value of the current registration may be unchanged. The next one has the new
     ///   value.
-    public func update(value: some Sequence<UInt8>, timeout: Duration? = nil) async throws(LeaseholdError) {
+    public func update(value: some Sequence<UInt8>, timeout: Duration? = nil) async throws {
         let value = [UInt8](value)
-        guard value.count <= Limits.valueBytes else { throw .refused(.valueTooLong) }
+        guard value.count <= Limits.valueBytes else { throw LeaseholdError.refused(.valueTooLong) }
         let tenure = state.withLock { state in
             (state.options.value, state.confirmedValue) = (value, nil)
             return state.tenure
         }
-        _ = try await client.thread.perform(.update(tenure, value), timeout: timeout)
+        guard let tenure, case .held = tenure.status else { return }
+        _ = try await client.thread.call(.update(tenure, value), timeout: timeout)
         confirm(value)
     }
 
     private func confirm(_ value: [UInt8]) { state.withLock { state in state.confirmedValue = value } }
 
-    /// Registers the member again after every loss, until the task is cancelled. Then it ends the registration.
+    /// Registers the member, and again after every loss, until the task is cancelled or the client is drained. Then it
+    /// ends the registration.
     func maintain() async {
         var pacer = RetryPacer(seed: .random(in: 0...UInt64.max))
-        var lastError: LeaseholdError?
-        while await tenure.waitForEnd() != nil {
-            let previous = tenure.details
+        do {
+            while let tenure = try await register(&pacer) {
+                firstRegistration.open()
+                try await synchronizeValue(&pacer)
+                guard await tenure.waitForEnd(isInBackground: true) != nil else { break }
+                try await client.thread.pause(for: Duration(pacer.nextDelay()))
+            }
+        } catch {}  // The task was cancelled.
+        // A body that still waits for its registration must not wait forever.
+        firstRegistration.close()
+        // A client that is drained releases its registrations itself.
+        if let tenure, !tenure.isReleased { await client.releaseAfterBody(tenure, timeout) }
+    }
+
+    /// Registers the member, as soon as the cluster can be reached and allows it. Returns nil if the client was drained.
+    private func register(_ pacer: inout RetryPacer) async throws(CancellationError) -> SharedTenure? {
+        while true {
             var options = state.withLock { state in state.options }
             // Without a leader, the cluster may still count the old claim as a member. A second claim would count as
             // another member, and the old one as missing later.
+            let previous = tenure?.details
             options.previousLease = previous
-            let delay = Duration(pacer.nextDelay())
-            if let lastError {
-                client.thread.callbackQueue.notify(.acquireFailed(name: options.name, lastError, retryAfter: delay))
-            }
-            lastError = nil
-            do {
-                try await Task.sleep(for: delay)
-                let tenure = try await client.acquireWithRetries(options, isScoped: false, timeout, &pacer)
-                state.withLock { state in
+            do throws(LeaseholdError) {
+                let tenure = try await client.acquire(options, timeout)
+                pacer.recordSuccess()
+                state.withLock { [options] state in
                     state.tenure = tenure
-                    if tenure.details.claim != previous.claim { state.confirmedValue = options.value }
+                    if tenure.details.claim != previous?.claim { state.confirmedValue = options.value }
                 }
-                try await synchronizeValue(&pacer)
-            } catch let error as LeaseholdError where error != .notDone(.stopped) && !Task.isCancelled {
-                // The obstacle may disappear, and the member keeps working.
-                lastError = error
-            } catch { break }
+                return tenure
+            } catch {
+                if error.forCaller is CancellationError { throw CancellationError() }
+                if error.isStop { return nil }
+                // Any obstacle may disappear, and the member keeps working.
+                try await client.thread.pause(after: error, acquiring: options.name, &pacer)
+            }
         }
-        // A client that stops releases its leases itself.
-        if !tenure.isReleased { await client.releaseAfterBody(tenure, timeout) }
     }
 
     /// Sends the newest value, if it changed during the registration. A value that is refused for good is skipped.
-    private func synchronizeValue(_ pacer: inout RetryPacer) async throws {
-        while isRegistered {
+    private func synchronizeValue(_ pacer: inout RetryPacer) async throws(CancellationError) {
+        while let tenure, case .held = tenure.status {
             let (value, confirmed) = state.withLock { state in (state.options.value, state.confirmedValue) }
             if value == confirmed { return }
-            if await trySend(value) {
+            do throws(LeaseholdError) {
+                _ = try await client.thread.perform(.update(tenure, value), timeout: timeout)
                 confirm(value)
-            } else {
-                try await Task.sleep(for: Duration(pacer.nextDelay()))
+            } catch {
+                if error.forCaller is CancellationError { throw CancellationError() }
+                guard error.isTransient else { return }
+                try await client.thread.pause(for: Duration(pacer.nextDelay()))
             }
         }
     }
+}
 
-    /// Changes the value of the current registration. Returns false if a retry may succeed.
-    private func trySend(_ value: [UInt8]) async -> Bool {
-        do throws(LeaseholdError) {
-            _ = try await client.thread.perform(.update(tenure, value), timeout: timeout)
-            return true
-        } catch { return !error.isTransient }
+/// A gate that is opened or closed once, and the tasks that wait for that.
+private final class Latch: Sendable {
+    private struct State {
+        /// Nil until the gate is opened or closed.
+        var isOpen: Bool?
+        var waiters: [UInt64: CheckedContinuation<Bool, Never>] = [:]
+        var lastID: UInt64 = 0
+    }
+
+    private let state = Monitor(State())
+
+    func open() { decide(true) }
+
+    /// Ends all waits without success. Nothing happens if the gate was opened before.
+    func close() { decide(false) }
+
+    private func decide(_ isOpen: Bool) {
+        let waiters = state.withLock { state in
+            if state.isOpen == nil { state.isOpen = isOpen }
+            defer { state.waiters = [:] }
+            return state.waiters
+        }
+        for waiter in waiters.values { waiter.resume(returning: isOpen) }
+    }
+
+    /// Returns false if the gate is closed, or if the calling task is cancelled.
+    func wait() async -> Bool {
+        let id = state.withLock { state in
+            state.lastID += 1
+            return state.lastID
+        }
+        return await withTaskCancellationHandler {
+            await withCheckedContinuation { continuation in
+                let isOpen = state.withLock { state -> Bool? in
+                    if let isOpen = state.isOpen { return isOpen }
+                    if Task.isCancelled { return false }
+                    state.waiters[id] = continuation
+                    return nil
+                }
+                if let isOpen { continuation.resume(returning: isOpen) }
+            }
+        } onCancel: {
+            let waiter = state.withLock { state in state.waiters.removeValue(forKey: id) }
+            waiter?.resume(returning: false)
+        }
     }
 }

@@ -12,6 +12,7 @@ final class SharedTenure: Sendable {
     let details: HeldLease
     /// The core's handle.
     let lease: LeaseHandle
+    let use: LeaseUse
     private let state: Monitor<State>
     /// A simulated clock, if the client has one.
     private let environment: (any ClientEnvironment)?
@@ -19,10 +20,17 @@ final class SharedTenure: Sendable {
     private struct State {
         var validity: TenureValidity
         var work: Work?
-        /// Tasks that wait for the end. The ID identifies a task that is cancelled.
-        var waiters: [(id: UInt64, continuation: CheckedContinuation<TenureEndReason?, Never>)] = []
+        var waiters: [Waiter] = []
         var lastWaiterID: UInt64 = 0
+
+        mutating func takeWaiters() -> [Waiter] {
+            defer { waiters = [] }
+            return waiters
+        }
     }
+
+    /// A task that waits for the end. The ID identifies it if it is cancelled.
+    private typealias Waiter = (id: UInt64, continuation: CheckedContinuation<TenureEndReason?, Never>)
 
     /// The body that runs under a lease.
     struct Work: Sendable {
@@ -44,14 +52,15 @@ final class SharedTenure: Sendable {
     }
 
     init(
-        _ details: HeldLease, lease: LeaseHandle, checkInterval: Nanoseconds?, isScoped: Bool, now: MonotonicTime,
+        _ details: HeldLease, lease: LeaseHandle, for use: LeaseUse, checkInterval: Nanoseconds?, now: MonotonicTime,
         clock environment: (any ClientEnvironment)? = nil
     ) {
+        self.use = use
         self.environment = environment
         self.details = details
         self.lease = lease
         let validity = TenureValidity(
-            heldUntil: details.heldUntil, checkInterval: checkInterval, isScoped: isScoped, now: now)
+            heldUntil: details.heldUntil, checkInterval: checkInterval, isScoped: use.hasBody, now: now)
         state = Monitor(State(validity: validity))
     }
 
@@ -70,6 +79,17 @@ final class SharedTenure: Sendable {
 
     var status: Status { withValidity { validity, now in Status(validity.status(now: now)) } }
 
+    /// Whether no end was reported yet. The deadline may have passed.
+    var isOpen: Bool { endReason == nil }
+
+    /// Why the tenure ended, after its end was reported.
+    var endReason: TenureEndReason? {
+        state.withLock { state in state.validity.endReason.map(TenureEndReason.init) }
+    }
+
+    /// How long the lease is held unless it is renewed; zero after the deadline. A release does not change this.
+    var remaining: Duration { withValidity { validity, now in max(.zero, Duration(validity.heldUntil - now)) } }
+
     /// Records that the work continues. Returns the status, and whether the client's thread needs to know.
     func recordCheck() -> (Status, mustReport: Bool) {
         withValidity { validity, now in
@@ -79,7 +99,10 @@ final class SharedTenure: Sendable {
     }
 
     /// Waits for the end of the tenure. Returns nil if the calling task is cancelled.
-    func waitForEnd() async -> TenureEndReason? {
+    /// - Parameter isInBackground: The wait is not one of the program.
+    func waitForEnd(isInBackground: Bool = false) async -> TenureEndReason? {
+        if !isInBackground { environment?.beginWait() }
+        defer { if !isInBackground { environment?.endWait() } }
         let id = state.withLock { state in
             state.lastWaiterID += 1
             return state.lastWaiterID
@@ -148,18 +171,29 @@ final class SharedTenure: Sendable {
         let work: Work?
     }
 
-    /// Ends the tenure and resumes the tasks that wait for its end. Returns nil if it has already ended.
-    /// - Parameter isReleased: The client releases the lease itself. Its body is not cancelled.
-    func end(_ reason: LossReason, isReleased: Bool = false) -> Ended? {
-        let ended = state.withLock { state -> (Ended, [CheckedContinuation<TenureEndReason?, Never>])? in
-            guard state.validity.finish(reason, isReleased: isReleased) else { return nil }
-            let waiters = state.waiters.map(\.continuation)
-            state.waiters = []
-            return (Ended(work: state.validity.isReleased ? nil : state.work), waiters)
+    /// Ends the tenure because the client releases the lease. Returns false if it has ended before, or if its deadline
+    /// has passed: then the client's thread finds the reason.
+    func release() -> Bool {
+        let waiters = state.withLock { state -> [Waiter]? in
+            state.validity.release(now: now) ? state.takeWaiters() : nil
         }
-        // Outside of the lock: a resumed task may run here at once.
-        for waiter in ended?.1 ?? [] { waiter.resume(returning: TenureEndReason(reason)) }
+        Self.resume(waiters ?? [], .released)
+        return waiters != nil
+    }
+
+    /// Ends the tenure and resumes the tasks that wait for its end. Returns nil if it has already ended.
+    func end(_ reason: LossReason) -> Ended? {
+        let ended = state.withLock { state -> (Ended, [Waiter])? in
+            guard state.validity.finish(reason) else { return nil }
+            return (Ended(work: state.validity.isReleased ? nil : state.work), state.takeWaiters())
+        }
+        Self.resume(ended?.1 ?? [], TenureEndReason(reason))
         return ended?.0
+    }
+
+    /// Resumes tasks outside of the lock: they may run here at once.
+    private static func resume(_ waiters: [Waiter], _ reason: TenureEndReason) {
+        for waiter in waiters { waiter.continuation.resume(returning: reason) }
     }
 }
 

@@ -12,9 +12,10 @@ public struct LeaseHolder: Hashable, Sendable {
     public let claimID: Lease.ClaimID
     /// The data that the holder lets others read.
     public let value: [UInt8]
-    /// How long the lease lasts after its last renewal. Nil in ``LeaderChanges``.
+    /// How long the lease lasts after its last renewal. Nil in ``LeaderChanges`` and ``LeaseObservation``.
     public let ttl: Duration?
-    /// How long the lease lasts unless it is renewed: an estimate. Nil in ``LeaderChanges``.
+    /// How long the lease lasts unless it is renewed: an estimate. Nil in ``LeaderChanges`` and
+    /// ``LeaseObservation``.
     public let remaining: Duration?
 
     /// The value as a string, if it is valid UTF-8.
@@ -29,7 +30,7 @@ public struct LeaseHolder: Hashable, Sendable {
         remaining = Duration(holder.remaining)
     }
 
-    init(_ holder: ObservedLeader.Holder) {
+    init(_ holder: ObservedHolders.Holder) {
         label = holder.label
         token = Lease.Token(holder.token)
         claimID = Lease.ClaimID(holder.claim)

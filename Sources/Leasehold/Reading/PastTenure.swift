@@ -6,6 +6,8 @@ internal import LeaseholdClientCore
 public struct PastTenure: Hashable, Sendable {
     /// The holder's label.
     public let holder: String
+    /// The verified identity of the holder, such as `client/worker`. Empty without TLS.
+    public let principal: String
     /// The fencing token of the tenure.
     public let token: Lease.Token
     /// Identifies the claim.
@@ -21,6 +23,7 @@ public struct PastTenure: Hashable, Sendable {
 
     init(_ tenure: TenureView) {
         holder = tenure.holder
+        principal = tenure.principal
         token = Lease.Token(tenure.token)
         claimID = Lease.ClaimID(tenure.claimID)
         duration = Duration(tenure.logTimes.upperBound - tenure.logTimes.lowerBound)
@@ -79,9 +82,9 @@ extension LeaseClient {
     /// - Parameters:
     ///   - name: The name of the lease.
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
-    public func history(of name: String, timeout: Duration? = nil) async throws(LeaseholdError) -> [PastTenure] {
-        guard case .history(let tenures) = try await thread.perform(.history(name: name), timeout: timeout) else {
-            throw .refused(.malformed)
+    public func history(of name: String, timeout: Duration? = nil) async throws -> [PastTenure] {
+        guard case .history(let tenures) = try await thread.call(.history(name: name), timeout: timeout) else {
+            throw LeaseholdError.refused(.malformed)
         }
         return tenures.map { PastTenure($0) }
     }
@@ -94,9 +97,9 @@ extension LeaseClient {
     /// - Parameters:
     ///   - name: The name of the lease.
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
-    public func waiters(for name: String, timeout: Duration? = nil) async throws(LeaseholdError) -> [LeaseWaiter] {
-        guard case .queue(let waiters) = try await thread.perform(.queue(name: name), timeout: timeout) else {
-            throw .refused(.malformed)
+    public func waiters(for name: String, timeout: Duration? = nil) async throws -> [LeaseWaiter] {
+        guard case .queue(let waiters) = try await thread.call(.queue(name: name), timeout: timeout) else {
+            throw LeaseholdError.refused(.malformed)
         }
         return waiters.map { LeaseWaiter($0) }
     }

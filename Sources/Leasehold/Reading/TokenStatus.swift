@@ -32,9 +32,9 @@ extension LeaseClient {
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
     public func check(
         _ token: Lease.Token, of name: String, timeout: Duration? = nil
-    ) async throws(LeaseholdError) -> TokenStatus {
-        let answer = try await thread.perform(.check(FencingToken(token.rawValue), name: name), timeout: timeout)
-        guard case .checked(let status) = answer else { throw .refused(.malformed) }
+    ) async throws -> TokenStatus {
+        let answer = try await thread.call(.check(FencingToken(token.rawValue), name: name), timeout: timeout)
+        guard case .checked(let status) = answer else { throw LeaseholdError.refused(.malformed) }
         return TokenStatus(status)
     }
 }

@@ -1,3 +1,4 @@
+internal import LeaseStateMachine
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
@@ -43,6 +44,19 @@ extension LeaseClient {
     /// }
     /// ```
     public func leaderChanges(of name: String) -> LeaderChanges { LeaderChanges(client: self, name: name) }
+
+    /// Observes the holders of a lease in the background: the leader, or the members of a service.
+    ///
+    /// ```swift
+    /// let scheduler = try client.observe("services/scheduler")
+    /// print(scheduler.leader?.valueString ?? "no leader")
+    /// ```
+    /// - Parameter name: 1 to 255 bytes of UTF-8. The lease need not exist.
+    /// - Throws: `.refused(.nameInvalid)` if no lease can have this name.
+    public func observe(_ name: String) throws(LeaseholdError) -> LeaseObservation {
+        guard (1...Limits.nameBytes).contains(name.utf8.count) else { throw .refused(.nameInvalid) }
+        return LeaseObservation(name, client: self)
+    }
 }
 
 extension ClientThread {

@@ -16,6 +16,8 @@ final class Subscription: Sendable {
     /// What the reader does next.
     enum Step {
         case done(Result<WatchEvent?, LeaseholdError>)
+        /// Whether any node confirms the state that the events describe. Only if the reader asked for it.
+        case staleness(Bool)
         /// Start the watch, and then ask again.
         case start
         /// Wait for the next event.
@@ -39,15 +41,21 @@ final class Subscription: Sendable {
         var isWatched = false
         var end: End?
         var waiter: Waiter?
+        var isStale = false
+        /// The staleness that the reader knows.
+        var reportedStaleness = false
 
         var waitingCount: Int { events.count - readCount }
     }
 
     let scope: WatchScope
+    /// Whether the reader wants to know if its state is stale.
+    let reportsStaleness: Bool
     private let state: Monitor<State>
 
-    init(_ scope: WatchScope, after position: WatchPosition?) {
+    init(_ scope: WatchScope, after position: WatchPosition?, reportsStaleness: Bool = false) {
         self.scope = scope
+        self.reportsStaleness = reportsStaleness
         state = Monitor(State(position: position?.position))
     }
 
@@ -70,6 +78,9 @@ final class Subscription: Sendable {
                 return .done(.success(event))
             }
             switch state.end {
+            case nil where state.isStale != state.reportedStaleness:
+                state.reportedStaleness = state.isStale
+                return .staleness(state.isStale)
             case nil: return .wait
             case .stopped: return .done(.success(nil))
             case .failed(let error): return .done(.failure(error))
@@ -82,7 +93,9 @@ final class Subscription: Sendable {
         await withTaskCancellationHandler {
             await withCheckedContinuation { (waiter: Waiter) in
                 let isReady = state.withLock { state in
-                    guard state.waitingCount == 0, state.end == nil, !Task.isCancelled else { return true }
+                    guard state.waitingCount == 0, state.end == nil, state.isStale == state.reportedStaleness,
+                        !Task.isCancelled
+                    else { return true }
                     state.waiter = waiter
                     return false
                 }
@@ -94,6 +107,9 @@ final class Subscription: Sendable {
     }
 
     // MARK: For the client's thread
+
+    /// Records whether any node confirms the state that the events describe.
+    func setIsStale(_ isStale: Bool) { wakeReader { state in state.isStale = isStale } }
 
     /// Where the watch continues.
     var position: EventPosition? { state.withLock { $0.position } }

@@ -32,8 +32,9 @@ public struct WatchEvents: AsyncSequence, Sendable {
             while !Task.isCancelled {
                 switch watch.subscription.next() {
                 case .done(let result): return try result.get()
+                case .staleness: break
                 case .start: client.thread.watch(watch.subscription)
-                case .wait: await watch.subscription.wait()
+                case .wait: await watch.wait()
                 }
             }
             return nil
@@ -52,4 +53,12 @@ final class WatchReader: Sendable {
     }
 
     deinit { thread.enqueue(.unwatch(subscription)) }
+
+    /// Waits until there is an event, or until the task is cancelled.
+    /// - Parameter isInBackground: The wait is not one of the program.
+    func wait(isInBackground: Bool = false) async {
+        if !isInBackground { thread.environment?.beginWait() }
+        defer { if !isInBackground { thread.environment?.endWait() } }
+        await subscription.wait()
+    }
 }

@@ -12,8 +12,7 @@
 
     /// Creates memory with the given number of empty pages.
     @usableFromInline init(emptyPages count: Int = 0) {
-        list = PageList(capacity: max(count, 4))
-        for _ in 0..<count { unsafe list.append(Page()) }
+        list = PageList(capacity: max(count, 4), emptyPages: count)
         unsafe pages = list.pages
     }
 
@@ -100,13 +99,17 @@
     /// The number of origins in the chain.
     @exclusivity(unchecked) private var depth = 0
 
-    init(capacity: Int) {
+    init(capacity: Int, emptyPages: Int = 0) {
         unsafe self.capacity = capacity
         unsafe pages = .allocate(capacity: capacity)
+        unsafe pages.initialize(repeating: Page(), count: emptyPages)
+        unsafe count = emptyPages
     }
 
     deinit {
-        for index in unsafe 0..<count where isOwned(index) { unsafe pages[index].address?.deallocate() }
+        for index in unsafe 0..<count {
+            if let address = unsafe pages[index].address, isOwned(index) { unsafe address.deallocate() }
+        }
         unsafe pages.deallocate()
     }
 

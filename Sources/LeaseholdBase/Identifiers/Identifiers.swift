@@ -36,6 +36,14 @@
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
+/// Identifies a bearer token: the index of the log entry that created it.
+@frozen public struct BearerTokenID: TypedUInt64 {
+    /// The raw value. Zero means that there is no token.
+    public let rawValue: UInt64
+    /// Creates an instance from its raw value.
+    @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+}
+
 /// Identifies a node of the cluster. Chosen by the operator, at least 1.
 @frozen public struct NodeID: TypedUInt64 {
     /// The raw value.
@@ -131,4 +139,14 @@
 public func hexadecimal(_ value: UInt64) -> String {
     let digits = String(value, radix: 16)
     return String(repeating: "0", count: 16 - digits.utf8.count) + digits
+}
+
+/// The value of a hexadecimal digit in ASCII. Nil for any other byte.
+package func hexadecimalDigit(_ byte: UInt8) -> UInt8? {
+    switch byte {
+    case UInt8(ascii: "0")...UInt8(ascii: "9"): byte - UInt8(ascii: "0")
+    case UInt8(ascii: "a")...UInt8(ascii: "f"): byte - UInt8(ascii: "a") + 10
+    case UInt8(ascii: "A")...UInt8(ascii: "F"): byte - UInt8(ascii: "A") + 10
+    default: nil
+    }
 }

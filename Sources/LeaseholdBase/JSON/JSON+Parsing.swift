@@ -21,6 +21,7 @@ private struct Parser {
     private let bytes: ArraySlice<UInt8>
     private var position: Int
     private static let maxDepth = 8
+    private static let maxComparedKeys = 16
 
     init(_ bytes: ArraySlice<UInt8>) {
         self.bytes = bytes
@@ -42,8 +43,11 @@ private struct Parser {
     /// The next byte after white space.
     private var next: UInt8? {
         mutating get {
-            while let byte = peek(), [0x20, 0x09, 0x0A, 0x0D].contains(byte) { position += 1 }
-            return peek()
+            while let byte = peek() {
+                guard byte == 0x20 || byte == 0x09 || byte == 0x0A || byte == 0x0D else { return byte }
+                position += 1
+            }
+            return nil
         }
     }
 
@@ -112,11 +116,10 @@ private struct Parser {
         throw error("a string does not end")
     }
 
-    /// Parses an escape sequence. Surrogate pairs are not supported.
+    /// Parses an escape sequence, or two for a character outside the basic plane.
     private mutating func parseEscape() throws(JSON.SyntaxError) -> [UInt8] {
-        let sequence = bytes[position...].dropFirst()
         var (length, scalar): (Int, Unicode.Scalar?) = (2, nil)
-        switch sequence.first {
+        switch bytes[position...].dropFirst().first {
         case UInt8(ascii: "\""): scalar = "\""
         case UInt8(ascii: "\\"): scalar = "\\"
         case UInt8(ascii: "/"): scalar = "/"
@@ -126,16 +129,30 @@ private struct Parser {
         case UInt8(ascii: "r"): scalar = "\r"
         case UInt8(ascii: "t"): scalar = "\t"
         case UInt8(ascii: "u"):
-            let digits = sequence.dropFirst().prefix(4)
+            guard let unit = codeUnit(at: position) else { break }
             length = 6
-            if digits.count == 4, digits.first != UInt8(ascii: "+") {
-                scalar = UInt32(String(decoding: digits, as: UTF8.self), radix: 16).flatMap(Unicode.Scalar.init)
+            scalar = Unicode.Scalar(unit)
+            if UTF16.isLeadSurrogate(unit), let next = codeUnit(at: position + 6), UTF16.isTrailSurrogate(next) {
+                length = 12
+                scalar = Unicode.Scalar(0x10000 + (UInt32(unit) - 0xD800) << 10 + (UInt32(next) - 0xDC00))
             }
         default: break
         }
         guard let scalar else { throw error("invalid escape sequence") }
         position += length
         return Array(String(scalar).utf8)
+    }
+
+    /// The code unit of an escape sequence such as `\u00e9` at an index. Nil if there is none.
+    private func codeUnit(at start: Int) -> UInt16? {
+        guard start + 6 <= bytes.endIndex, bytes[start] == UInt8(ascii: "\\"), bytes[start + 1] == UInt8(ascii: "u")
+        else { return nil }
+        var unit: UInt16 = 0
+        for byte in bytes[(start + 2)..<(start + 6)] {
+            guard let digit = hexadecimalDigit(byte) else { return nil }
+            unit = unit << 4 | UInt16(digit)
+        }
+        return unit
     }
 
     private mutating func parseArray(_ depth: Int) throws(JSON.SyntaxError) -> [JSON] {
@@ -150,11 +167,17 @@ private struct Parser {
     private mutating func parseObject(_ depth: Int) throws(JSON.SyntaxError) -> [JSON.Member] {
         position += 1
         var members: [JSON.Member] = []
+        // The keys, once there are too many to look at each of them.
+        var keys: Set<String> = []
         if consume("}") { return members }
         repeat {
             guard next == UInt8(ascii: "\"") else { throw error("expected a key") }
             let key = try parseString()
-            guard !members.contains(where: { $0.key == key }) else { throw error("duplicate key \"\(key)\"") }
+            if members.count == Self.maxComparedKeys { for member in members { keys.insert(member.key) } }
+            let isDuplicate =
+                members.count < Self.maxComparedKeys
+                ? members.contains { $0.key == key } : !keys.insert(key).inserted
+            guard !isDuplicate else { throw error("duplicate key \"\(key)\"") }
             try expect(":")
             members.append((key, try parseValue(depth: depth + 1)))
         } while consume(",")

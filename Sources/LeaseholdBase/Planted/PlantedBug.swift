@@ -76,6 +76,22 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case forwardedReadFromOwnState = "forwarded-read-from-own-state"
     case validityFromForwarding = "validity-from-forwarding"
 
+    // MARK: Identity
+    case principalBelieved = "principal-believed"
+    case requestsWithoutPrincipal = "requests-without-principal"
+    case removedNodeTrusted = "removed-node-trusted"
+
+    // MARK: Rights
+    case applyTrustsValidation = "apply-trusts-validation"
+    case rightsDependOnNode = "rights-depend-on-node"
+    case waiterWithoutRightGranted = "waiter-without-right-granted"
+    case blockedConnectionStays = "blocked-connection-stays"
+
+    // MARK: Bearer tokens
+    case newBearerTokenRefused = "new-bearer-token-refused"
+    case forwardedBearerTokenTrusted = "forwarded-bearer-token-trusted"
+    case revokedBearerTokenStays = "revoked-bearer-token-stays"
+
     // MARK: Reads
     case oldLeaderServesReads = "old-leader-serves-reads"
     case readBeforeOwnCommit = "read-before-own-commit"
@@ -132,5 +148,8 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case validityFromReply = "validity-from-reply"
     case validityIgnoresSuspension = "validity-ignores-suspension"
     case validityIgnoresDrift = "validity-ignores-drift"
+
+    // MARK: Audit
+    case auditedAtProposal = "audited-at-proposal"
 }
 #endif

@@ -49,10 +49,14 @@ extension ClientCore {
         case .renew, .release, .update, .transferLease:
             // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.
             complete(index, with: .notDone(.declined(.ended(.restored))))
-        case .changeSettings, .administer, .quota, .endQuarantine, .transferLeadership, .changeMembers, .snapshot:
+        case .changeSettings, .administer, .quota, .endQuarantine, .changeRights, .changeBearerTokens,
+            .transferLeadership, .changeMembers, .snapshot:
             // An operator's request is meant for one cluster only.
             complete(index, with: .notDone(.unreachable(.wrongCluster)))
-        case .acquire, .cancel, .get, .list, .token, .history, .queue, .status, .settings, .members: restart(index)
+        case .acquire, .cancel, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens,
+            .checkCaller,
+            .members:
+            restart(index)
         case .keepAlive, .undo: break
         }
     }

@@ -35,6 +35,9 @@ public struct ClientConfiguration: Sendable {
     public var retryBurst = 100
     /// Connects without waiting for the first request, and stays connected.
     public var connectsEagerly = false
+    /// Keeps a connection to a second node while there are leases. After a failure of the leader, the first renewal then
+    /// needs no new connection, which takes long with TLS.
+    public var keepsSpareConnection = false
     /// How long a node that serves watches may be silent, or know no leader, before another one is used. Nodes report
     /// every second.
     public var watchTimeout: Nanoseconds = .seconds(3)

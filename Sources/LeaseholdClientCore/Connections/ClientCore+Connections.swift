@@ -1,16 +1,20 @@
 public import LeaseholdBase
-import LeaseholdWire
+public import LeaseholdWire
 
 /// Connections: the driver's reports, timeouts, and the search for the leader.
 extension ClientCore {
     /// Reports that a dial has succeeded. If the client no longer needs the connection, it closes it.
-    public mutating func connected(_ endpoint: EndpointID, _ connection: ConnectionID, now: MonotonicTime) {
+    /// - Parameter credential: How the client authenticates. Nil: by its certificate, if it has one.
+    public mutating func connected(
+        _ endpoint: EndpointID, _ connection: ConnectionID, credential: ClientCredential? = nil, now: MonotonicTime
+    ) {
         advance(to: now)
         guard let index = connections.dialingEndpoint(endpoint) else {
             context.effects.append(.close(connection))
             return
         }
-        connections.beginHandshake(index, over: connection, cluster: cluster.id, &context)
+        connections.beginHandshake(
+            index, over: connection, cluster: cluster.id, credential: credential, &context)
     }
 
     /// Reports that a dial has failed.
@@ -81,6 +85,9 @@ extension ClientCore {
             || cluster.isSearchingForReplacement(now: context.now) || watches.needsLeader
     }
 
+    /// Whether the client keeps a connection to a second node.
+    var needsSpareConnection: Bool { configuration.keepsSpareConnection && leases.count > 0 }
+
     /// Closes connections that have timed out, and connects to the leader. While the leader is unknown or unreachable,
     /// one node after the other is dialed and asked for it.
     mutating func maintainConnections() {
@@ -107,6 +114,8 @@ extension ClientCore {
         } else if let since = endpoint.connectingSince, context.now - since >= configuration.hedgeDelay {
             context.marks.hit(.hedgeDialed)
             searchForLeader()
+        } else if needsSpareConnection {
+            connections.dialSpare(&context)
         }
     }
 

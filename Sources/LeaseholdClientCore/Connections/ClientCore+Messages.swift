@@ -59,7 +59,7 @@ extension ClientCore {
 
     private mutating func handleConnectionError(_ error: ConnectionErrorMessage, from index: Int) {
         context.marks.hit(.connectionRefused)
-        connections.recordError(error.code)
+        connections.recordError(error.code, message: error.message)
         disconnect(index, at: context.now)
         if error.code == .wrongCluster, configuration.clusterID == .uninitialized { connections.askForCluster(index) }
     }

@@ -63,13 +63,16 @@ extension ConnectionPool {
     }
 
     /// When a connection next needs attention.
-    func nextDeadline(hasReadyRequests: Bool, now: MonotonicTime) -> MonotonicTime {
+    func nextDeadline(hasReadyRequests: Bool, needsSpare: Bool = false, now: MonotonicTime) -> MonotonicTime {
         // What was due in this turn has been done. A deadline in the past would keep the client from sleeping.
         let soonest = now + .milliseconds(1)
         var deadline = MonotonicTime.never
         let isForwarding = isForwarding(now: now)
         if isForwarding, let index = leader ?? reportedLeader {
             deadline = Swift.max(nextDirectPathProbe(index), soonest)
+        }
+        if needsSpare, !isForwarding, let spare = nextSpareDial {
+            deadline = Swift.min(deadline, Swift.max(spare.at, soonest))
         }
         let isSearching = leader.map { endpoints[$0].openConnection == nil } ?? true
         let isConnecting = isConnecting(now: now)

@@ -18,6 +18,9 @@ struct ConnectionPool: Sendable {
     private static let pauseAfterTimeout = Nanoseconds.seconds(1)
     /// How long a connected node may be useless before the client reconnects to its address.
     private static let reconnectDelay = Nanoseconds.seconds(1)
+    /// The shortest time between two dials of spare connections. Nobody waits for them.
+    private static let spareDialInterval = Nanoseconds.seconds(2)
+    private static let maxRecordedChanges = 64
     /// That time grows with each reconnection in a row, up to this factor.
     private static let maxReconnectDelayFactor = 15
 
@@ -33,12 +36,18 @@ struct ConnectionPool: Sendable {
     private(set) var reportedTerm = Term.zero
     /// Why the last connection ended, if a node has said so.
     private(set) var lastError: ConnectionErrorCode?
+    /// What the node has said about it. Empty if it has said nothing.
+    private(set) var lastErrorMessage = ""
     /// When an attempt last timed out. Nodes that have sent nothing since may be unreachable too.
     private var lastTimeoutAt = MonotonicTime.zero
     /// Reports that named no usable leader, in a row.
     private var searchFailures = 0
+    /// Connections that were opened, lost or not established, until a driver takes them.
+    private(set) var changes: [ConnectionChange] = []
     /// Where the search for a node to dial continues.
     private var searchCursor = 0
+    /// No spare connection is dialed before this.
+    private var nextSpareDialAt = MonotonicTime.zero
 
     init(_ configuration: ClientConfiguration, instance: ClientInstance, _ random: inout RandomSource) {
         (self.configuration, self.instance) = (configuration, instance)
@@ -93,21 +102,25 @@ struct ConnectionPool: Sendable {
 
     /// Sends the hello over a new connection.
     mutating func beginHandshake(
-        _ index: Int, over connection: ConnectionID, cluster: ClusterID, _ context: inout ClientContext
+        _ index: Int, over connection: ConnectionID, cluster: ClusterID, credential: ClientCredential? = nil,
+        _ context: inout ClientContext
     ) {
         endpoints[index].state = .handshaking(connection, since: context.now)
         (endpoints[index].watchBytesReceived, endpoints[index].watchBytesAcknowledged) = (0, 0)
         let start = context.outgoing.count
         let expected = endpoints[index].omitsClusterInHello ? ClusterID.uninitialized : cluster
-        ClientHello(cluster: expected, instance: instance).encodeFrame(into: &context.outgoing)
+        ClientHello(cluster: expected, instance: instance, credential: credential)
+            .encodeFrame(into: &context.outgoing)
         queueSend(from: start, to: index, &context)
     }
 
     /// Completes the handshake.
     mutating func open(_ index: Int, _ connection: ConnectionID, _ welcome: ServerHello, now: MonotonicTime) {
         endpoints[index].state = .open(connection)
+        recordChange(.opened, of: index)
         if let node = endpoints[index].node, node != welcome.node { endpoints[index].hasChangedNodes = true }
         endpoints[index].node = welcome.node
+        endpoints[index].principal = welcome.principal
         endpoints[index].supportsForwarding = welcome.features.contains(.forwarding)
         (endpoints[index].forwardingPausedUntil, endpoints[index].forwardingFailures) = (.zero, 0)
         endpoints[index].nextPingAt = now
@@ -141,9 +154,14 @@ struct ConnectionPool: Sendable {
         _ index: Int, at time: MonotonicTime, shortestTTL: Nanoseconds?, _ context: inout ClientContext
     ) {
         let wasOpen = endpoints[index].openConnection != nil
+        recordChange(wasOpen ? .closed : .failed, of: index)
         endpoints[index].state = .idle
         (endpoints[index].knowsLeader, endpoints[index].reconnectAt) = (false, .never)
-        if !wasOpen { endpoints[index].clusterReport = .unreachable(at: context.now) }
+        if !wasOpen {
+            endpoints[index].clusterReport = .unreachable(at: context.now)
+            // Another node may have taken over a configured address. The client must be able to start there again.
+            if !endpoints[index].isDiscovered { endpoints[index].expectedNode = nil }
+        }
         endpoints[index].dialGeneration &+= 1
         endpoints[index].isLeader = false
         endpoints[index].ping = nil
@@ -161,7 +179,22 @@ struct ConnectionPool: Sendable {
         if wasOpen { for other in endpoints.indices { endpoints[other].knowsLeader = false } }
     }
 
-    mutating func recordError(_ code: ConnectionErrorCode?) { lastError = code }
+    mutating func recordError(_ code: ConnectionErrorCode?, message: String = "") {
+        (lastError, lastErrorMessage) = (code, message)
+    }
+
+    /// Records a change for the driver. If no driver takes the changes, only the last ones are kept.
+    private mutating func recordChange(_ kind: ConnectionChange.Kind, of index: Int) {
+        if changes.count >= Self.maxRecordedChanges { changes.removeFirst() }
+        changes.append(ConnectionChange(kind: kind, address: endpoints[index].address))
+    }
+
+    /// Returns the changes since the last call.
+    mutating func takeChanges() -> [ConnectionChange] {
+        guard !changes.isEmpty else { return [] }
+        defer { changes.removeAll(keepingCapacity: true) }
+        return changes
+    }
 
     /// Adds the bytes after an offset to what is sent to an endpoint. Adjacent bytes become one effect.
     mutating func queueSend(from start: Int, to index: Int, _ context: inout ClientContext) {
@@ -307,8 +340,10 @@ struct ConnectionPool: Sendable {
 
     private mutating func endpoint(of node: NodeID, at address: String, isPinned: (Int) -> Bool) -> Int? {
         if let known = endpoints.firstIndex(where: { $0.node == node && $0.openConnection != nil }) { return known }
-        return address.isEmpty
-            ? endpoints.firstIndex { $0.node == node } : endpoint(at: address, isPinned: isPinned)
+        guard !address.isEmpty else { return endpoints.firstIndex { $0.node == node } }
+        guard let index = endpoint(at: address, isPinned: isPinned) else { return nil }
+        endpoints[index].expectedNode = mayReachAnotherNode(index) ? nil : node
+        return index
     }
 
     private mutating func setReportedLeader(_ index: Int?, _ term: Term) {
@@ -340,12 +375,44 @@ struct ConnectionPool: Sendable {
     /// Dials the next endpoint while no leader is known, unless a dial that began recently may still succeed.
     mutating func dialNext(_ context: inout ClientContext) {
         guard !endpoints.isEmpty, !isConnecting(now: context.now) else { return }
+        var next: Int?
         for step in endpoints.indices {
             let index = (searchCursor + step) % endpoints.count
             guard endpoints[index].isIdle, context.now >= endpoints[index].nextDialAt else { continue }
-            searchCursor = index + 1
-            return dial(index, &context)
+            // An address that has failed less often is faster.
+            if let next, endpoints[next].dialFailures <= endpoints[index].dialFailures { continue }
+            next = index
         }
+        guard let next else { return }
+        searchCursor = next + 1
+        dial(next, &context)
+    }
+
+    // MARK: Spare connection
+
+    /// The node to dial for a spare connection, and when. Nil if there is such a connection, or no other node is known.
+    var nextSpareDial: (endpoint: Int, at: MonotonicTime)? {
+        guard let leader, endpoints[leader].openConnection != nil else { return nil }
+        // Clients begin at different endpoints, which spreads them over the followers.
+        let first = Int(instance.rawValue % UInt64(endpoints.count))
+        var next: Int?
+        for step in endpoints.indices {
+            let index = (first + step) % endpoints.count
+            // A node can have several addresses.
+            guard index != leader, endpoints[index].node != endpoints[leader].node else { continue }
+            guard endpoints[index].isIdle else { return nil }
+            if let next, endpoints[next].dialFailures <= endpoints[index].dialFailures { continue }
+            next = index
+        }
+        return next.map { ($0, Swift.max(endpoints[$0].nextDialAt, nextSpareDialAt)) }
+    }
+
+    /// Connects to a second node, if that is due.
+    mutating func dialSpare(_ context: inout ClientContext) {
+        guard let next = nextSpareDial, context.now >= next.at else { return }
+        context.marks.hit(.spareDialed)
+        nextSpareDialAt = context.now + Self.spareDialInterval
+        dial(next.endpoint, &context)
     }
 
     // MARK: Direct path and forwarding
@@ -439,12 +506,12 @@ struct ConnectionPool: Sendable {
     mutating func reset(forClusterOf current: Int) {
         (leader, leaderTerm, searchFailures) = (nil, .zero, 0)
         (reportedLeader, reportedTerm) = (nil, .zero)
-        lastError = nil
+        recordError(nil)
         for index in endpoints.indices {
             (endpoints[index].node, endpoints[index].isLeader, endpoints[index].omitsClusterInHello) = (
                 nil, false, false
             )
-            endpoints[index].knowsLeader = false
+            (endpoints[index].knowsLeader, endpoints[index].expectedNode) = (false, nil)
             if index != current { endpoints[index].clusterReport = .unknown }
         }
     }

@@ -50,6 +50,10 @@ struct Endpoint: Sendable {
     var lastSendEffect = -1
 
     var node: NodeID?
+    /// The node that another one has reported at this address. No other node is accepted there.
+    var expectedNode: NodeID?
+    /// The client's principal, as the node has verified it for the current connection.
+    var principal = ""
     /// The node is the leader, by its own word or that of another node.
     var isLeader = false
     var breaker = CircuitBreaker()

@@ -15,6 +15,14 @@ extension ClientCore {
     /// The cluster: the configured one, or that of the first node that answered. The client may leave one that is not
     /// configured for another that has replaced it (``ClientEffect/clusterChanged(from:to:)``).
     public var clusterID: ClusterID { cluster.id }
+    /// Why a node has closed the last connection that had an error, and what it has said. Nil if none has said why.
+    public var connectionError: ConnectionErrorMessage? {
+        connections.lastError.map { ConnectionErrorMessage(code: $0, message: connections.lastErrorMessage) }
+    }
+    /// The node that must answer a dial, if another node has directed the client to it. Otherwise any node may.
+    public func expectedNode(of endpoint: EndpointID) -> NodeID? {
+        connections.dialingEndpoint(endpoint).flatMap { connections.endpoints[$0].expectedNode }
+    }
     /// How the client derives the validity of a lease from an answer: the strictest rule that was configured or
     /// reported.
     public var validityRule: ValidityRule { cluster.validityRule }
@@ -28,6 +36,12 @@ extension ClientCore {
     public var knownLeader: NodeID? { connections.leader.flatMap { connections.endpoints[$0].node } }
     /// Counters since the start.
     public var counts: ClientCounts { context.counts }
+
+    /// When the node that serves the watches was last known to be up to date, by this client's clock.
+    public var watchesConfirmedAt: MonotonicTime { watches.confirmedAt }
+
+    /// Returns the changes of connections since the last call. Only the last 64 are kept.
+    public mutating func takeConnectionChanges() -> [ConnectionChange] { connections.takeChanges() }
 
     /// Rare branches that were taken since the start.
     package var marks: MarkSet<ClientMark> { context.marks }

@@ -78,7 +78,10 @@ public struct ClientCore: Sendable {
         var next = Swift.min(requests.nextDeadline, leases.nextDeadline)
         if hasWork {
             let hasReadyRequests = requests.hasReadyRequests
-            next = Swift.min(next, connections.nextDeadline(hasReadyRequests: hasReadyRequests, now: context.now))
+            next = Swift.min(
+                next,
+                connections.nextDeadline(
+                    hasReadyRequests: hasReadyRequests, needsSpare: needsSpareConnection, now: context.now))
         }
         next = Swift.min(next, watches.nextDeadline(connections, now: context.now))
         return hasUnsentRequests ? Swift.min(next, context.now + .milliseconds(1)) : next

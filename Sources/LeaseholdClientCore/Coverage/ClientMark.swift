@@ -88,4 +88,6 @@ package enum ClientMark: UInt8, CoverageMark {
     case directPathRestored
     /// The client reconnected to an address because another node may answer there.
     case reconnectedElsewhere
+    /// A client with leases connected to a second node.
+    case spareDialed
 }

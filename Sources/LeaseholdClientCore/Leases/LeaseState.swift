@@ -50,6 +50,8 @@ public enum LossReason: Hashable, Sendable {
     case shutDown
     /// The work under the lease was not checked as often as the acquire had promised.
     case workStalled
+    /// The program dropped the lease without releasing it, so that it was no longer renewed.
+    case dropped
 
     /// Converts the cluster's reason for the end of a claim, with its note.
     public init(_ reason: EndReason, _ note: EndNote? = nil) {

@@ -145,7 +145,7 @@ struct LeaseTable: Sendable {
     /// Encodes a renewal. Leases that were lost (trap 65), or that may no longer be renewed (trap 52), are removed from
     /// it.
     /// - Returns: False if no lease is left.
-    mutating func encodeRenewal(_ request: inout PendingRequest, now: MonotonicTime) -> Bool {
+    mutating func encodeRenewal(_ request: inout PendingRequest, principal: String, now: MonotonicTime) -> Bool {
         renewalItems.removeAll(keepingCapacity: true)
         request.renewedLeases.removeAll { handle in
             guard let index = index(of: handle) else { return true }
@@ -153,7 +153,8 @@ struct LeaseTable: Sendable {
                 leases[index].isRenewing = false
                 return true
             }
-            renewalItems.append(Renewal(claimID: leases[index].details.claim, name: leases[index].details.name))
+            let details = leases[index].details
+            renewalItems.append(Renewal(claimID: details.claim, name: details.name, principal: principal))
             return false
         }
         guard !renewalItems.isEmpty else { return false }

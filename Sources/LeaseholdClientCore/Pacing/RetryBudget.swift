@@ -4,7 +4,7 @@ import LeaseholdBase
 ///
 /// This is a token bucket. Each request adds a tenth of a token, and each retry takes one. The bucket starts full, and
 /// one token a second is added, so that a single request is also retried. Renewals, releases and cancels are never
-/// limited, because that would lose or block leases. The first retry after a lost connection is free too.
+/// limited, because that would lose or block leases. The first retry after a lost connection or leader is free too.
 struct RetryBudget: Sendable {
     /// A token is a second of refill.
     private static let token: Int64 = 1_000_000_000

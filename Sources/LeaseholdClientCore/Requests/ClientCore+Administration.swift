@@ -5,11 +5,13 @@ public import LeaseholdWire
 /// Requests of operators.
 extension ClientCore {
     /// Ends a claim of any client. A managed lease of this client learns of it by its next renewal, like any other.
+    ///
+    /// A client with an identity may leave out who ends the claim.
     public mutating func administer(
         _ administration: ForcedEnd, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard administration.claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        guard (1...Limits.noteBytes).contains(administration.by.utf8.count),
+        guard administration.by.utf8.count <= Limits.noteBytes,
             administration.note.utf8.count <= Limits.noteBytes
         else { throw .invalid(.malformed) }
         return try submit(.administer, .administer(administration), timeout: timeout, now: now)
@@ -28,6 +30,50 @@ extension ClientCore {
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         try submit(.endQuarantine, .endQuarantine, timeout: timeout, now: now)
+    }
+
+    /// Changes who may do what.
+    public mutating func changeRights(
+        _ change: RightsChange, timeout: Nanoseconds? = nil, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        try submit(.changeRights, .changeRights(change), timeout: timeout, now: now)
+    }
+
+    /// Reads who may do what.
+    public mutating func getRights(
+        timeout: Nanoseconds? = nil, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        let index = try submit(.rights, timeout: timeout, now: now)
+        requests[index].operation = .rights
+        return requests.handle(index)
+    }
+
+    /// Creates or revokes a bearer token.
+    public mutating func changeBearerTokens(
+        _ change: BearerTokenChange, timeout: Nanoseconds? = nil, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        try submit(.changeBearerTokens, .changeBearerTokens(change), timeout: timeout, now: now)
+    }
+
+    /// Reads the bearer tokens after an ID, without their secrets.
+    public mutating func getBearerTokens(
+        after id: BearerTokenID = BearerTokenID(0), timeout: Nanoseconds? = nil, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        let index = try submit(.bearerTokens, timeout: timeout, now: now)
+        requests[index].operation = .bearerTokens
+        BearerTokensRequest.encode(after: id, into: &requests[index].body)
+        return requests.handle(index)
+    }
+
+    /// Asks whether the caller of a gateway may use the cluster. Only a refusal needs a leader.
+    public mutating func checkCaller(
+        _ caller: CallerIdentity, timeout: Nanoseconds? = nil, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        let index = try submit(.checkCaller, timeout: timeout, now: now)
+        requests[index].operation = .checkCaller
+        requests[index].allowsStale = true
+        caller.encode(into: &requests[index].body)
+        return requests.handle(index)
     }
 
     /// Changes replicated settings.

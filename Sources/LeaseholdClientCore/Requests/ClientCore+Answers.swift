@@ -74,7 +74,7 @@ extension ClientCore {
         case .unknown:
             requests[index].resolveAttempt(at: position, isOutcomeUnknown: true)
             context.marks.hit(.unknownRetried)
-            if isNewest { retry(index, at: context.now) }
+            if isNewest { retryAfterLeaderLoss(index) }
         case .transferred:
             guard requests[index].kind == .transferLeadership else { throw .invalid }
             let hint = try LeaderHint(decoding: answer.body)
@@ -96,10 +96,18 @@ extension ClientCore {
         case (.history, .history): .history(try HistoryResponse(decoding: answer.body))
         case (.queue, .queue): .queue(try QueueResponse(decoding: answer.body))
         case (.settings, .settings): .settings(try SettingsResponse(decoding: answer.body))
+        case (.rights, .rights): .rights(try decodeRights(answer.body))
+        case (.bearerTokens, .bearerTokens): .bearerTokens(try BearerTokensResponse(decoding: answer.body).page)
+        case (.callerStatus, .checkCaller): .callerStatus(try CallerStatus(decoding: answer.body))
         case (.members, .members), (.members, .changeMembers): .members(try MemberList(decoding: answer.body))
         case (.snapshot, .snapshot): .snapshot(try SnapshotResponse(decoding: answer.body))
         default: throw .invalid
         }
+    }
+
+    private func decodeRights(_ body: RawSpan) throws(ByteDecodingError) -> ClusterRights {
+        var reader = ByteReader(body)
+        return try ClusterRights(decoding: &reader)
     }
 
     // MARK: Answers without a result
@@ -114,6 +122,8 @@ extension ClientCore {
     private mutating func handleRedirect(of index: Int, wasForwarded: Bool) {
         context.marks.hit(.redirected)
         requests[index].redirects += 1
+        // Only the leader can answer this request.
+        requests[index].allowsStale = false
         if requests[index].kind == .keepAlive {
             return handleFailedRenewal(index, isRisk: false, at: context.now)
         }
@@ -125,12 +135,18 @@ extension ClientCore {
         }
     }
 
-    /// The follower has lost the leader. As after a lost connection, the first retry is free.
+    /// The follower has lost the leader.
     private mutating func retryForwarded(_ index: Int) {
         guard requests[index].kind != .keepAlive else {
             return handleFailedRenewal(index, isRisk: false, at: context.now)
         }
-        let isFree = requests[index].failures == 0
+        retryAfterLeaderLoss(index)
+    }
+
+    /// A leader change affects all requests in flight at once, which can be more than the retry budget holds. As after
+    /// a lost connection, the first retry is free.
+    private mutating func retryAfterLeaderLoss(_ index: Int) {
+        let isFree = requests[index].failures == 0 && requests[index].kind != .keepAlive
         retry(index, at: context.now)
         if isFree { requests[index].usesRetryBudget = false }
     }

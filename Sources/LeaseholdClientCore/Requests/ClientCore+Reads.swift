@@ -20,9 +20,10 @@ extension ClientCore {
     }
 
     /// Reads a page of leases whose names begin with a prefix, in byte order, after a name.
+    /// - Parameter wantsPrincipals: Includes the principals of the holders, if this client is an administrator.
     public mutating func list(
         prefix: String, after: String = "", limit: Int = WireLimits.pageLeases, stale: Bool = false,
-        timeout: Nanoseconds? = nil, now: MonotonicTime
+        wantsPrincipals: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard prefix.utf8.count <= Limits.nameBytes, after.utf8.count <= Limits.nameBytes else {
             throw .invalid(.nameInvalid)
@@ -30,7 +31,9 @@ extension ClientCore {
         let index = try submit(.list, timeout: timeout, now: now)
         requests[index].operation = .list
         requests[index].allowsStale = stale
-        ListRequest.encode(prefix: prefix, after: after, limit: limit, stale: stale, into: &requests[index].body)
+        ListRequest.encode(
+            prefix: prefix, after: after, limit: limit, stale: stale, wantsPrincipals: wantsPrincipals,
+            into: &requests[index].body)
         return requests.handle(index)
     }
 
@@ -48,7 +51,7 @@ extension ClientCore {
         of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submitRead(.history, .history, of: name, timeout: timeout, now: now)
-        HistoryRequest.encode(name: name, into: &requests[index].body)
+        HistoryRequest.encode(name: name, wantsPrincipals: true, into: &requests[index].body)
         return requests.handle(index)
     }
 

@@ -1,6 +1,6 @@
 public import LeaseStateMachine
 public import LeaseholdBase
-import LeaseholdWire
+public import LeaseholdWire
 
 /// Requests about leases. Each completes with one ``ClientEffect/completed(_:_:)``.
 ///
@@ -20,7 +20,7 @@ extension ClientCore {
         now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard isAcquiring else { throw .shutDown }
-        try validate(acquire)
+        if let refusal = Self.refusal(of: acquire, within: limits) { throw .invalid(refusal) }
         if isManaged, leases.reservedCount >= Swift.min(configuration.maxLeases, ClientLimits.leases) {
             throw .tooManyLeases
         }
@@ -41,34 +41,36 @@ extension ClientCore {
         return requests.handle(index)
     }
 
-    private func validate(_ acquire: Acquire) throws(SubmissionError) {
-        guard (1...Limits.nameBytes).contains(acquire.name.utf8.count) else { throw .invalid(.nameInvalid) }
-        guard (1...Limits.holderBytes).contains(acquire.holder.utf8.count) else { throw .invalid(.holderInvalid) }
-        guard acquire.value.count <= Limits.valueBytes else { throw .invalid(.valueTooLong) }
+    /// Returns why no cluster would grant an acquire; nil if one may. This needs no connection.
+    public static func refusal(of acquire: Acquire, within limits: AdvertisedLimits = AdvertisedLimits()) -> LeaseError?
+    {
+        guard (1...Limits.nameBytes).contains(acquire.name.utf8.count) else { return .nameInvalid }
+        guard (1...Limits.holderBytes).contains(acquire.holder.utf8.count) else { return .holderInvalid }
+        guard acquire.value.count <= Limits.valueBytes else { return .valueTooLong }
         guard acquire.ttl > .zero else {
-            throw .invalid(.ttlOutOfRange(minimum: limits.shortestTTL, maximum: limits.longestTTL))
+            return .ttlOutOfRange(minimum: limits.shortestTTL, maximum: limits.longestTTL)
         }
-        guard acquire.capacity > 0, acquire.lockDelay >= .zero else { throw .invalid(.malformed) }
+        guard acquire.capacity > 0, acquire.lockDelay >= .zero else { return .malformed }
         if let period = acquire.oncePer {
-            guard Limits.oncePer.contains(period), acquire.capacity == 1 else { throw .invalid(.malformed) }
+            guard Limits.oncePer.contains(period), acquire.capacity == 1 else { return .malformed }
         }
-        if let refusal = acquire.budget?.validationError(forLease: acquire.name) { throw .invalid(refusal) }
+        return acquire.budget?.validationError(forLease: acquire.name)
     }
 
     /// Renews claims that the client does not manage, up to ``ClientLimits/claimsPerRenewal`` in one request.
     ///
-    /// The request has no ID, because a repeated renewal does no harm. It is retried until its timeout.
+    /// The request has no ID, because a repeated renewal does no harm. It is retried until its timeout. The principals in
+    /// the items are replaced by the client's own.
     public mutating func renew(
         _ items: [Renewal], timeout: Nanoseconds? = nil, attemptTimeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard items.count <= ClientLimits.claimsPerRenewal else { throw .invalid(.malformed) }
         for item in items {
-            guard item.name.utf8.count <= Limits.nameBytes, item.principal.utf8.count <= Limits.principalBytes
-            else { throw .invalid(.nameInvalid) }
+            guard item.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
         }
         let index = try submit(.renew, timeout: timeout, now: now)
         if let attemptTimeout { requests[index].attemptTimeout = attemptTimeout }
-        Command.renew(items).encode(into: &requests[index].body)
+        requests[index].command = .renew(items)
         return requests.handle(index)
     }
 
@@ -82,7 +84,7 @@ extension ClientCore {
         guard claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
         let index = try submit(.release, timeout: timeout, now: now)
         requests[index].command = hasSucceeded ? .complete(claim) : .release(claim)
-        for lease in leases.indices where leases[lease].isActive && leases[lease].details.claim == claim.claim {
+        for lease in leases.indices where leases[lease].isActive && leases[lease].details.claim == claim.id {
             // The cluster rejects a claim under the name of another lease, and so does the client.
             if claim.name.isEmpty || claim.name == leases[lease].details.name { endLocally(lease, .released) }
         }

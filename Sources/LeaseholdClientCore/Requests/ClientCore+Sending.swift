@@ -37,9 +37,10 @@ extension ClientCore {
         {
             context.marks.hit(.sentWithoutLeader)
         }
-        requests.encode(index, instance: instance, newestLogTime: cluster.newestLogTime)
+        let principal = connections.endpoints[endpoint].principal
+        requests.encode(index, instance: instance, principal: principal, newestLogTime: cluster.newestLogTime)
         if kind == .keepAlive {
-            guard leases.encodeRenewal(&requests[index], now: context.now) else {
+            guard leases.encodeRenewal(&requests[index], principal: principal, now: context.now) else {
                 requests.remove(index)
                 return true
             }

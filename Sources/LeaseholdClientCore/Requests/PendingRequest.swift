@@ -30,9 +30,11 @@ struct PendingRequest: Sendable {
         case awaitingRenewal
     }
 
-    /// A command that gets its request ID, and its bytes, when it is sent for the first time.
+    /// A command that gets its request ID, its principal and its bytes when it is sent for the first time.
     enum PendingCommand: Sendable {
         case none
+        /// A renewal has no request ID, and gets its principals and its bytes at each attempt.
+        case renew([Renewal])
         case acquire(Acquire)
         case release(ClaimReference)
         /// Releases a claim and records that its work has succeeded.
@@ -44,6 +46,8 @@ struct PendingRequest: Sendable {
         case administer(ForcedEnd)
         case quota(Quota)
         case endQuarantine
+        case changeRights(RightsChange)
+        case changeBearerTokens(BearerTokenChange)
     }
 
     /// Counts the requests that have used this slot.

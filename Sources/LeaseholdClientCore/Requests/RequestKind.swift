@@ -1,8 +1,8 @@
 /// What a request asks for, and which limits apply to it.
 enum RequestKind: Sendable {
     case acquire, renew, release, update, cancel, changeSettings
-    case transferLease, administer, quota, endQuarantine
-    case get, list, token, history, queue, status, settings
+    case transferLease, administer, quota, endQuarantine, changeRights, changeBearerTokens
+    case get, list, token, history, queue, status, settings, rights, bearerTokens, checkCaller
     /// Moves the leadership to another node.
     case transferLeadership
     case changeMembers, members
@@ -17,10 +17,10 @@ enum RequestKind: Sendable {
     var hasRequestID: Bool {
         switch self {
         case .acquire, .release, .update, .cancel, .changeSettings, .transferLease, .administer, .quota, .endQuarantine,
-            .undo:
+            .changeRights, .changeBearerTokens, .undo:
             true
-        case .renew, .get, .list, .token, .history, .queue, .status, .settings, .transferLeadership, .changeMembers,
-            .members, .snapshot, .keepAlive:
+        case .renew, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller,
+            .transferLeadership, .changeMembers, .members, .snapshot, .keepAlive:
             false
         }
     }
@@ -29,8 +29,10 @@ enum RequestKind: Sendable {
     var isExemptFromLimits: Bool {
         switch self {
         case .renew, .release, .cancel, .transferLease, .keepAlive, .undo: true
-        case .acquire, .update, .changeSettings, .administer, .quota, .endQuarantine, .get, .list, .token, .history,
-            .queue, .status, .settings, .transferLeadership, .changeMembers, .members, .snapshot:
+        case .acquire, .update, .changeSettings, .administer, .quota, .endQuarantine, .changeRights,
+            .changeBearerTokens, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens,
+            .checkCaller,
+            .transferLeadership, .changeMembers, .members, .snapshot:
             false
         }
     }
@@ -38,9 +40,11 @@ enum RequestKind: Sendable {
     /// Whether a missing answer means that nothing was done.
     var isReadOnly: Bool {
         switch self {
-        case .get, .list, .token, .history, .queue, .status, .settings, .members, .snapshot: true
+        case .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller, .members,
+            .snapshot:
+            true
         case .acquire, .renew, .release, .update, .cancel, .changeSettings, .transferLease, .administer, .quota,
-            .endQuarantine, .transferLeadership, .changeMembers, .keepAlive, .undo:
+            .endQuarantine, .changeRights, .changeBearerTokens, .transferLeadership, .changeMembers, .keepAlive, .undo:
             false
         }
     }

@@ -49,6 +49,12 @@ public enum RequestAnswer: Sendable, Equatable {
     indirect case queue(QueueResponse)
     /// To ``ClientCore/getSettings(timeout:now:)``.
     indirect case settings(SettingsResponse)
+    /// To ``ClientCore/getRights(timeout:now:)``.
+    indirect case rights(ClusterRights)
+    /// To ``ClientCore/getBearerTokens(after:timeout:now:)``.
+    indirect case bearerTokens(BearerTokenPage)
+    /// To ``ClientCore/checkCaller(_:timeout:now:)``.
+    case callerStatus(CallerStatus)
     /// To ``ClientCore/transferLeadership(to:timeout:now:)``: the new leader.
     case leadershipTransferred(LeaderHint)
     /// To ``ClientCore/getMembers(timeout:now:)`` and ``ClientCore/changeMembers(_:timeout:now:)``.

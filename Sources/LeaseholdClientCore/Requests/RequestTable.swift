@@ -220,8 +220,10 @@ struct RequestTable: Sendable {
     ///
     /// All attempts have the same bytes (trap 24), except for the lowest unanswered number. With an old one, the
     /// cluster could refuse the request for what it remembers of this client, and always would.
-    mutating func encode(_ index: Int, instance: ClientInstance, newestLogTime: LogTime) {
-        guard slots[index].kind.hasRequestID else { return }
+    /// - Parameter principal: The client's principal at the node that gets the first attempt. If another node verifies
+    ///   another one, it refuses the command, whose claim would not belong to the client.
+    mutating func encode(_ index: Int, instance: ClientInstance, principal: String, newestLogTime: LogTime) {
+        guard slots[index].kind.hasRequestID else { return encodeRenewal(index, principal: principal) }
         if slots[index].sequence != nil {
             return Command.setLowestUnanswered(sequences.lowestUnanswered, in: &slots[index].body)
         }
@@ -229,10 +231,10 @@ struct RequestTable: Sendable {
         slots[index].sequence = sequence
         let head = RequestHeader(
             request: RequestID(instance: instance, sequence: sequence),
-            lowestUnanswered: sequences.lowestUnanswered, newestSeen: newestLogTime)
+            lowestUnanswered: sequences.lowestUnanswered, newestSeen: newestLogTime, principal: principal)
         let command: Command
         switch slots[index].command {
-        case .none: return
+        case .none, .renew: return
         case .acquire(let acquire): command = .acquire(head, acquire)
         case .release(let claim): command = .release(head, claim)
         case .complete(let claim): command = .complete(head, claim)
@@ -240,11 +242,28 @@ struct RequestTable: Sendable {
         case .update(let update): command = .update(head, update)
         case .settings(let changes): command = .settings(head, changes)
         case .transfer(let transfer): command = .transfer(head, transfer)
-        case .administer(let administration): command = .forceEnd(head, administration)
+        case .administer(var administration):
+            if administration.by.isEmpty { administration.by = principal }
+            command = .forceEnd(head, administration)
         case .quota(let quota): command = .quota(head, quota)
         case .endQuarantine: command = .endQuarantine(head)
+        case .changeRights(let change): command = .changeRights(head, change)
+        case .changeBearerTokens(let change): command = .changeBearerTokens(head, change)
         }
         command.encode(into: &slots[index].body)
+    }
+
+    /// Encodes a caller's renewal for the principal of the client.
+    private mutating func encodeRenewal(_ index: Int, principal: String) {
+        guard case .renew(var items) = slots[index].command else { return }
+        // Without this reference to the items, changing them copies nothing.
+        slots[index].command = .none
+        for position in items.indices where items[position].principal != principal {
+            items[position].principal = principal
+        }
+        slots[index].body.removeAll(keepingCapacity: true)
+        Command.renew(items).encode(into: &slots[index].body)
+        slots[index].command = .renew(items)
     }
 
     /// Records an attempt that was sent.

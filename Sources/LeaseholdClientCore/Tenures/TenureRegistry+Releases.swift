@@ -80,6 +80,21 @@ extension TenureRegistry {
         }
     }
 
+    /// Releases a lease that was lost here, because the cluster may still count it as held.
+    ///
+    /// Nobody waits for the answer, and a failure is not reported: the lease expires in any case.
+    public mutating func releaseLost(_ tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
+        do throws(SubmissionError) {
+            lateReleases.append(try Self.submitRelease(of: tenure, timeout: nil, &core, now: now))
+        } catch { core.limitRenewal(of: tenure.lease, until: now, now: now) }
+    }
+
+    /// Whether the release of a tenure was sent, and not answered yet.
+    /// - Complexity: O(requests)
+    public func isReleasing(_ tenure: Tenure) -> Bool {
+        releases.contains { release in release?.tenure.lease == tenure.lease }
+    }
+
     private mutating func send(
         _ tenure: Tenure, timeout: Nanoseconds?, waiting: Waiting, _ core: inout ClientCore, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
@@ -121,6 +136,7 @@ extension TenureRegistry {
 
     /// Handles the completion of a request. Requests that release no tenure are ignored.
     public mutating func handleCompletion(of request: RequestHandle, _ result: RequestResult) {
+        if let index = lateReleases.firstIndex(of: request) { lateReleases.remove(at: index) }
         guard let slot = slot(of: request), let release = releases[slot] else { return }
         releases[slot] = nil
         if let failure = ReleaseFailure(result) { recordFailure(of: release, failure) }

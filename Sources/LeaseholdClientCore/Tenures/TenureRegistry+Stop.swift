@@ -9,6 +9,9 @@ extension TenureRegistry {
     ) -> [(tenure: Tenure, action: TenureValidity.StopAction)] {
         isStopping = true
         core.stopAcquiring(now: now)
+        // The client does not wait for leases that are lost.
+        for request in lateReleases { core.abandon(request, now: now) }
+        lateReleases = []
         return all.map { tenure in (tenure, tenure.withValidity { validity, _ in validity.stop() }) }
     }
 
@@ -21,6 +24,20 @@ extension TenureRegistry {
             sent.append(release)
         }
         return sent
+    }
+
+    /// When the last lease ends that is held here, or whose release was not answered. A client that stops gains nothing by
+    /// waiting longer.
+    /// - Complexity: O(leases + requests)
+    public var lastDeadline: MonotonicTime {
+        var last = MonotonicTime.zero
+        func include(_ tenure: Tenure) {
+            last = Swift.max(last, tenure.withValidity { validity, _ in validity.heldUntil })
+        }
+        for case .some(let tenure) in tenures { include(tenure) }
+        for case .some(let release) in releases { include(release.tenure) }
+        for tenure in queuedReleases { include(tenure) }
+        return last
     }
 
     /// Whether the client has nothing left to send or to wait for.

@@ -69,6 +69,8 @@ public struct TenureRegistry<Tenure: ManagedTenure> {
     var releases: [Release?] = []
     /// Tenures to release when the core has room for a request, the next one last. Only while the client is stopping.
     var queuedReleases: [Tenure] = []
+    /// Releases of leases that were lost before. Nobody waits for them.
+    var lateReleases: [RequestHandle] = []
     /// Whether the client is stopping.
     public internal(set) var isStopping = false
     /// Failed releases that no caller waits for. Others may have to wait until these leases expire.

@@ -30,6 +30,8 @@ public struct TenureValidity: Hashable, Sendable {
     public internal(set) var isWorking = false
     /// Whether the work has succeeded, and the release records that. Only for an acquire with `oncePer`.
     public var recordsSuccess = false
+    /// Whether the program has no reference to the lease any more, and did not release it.
+    public var isDropped = false
     /// Whether the client is stopping. New work is cancelled at once.
     var isStopping = false
     /// The claim that the lease is being transferred to. Meanwhile the lease is not held.
@@ -71,7 +73,9 @@ public struct TenureValidity: Hashable, Sendable {
     }
 
     /// Until when the lease may be renewed. Nil if there is no limit, or if the tenure has ended.
-    public var renewalLimit: MonotonicTime? { wasSeenExpired || endReason != nil ? nil : checkDeadline }
+    public var renewalLimit: MonotonicTime? {
+        wasSeenExpired || isDropped || endReason != nil ? nil : checkDeadline
+    }
 
     /// When the next check is due.
     private var checkDeadline: MonotonicTime? {
@@ -111,10 +115,18 @@ public struct TenureValidity: Hashable, Sendable {
         return true
     }
 
-    /// Returns a more precise reason for a lease that expired because its work did not check it.
+    /// Ends the tenure because the client releases the lease. Returns false if it has ended before, or if its deadline
+    /// has passed: then the client knows the reason of the loss.
+    public mutating func release(now: MonotonicTime) -> Bool {
+        if successor == nil, case .ended = status(now: now) { return false }
+        return finish(.released, isReleased: true)
+    }
+
+    /// Returns a more precise reason for a lease that expired because it was no longer renewed.
     public func refinedReason(_ reason: LossReason, now: MonotonicTime) -> LossReason {
-        guard reason == .expiredLocally || reason == .expired, let checkDeadline, now >= checkDeadline
-        else { return reason }
+        guard reason == .expiredLocally || reason == .expired else { return reason }
+        if isDropped { return .dropped }
+        guard let checkDeadline, now >= checkDeadline else { return reason }
         return .workStalled
     }
 }

@@ -28,6 +28,8 @@ struct WatchTable: Sendable {
     private var nextSearchAt = MonotonicTime.zero
     /// Nodes that failed to serve the watches, in a row.
     private var failures = 0
+    /// When the server was last known to be up to date. Everything that had happened by then was reported.
+    private(set) var confirmedAt = MonotonicTime.zero
 
     init(_ configuration: ClientConfiguration) { self.configuration = configuration }
 
@@ -238,8 +240,12 @@ struct WatchTable: Sendable {
         _ answer: borrowing ClientResponseView, from endpoint: Int, _ context: inout ClientContext
     ) throws(ByteDecodingError) {
         let correlation = answer.header.correlation.rawValue
+        // A node also ends a watch that it serves, if the client loses the right to it.
+        let endsWatch = answer.header.kind == .invalidRequest
         guard server?.endpoint == endpoint,
-            let slot = watches.firstIndex(where: { $0?.correlation == correlation && $0?.state == .requested })
+            let slot = watches.firstIndex(where: {
+                $0?.correlation == correlation && ($0?.state == .requested || endsWatch)
+            })
         else { return context.marks.hit(.lateAnswerIgnored) }
         switch answer.header.kind {
         case .watchStarted:
@@ -300,6 +306,7 @@ struct WatchTable: Sendable {
             if position < mark.through { watches[slot]?.position = mark.through }
             if position.index > mark.applied { isLagging = true }
         }
+        if !isLagging { confirmedAt = Swift.max(confirmedAt, context.now - mark.staleness) }
         let laggingSince = isLagging ? server?.laggingSince ?? context.now : nil
         server?.laggingSince = laggingSince
         let lag = laggingSince.map { context.now - $0 } ?? .zero

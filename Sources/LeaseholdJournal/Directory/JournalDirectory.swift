@@ -56,7 +56,7 @@ public enum JournalDirectory {
     ///   - identity: The owner. Its incarnation is a nonzero random number.
     ///   - configuration: Determines the size of the first segment.
     ///   - seed: A random number, for the ID of the segment.
-    public static func make(
+    public static func initialize(
         on disk: inout some Disk, identity: DirectoryIdentity, configuration: JournalConfiguration, seed: UInt64
     ) throws(JournalError) {
         guard try self.identity(on: &disk) == nil else { throw .alreadyInitialized }
@@ -79,9 +79,9 @@ public enum JournalDirectory {
     /// - Parameters:
     ///   - snapshot: Describes the restored state, its new cluster, and a membership of this node alone.
     ///   - content: Appends the next bytes of the snapshot's content. Returns true at the end.
-    public static func make(
+    public static func initialize(
         on disk: inout some Disk, identity: DirectoryIdentity, configuration: JournalConfiguration, seed: UInt64,
-        beginningWith snapshot: SnapshotHeader, content: (inout [UInt8]) -> Bool
+        restoring snapshot: SnapshotHeader, content: (inout [UInt8]) -> Bool
     ) throws(JournalError) {
         guard try readIdentity(on: &disk) == nil else { throw .alreadyInitialized }
         try disk.journalCreate(restoreInProgressFile)

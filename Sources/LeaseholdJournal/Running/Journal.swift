@@ -77,7 +77,11 @@ public struct Journal: Sendable {
     /// A durable snapshot whose install record is not durable yet.
     var pendingInstall: PendingInstall?
     /// The snapshot that is being written, if any.
-    var snapshotWrite: SnapshotWrite?
+    var snapshotWrite: SnapshotWrite? {
+        didSet { isWritingSnapshot = snapshotWrite != nil }
+    }
+    /// Whether a snapshot is being taken or received. Stored, because comparing `snapshotWrite` with nil copies it.
+    public private(set) var isWritingSnapshot = false
     var snapshotIO = PendingIO()
     /// Renames and removals of snapshot files. New snapshots with the same names wait for them.
     var cleanupIO: [DiskEffectNumber] = []
@@ -108,8 +112,9 @@ public struct Journal: Sendable {
     /// The size of all segments except the last one, in bytes.
     var olderBytes: Int
 
-    /// What the batch in flight is waiting for.
-    enum Stage: Hashable {
+    /// What the batch in flight is waiting for. Indirect, because only the stages of a new segment have a payload, and
+    /// every turn asks for the stage.
+    indirect enum Stage: Hashable {
         /// No batch is in flight.
         case idle
         /// The preallocation of the next segment.
@@ -193,7 +198,9 @@ public struct Journal: Sendable {
         var due = syncMarkerDue
         if preallocationIO.isEmpty { due = min(due, preallocationRetry) }
         if case .awaitingSpaceForRename(_, _, _, let retry) = stage { due = min(due, retry) }
-        if let snapshotWrite, snapshotWrite.stage == .idle, !isStopping, snapshotWrite.hasNextStep(configuration) {
+        if isWritingSnapshot, let snapshotWrite, snapshotWrite.stage == .idle, !isStopping,
+            snapshotWrite.hasNextStep(configuration)
+        {
             due = min(due, snapshotWrite.nextStep)
         }
         return due

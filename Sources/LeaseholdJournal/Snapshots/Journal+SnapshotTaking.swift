@@ -37,21 +37,20 @@ extension Journal {
 
     /// How many bytes of content can be appended now. Zero while the buffer is full.
     public var snapshotContentCapacity: Int {
-        guard let snapshotWrite, !snapshotWrite.isReceived, !snapshotWrite.isComplete, !snapshotWrite.isCancelled else {
-            return 0
-        }
+        guard isWritingSnapshot, let snapshotWrite, !snapshotWrite.isReceived, !snapshotWrite.isComplete,
+            !snapshotWrite.isCancelled
+        else { return 0 }
         return max(0, 2 * configuration.snapshotStepBytes - snapshotWrite.pending.count)
     }
 
-    /// Whether a snapshot is being taken or received.
-    public var isWritingSnapshot: Bool { snapshotWrite != nil }
-
     /// Whether a snapshot is being taken, received or installed, or old snapshot files are being removed.
-    public var isBusyWithSnapshot: Bool { snapshotWrite != nil || pendingInstall != nil || !cleanupIO.isEmpty }
+    public var isBusyWithSnapshot: Bool { isWritingSnapshot || pendingInstall != nil || !cleanupIO.isEmpty }
 
     /// The snapshot that is being received. It stays set if the leader stops sending.
     public var receivingSnapshot: SnapshotID? {
-        if let snapshotWrite, snapshotWrite.isReceived, !snapshotWrite.isComplete, !snapshotWrite.isCancelled {
+        if isWritingSnapshot, let snapshotWrite, snapshotWrite.isReceived, !snapshotWrite.isComplete,
+            !snapshotWrite.isCancelled
+        {
             snapshotWrite.id
         } else {
             nil
@@ -111,7 +110,7 @@ extension Journal {
 
     /// Starts the next step of the snapshot if it is due. After the last one, renames the file.
     mutating func writeSnapshot(now: MonotonicTime, into effects: inout [DiskEffect]) {
-        guard failure == nil, !isStopping, var write = snapshotWrite.take() else { return }
+        guard isWritingSnapshot, failure == nil, !isStopping, var write = snapshotWrite.take() else { return }
         defer { snapshotWrite = write }
         guard write.stage == .idle, write.nextStep <= now, write.hasNextStep(configuration) else { return }
         if write.pending.isEmpty {

@@ -107,7 +107,7 @@ public struct SnapshotFileReader: Sendable {
             let header = SnapshotHeader(
                 group: group, cluster: cluster, lastIndex: lastIndex, lastTerm: lastTerm, logTime: logTime,
                 wallTime: wallTime, membershipIndex: membershipIndex, membership: Array(window[start..<middle]),
-                birth: Array(window[middle..<end]))
+                bootstrapEntry: Array(window[middle..<end]))
             self.header = header
             consume(end - consumedCount)
             return .header(header)

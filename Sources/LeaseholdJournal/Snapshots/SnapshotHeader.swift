@@ -25,7 +25,7 @@ public struct SnapshotHeader: Hashable, Sendable {
     /// Creates an instance from its fields.
     public init(
         group: UInt32 = 0, cluster: ClusterID, lastIndex: LogIndex, lastTerm: Term, logTime: LogTime,
-        wallTime: WallTime, membershipIndex: LogIndex, membership: [UInt8], birth: [UInt8] = []
+        wallTime: WallTime, membershipIndex: LogIndex, membership: [UInt8], bootstrapEntry: [UInt8] = []
     ) {
         self.group = group
         self.cluster = cluster
@@ -35,7 +35,7 @@ public struct SnapshotHeader: Hashable, Sendable {
         self.wallTime = wallTime
         self.membershipIndex = membershipIndex
         self.membership = membership
-        self.bootstrapEntry = birth
+        self.bootstrapEntry = bootstrapEntry
     }
 
     /// Appends the header, the membership and the bootstrap entry.

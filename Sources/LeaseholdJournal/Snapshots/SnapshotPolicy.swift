@@ -8,15 +8,15 @@ public struct SnapshotPolicy: Hashable, Sendable {
     /// A snapshot is due when the last one is older than this and the log has grown.
     public var age: Nanoseconds
     /// The minimum size of the log, in bytes, for a snapshot because of age or a low disk.
-    public var logBytesMinimum: Int
+    public var minLogBytes: Int
 
     /// Creates a policy. The defaults suit a cluster with large disks.
     public init(
-        logBytes: Int = 256 << 20, age: Nanoseconds = .seconds(3_600), logBytesMinimum: Int = 1 << 20
+        logBytes: Int = 256 << 20, age: Nanoseconds = .seconds(3_600), minLogBytes: Int = 1 << 20
     ) {
         self.logBytes = logBytes
         self.age = age
-        self.logBytesMinimum = logBytesMinimum
+        self.minLogBytes = minLogBytes
     }
 
     /// The inputs of the decision.
@@ -64,6 +64,6 @@ public struct SnapshotPolicy: Hashable, Sendable {
             return situation.logBytes >= (overflow ? .max : larger)
         }
         if situation.logBytes >= threshold || situation.isRequested && !situation.isDiskLow { return true }
-        return (situation.age >= age || situation.isDiskLow) && situation.logBytes >= logBytesMinimum
+        return (situation.age >= age || situation.isDiskLow) && situation.logBytes >= minLogBytes
     }
 }

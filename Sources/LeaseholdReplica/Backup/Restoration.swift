@@ -21,6 +21,11 @@ public struct Restoration: Sendable {
     private var machine: StateMachine
     private let segmentSeed: UInt64
 
+    /// Who may do what in the new cluster.
+    public var rights: ClusterRights { machine.rights }
+    /// The bearer tokens that are valid in the new cluster.
+    public var bearerTokens: BearerTokenStore { machine.bearerTokens }
+
     /// The index of the new cluster's first entry. It is higher than every index, and so every token, that was used
     /// before.
     public var firstIndex: LogIndex { header.lastIndex.next }
@@ -38,8 +43,13 @@ public struct Restoration: Sendable {
     ///   - quarantine: How long no leases are granted. With zero, only fencing tokens protect against holders in the
     ///     old cluster.
     ///   - seed: A random number, another one for each restore. The cluster ID and the incarnation are derived from it.
+    ///   - dropsRules: Whether to leave out the rules of the backup.
+    ///   - dropsTokens: Whether to leave out the bearer tokens of the backup.
+    ///   - blocked: Principals to block, in addition to those of the backup.
     public init(
-        _ backup: consuming Backup, as node: ListedNode, at clock: WallTime, quarantine: Nanoseconds, seed: UInt64
+        _ backup: consuming Backup, as node: ListedNode, at clock: WallTime, quarantine: Nanoseconds, seed: UInt64,
+        droppingRules dropsRules: Bool = false, droppingTokens dropsTokens: Bool = false,
+        blocking blocked: [String] = []
     ) throws(RestoreError) {
         var random = RandomSource(seed: seed)
         let cluster = ClusterID(high: random.next() | 1, low: random.next())
@@ -52,6 +62,8 @@ public struct Restoration: Sendable {
         }
         var machine = backup.machine
         let base = try machine.restore(at: clock, quarantine: quarantine)
+        guard machine.restoreRights(droppingRules: dropsRules, blocking: blocked) else { throw .tooManyBlocks }
+        if dropsTokens { machine.removeBearerTokens() }
         identity = DirectoryIdentity(group: backup.header.group, node: node.id, incarnation: incarnation)
         header = SnapshotHeader(
             group: backup.header.group, cluster: cluster, lastIndex: base,
@@ -68,8 +80,8 @@ public struct Restoration: Sendable {
         on disk: inout some Disk, configuration: JournalConfiguration = JournalConfiguration()
     ) throws(JournalError) {
         machine.beginSnapshot()
-        try JournalDirectory.make(
-            on: &disk, identity: identity, configuration: configuration, seed: segmentSeed, beginningWith: header
+        try JournalDirectory.initialize(
+            on: &disk, identity: identity, configuration: configuration, seed: segmentSeed, restoring: header
         ) { bytes in
             machine.writeSnapshot(atMost: BackupWriter.chunkBytes, into: &bytes)
         }

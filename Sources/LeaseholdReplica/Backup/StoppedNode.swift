@@ -64,7 +64,7 @@ extension BackupVisitor {
         let header = SnapshotHeader(
             group: identity.group, cluster: identity.cluster, lastIndex: position.index, lastTerm: position.term,
             logTime: machine.logTime, wallTime: machine.wallTime, membershipIndex: membershipIndex,
-            membership: membership, birth: bootstrapPayload)
+            membership: membership, bootstrapEntry: bootstrapPayload)
         return Backup(header: header, membership: members, machine: machine)
     }
 }

@@ -1,5 +1,6 @@
 internal import LeaseStateMachine
 internal import LeaseholdBase
+internal import LeaseholdJournal
 internal import LeaseholdWire
 internal import Raft
 
@@ -10,6 +11,9 @@ extension Replica {
         _ body: RawSpan, _ session: Session, now: TimeReading
     ) throws(ByteDecodingError) {
         let hello = try ClientHello(decoding: body)
+        guard session.pendingHandshake == nil else {
+            return refuseConnection(session.connection, .handshakeExpected, "the handshake is repeated")
+        }
         guard let version = hello.protocols.newestCommonVersion(with: .current) else {
             let reason = ProtocolRange.current.incompatibilityMessage(for: hello.protocols, protocolName: "client")
             return refuseConnection(session.connection, .protocolUnsupported, reason)
@@ -17,12 +21,16 @@ extension Replica {
         guard hello.cluster == .uninitialized || hello.cluster == cluster else {
             return refuseConnection(session.connection, .wrongCluster, "this node belongs to cluster \(cluster)")
         }
-        guard hello.authentication != nil else {
-            return refuseConnection(session.connection, .authentication, "this node knows no authentication yet")
-        }
-        sessions.registerClient(on: session.connection, as: hello.instance)
+        authenticate(hello, session, protocolVersion: version)
+    }
+
+    /// Registers a client whose identity is known, and answers its handshake.
+    mutating func completeHandshake(_ connection: ConnectionID) {
+        guard let session = sessions[connection], let handshake = session.pendingHandshake else { return }
+        sessions.update(connection) { $0.pendingHandshake = nil }
+        sessions.registerClient(on: connection, as: handshake.client)
         let serverHello = ServerHello(
-            protocolVersion: version,
+            protocolVersion: handshake.protocolVersion,
             // A power loss may undo a bootstrap that is not durable. A client that had learned the cluster ID would be
             // refused by the cluster that is bootstrapped next.
             cluster: isInitialized ? cluster : .uninitialized, node: configuration.id,
@@ -30,8 +38,8 @@ extension Replica {
                 driftPartsPerMillion: configuration.clockDriftPartsPerMillion, margin: configuration.validityMargin),
             limits: AdvertisedLimits(
                 shortestTTL: machine.settings.ttlMinimum, longestTTL: machine.settings.ttlMaximum),
-            logTime: appliedLogTime, leader: leaderHint)
-        output.send(to: session.connection) { serverHello.encodeFrame(into: &$0) }
+            logTime: appliedLogTime, leader: leaderHint, principal: session.principal.description)
+        output.send(to: connection) { serverHello.encodeFrame(into: &$0) }
     }
 
     /// Closes the connections of clients that connected before this node knew its cluster ID. They connect again and
@@ -59,21 +67,29 @@ extension Replica {
         guard isInitialized, stopState != .stopped else {
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay))
         }
-        if isForwardable, !raft.isLeader, forwardToLeader(request, requester, now: now) { return }
-        performRequest(request.operation, request.body, requester, now: now)
+        if let refusal = refusal(ofBearerToken: session.bearerToken) { return refuseRequest(requester, with: refusal) }
+        let principal = unsafe session.principal.bytes.span.bytes
+        if isForwardable, !raft.isLeader, forwardToLeader(request, requester, as: principal, now: now) { return }
+        performRequest(request.operation, request.body, requester, as: principal, now: now)
     }
 
     /// Dispatches a request by its operation.
+    /// - Parameter principal: The verified principal of the client.
     mutating func performRequest(
-        _ operation: RequestOperation?, _ body: RawSpan, _ requester: Requester, now: TimeReading
+        _ operation: RequestOperation?, _ body: RawSpan, _ requester: Requester, as principal: RawSpan,
+        now: TimeReading
     ) {
+        if let operation, let error = authorizationError(for: principal, operation, body) {
+            return denyRequest(operation, body, requester, with: error, now: now)
+        }
         switch operation {
-        case .command: handleCommand(body, requester, now: now)
-        case .get, .list, .token, .history, .queue, .settings, .members:
-            handleRead(operation ?? .get, body, requester, now: now)
+        case .command: handleCommand(body, requester, as: principal, now: now)
+        case .get, .list, .token, .history, .queue, .settings, .members, .rights, .bearerTokens, .readIndex:
+            handleRead(operation ?? .get, body, requester, as: principal, now: now)
+        case .checkCaller: handleCallerCheck(body, requester, now: now)
         case .status: respondStatus(to: requester, now: now)
         case .transfer: handleTransferRequest(body, requester, now: now)
-        case .changeMembers: handleMembershipChange(body, requester, now: now)
+        case .changeMembers: handleMembershipChange(body, requester, as: principal, now: now)
         case .snapshot: handleSnapshotRequest(body, requester, now: now)
         case .watch: handleWatchRequest(body, requester, now: now)
         case .cancelWatch: handleCancelWatchRequest(body, requester)
@@ -92,6 +108,8 @@ extension Replica {
 
     /// Refuses one attempt, which has had no effect.
     mutating func refuseRequest(_ requester: Requester, with refusal: Refusal) {
+        auditDenial(refusal, of: requester)
+        output.metrics.value.countRefusal(refusal.code.name)
         output.counters.requestsRefused &+= 1
         let header = responseHeader(for: requester, .refused)
         output.send(to: requester.connection) { refusal.encodeFrame(header, into: &$0) }
@@ -99,6 +117,8 @@ extension Replica {
 
     /// Refuses a request whose contents are invalid on every node. It has had no effect.
     mutating func refuseInvalidRequest(_ requester: Requester, with error: LeaseError) {
+        auditDenial(error)
+        output.metrics.value.countRefusal(error.code)
         output.counters.requestsRefused &+= 1
         let header = responseHeader(for: requester, .invalidRequest)
         output.send(to: requester.connection) { header.encodeFrame(invalidRequest: error, into: &$0) }
@@ -141,9 +161,15 @@ extension Replica {
             process: UInt64(UInt32(bitPattern: configuration.processID)),
             clientAddress: advertisedAddresses.client, peerAddress: advertisedAddresses.peer,
             digestHigh: UInt64(truncatingIfNeeded: digest >> 64), digestLow: UInt64(truncatingIfNeeded: digest),
-            clock: NodeClockStatus(clockStatus), levels: levels, staleness: staleness(at: now),
+            clock: clockStatus, levels: levels, staleness: staleness(at: now),
             quarantine: machine.quarantineRemaining,
             timing: NodeTiming(heartbeat: configuration.heartbeat, electionTimeout: configuration.electionTimeout),
+            protection: protection.map {
+                ProtectionStatus(
+                    kind: $0.kind, certificateRemaining: $0.certificateEnds.map { $0 - now.wall },
+                    plaintextConnections: UInt32(sessions.anonymousCount))
+            },
+            isDiskLow: journal.isDiskLow,
             members: membership.members.map {
                 MemberStatus(
                     node: $0.id, isVoter: membership.isVoter($0.id), peerAddress: $0.peerAddress,
@@ -154,17 +180,6 @@ extension Replica {
             let start = header.begin(in: &bytes)
             status.encode(into: &bytes)
             FrameWriter.finish(at: start, in: &bytes)
-        }
-    }
-}
-
-extension NodeClockStatus {
-    fileprivate init(_ status: ClockStatus) {
-        switch status {
-        case .unknown: self = .unknown
-        case .normal: self = .normal
-        case .fast: self = .fast
-        case .slow: self = .slow
         }
     }
 }

@@ -17,10 +17,38 @@ struct Session: Sendable {
         case link(NodeID)
     }
 
+    /// What proves the principal of a client.
+    enum Credential: Sendable {
+        /// The connection itself, by a certificate or by being anonymous.
+        case connection
+        /// A bearer token.
+        case bearerToken(BearerTokenID)
+        /// A node of the cluster, which has verified the client and acts for it.
+        case member(NodeID)
+    }
+
+    /// The handshake of a client whose credentials are being checked.
+    struct PendingHandshake: Sendable {
+        /// The run of the client.
+        var client: ClientInstance
+        /// The protocol version for the connection.
+        var protocolVersion: UInt16
+    }
+
     /// The connection.
     let connection: ConnectionID
     /// Who is at the other end.
     var role: Role
+    /// The verified principal of the other end. Connections that this node has dialed have none: the driver checks the
+    /// other node before it reports them.
+    var principal = Principal.anonymous
+    /// What proves the principal.
+    var credential = Credential.connection
+    /// Why the other end has not proved who it is, although the connection uses TLS. Only a bearer token can still
+    /// identify it.
+    var identityProblem: String?
+    /// The handshake, while the client's credentials are being checked.
+    var pendingHandshake: PendingHandshake?
     /// What the other node supports, once its handshake is complete.
     var features: FeatureSet = []
     /// When the connection was accepted or dialed.
@@ -32,12 +60,30 @@ struct Session: Sendable {
     /// When the first byte of an incomplete frame arrived.
     var frameStartedAt: MonotonicTime?
 
+    /// The bearer token that identifies the client, or zero.
+    var bearerToken: BearerTokenID {
+        if case .bearerToken(let id) = credential { return id }
+        return BearerTokenID(0)
+    }
+
+    /// The node that acts for the client, or zero.
+    var actingNode: NodeID {
+        if case .member(let node) = credential { return node }
+        return NodeID(0)
+    }
+
     /// Whether the other end is a client, also before its handshake is complete.
     var isClient: Bool {
         switch role {
         case .newClient, .client: true
         case .newPeer, .peer, .link: false
         }
+    }
+
+    /// Whether the other end has connected to this node without an identity.
+    var isAnonymous: Bool {
+        if case .link = role { return false }
+        return principal == .anonymous && identityProblem == nil
     }
 
     /// When the handshake or the current frame times out.
@@ -57,6 +103,8 @@ struct SessionTable: Sendable {
     private let hash: SeededHash
     /// The number of clients, also those whose handshake is not complete.
     private(set) var clientCount = 0
+    /// How many clients and nodes have connected to this node without an identity.
+    private(set) var anonymousCount = 0
     /// When timeouts are checked next.
     private(set) var nextCheck: MonotonicTime
 
@@ -82,13 +130,16 @@ struct SessionTable: Sendable {
         if let earlier = slots[slot] { remove(earlier.connection) }
         slots[slot] = session
         if session.isClient { clientCount += 1 }
+        if session.isAnonymous { anonymousCount += 1 }
     }
 
     /// Changes a session, if it exists.
     mutating func update(_ connection: ConnectionID, _ change: (inout Session) -> Void) {
         guard connection.slot < slots.count, slots[connection.slot]?.connection == connection else { return }
         if var session = slots[connection.slot] {
+            let wasAnonymous = session.isAnonymous
             change(&session)
+            if session.isAnonymous != wasAnonymous { anonymousCount += wasAnonymous ? -1 : 1 }
             slots[connection.slot] = session
         }
     }
@@ -109,6 +160,7 @@ struct SessionTable: Sendable {
         }
         slots[connection.slot] = nil
         if session.isClient { clientCount -= 1 }
+        if session.isAnonymous { anonymousCount -= 1 }
         return session
     }
 
@@ -124,10 +176,17 @@ struct SessionTable: Sendable {
         return nil
     }
 
+    /// How many connections a principal has to this node.
+    /// - Complexity: O(connections).
+    func connectionCount(of principal: Principal) -> Int { slots.count { $0?.principal == principal } }
+
     /// The clients whose handshake is complete, in the order of slots.
     var clientConnections: [ConnectionID] {
         slots.compactMap { if case .client? = $0?.role { $0?.connection } else { nil } }
     }
+
+    /// All connections, in the order of slots.
+    var connections: [ConnectionID] { slots.compactMap { $0?.connection } }
 
     /// The connections that other nodes keep to this one, in the order of slots.
     var peerConnections: [ConnectionID] {
@@ -170,6 +229,8 @@ struct SessionTable: Sendable {
         for session in slots {
             guard let session, session.deadline <= now else { continue }
             switch session.role {
+            // The node could not find out in time whether the client's bearer token is new.
+            case .newClient where session.pendingHandshake != nil: late.append((session.connection, .notReady))
             case .newClient, .newPeer: late.append((session.connection, .handshakeTimeout))
             case .client, .peer, .link: late.append((session.connection, .frameTimeout))
             }

@@ -167,6 +167,10 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case watchCompacted
     /// A watch was refused because of the load.
     case watchRefused
+    /// A watch ended because its client has lost the right to read.
+    case watchDenied
+    /// A connection of a blocked principal was refused or ended.
+    case blockedPrincipalRefused
     /// A client was told that its waiting claim was granted.
     case grantNotified
 

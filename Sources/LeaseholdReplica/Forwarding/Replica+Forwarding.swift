@@ -17,9 +17,11 @@ internal import Raft
 extension Replica {
     // MARK: At the follower
 
-    /// Forwards a client's request to the leader.
+    /// Forwards a client's request to the leader, with the principal that this node has verified.
     /// - Returns: False if no leader accepts it. Then nothing was sent.
-    mutating func forwardToLeader(_ request: ClientRequestView, _ requester: Requester, now: TimeReading) -> Bool {
+    mutating func forwardToLeader(
+        _ request: ClientRequestView, _ requester: Requester, as principal: RawSpan, now: TimeReading
+    ) -> Bool {
         guard let operation = request.operation, operation.isForwardable, stopState == .running,
             let route = forwardingRoute
         else { return false }
@@ -52,15 +54,18 @@ extension Replica {
         output.hit(.requestForwarded)
         output.counters.requestsForwarded &+= 1
         let start = output.bytes.count
+        let session = sessions[requester.connection]
         _ = ForwardedRequest.encodeFrame(
-            operation, body: request.body, correlation: correlation, timeout: request.timeout, into: &output.bytes)
+            operation, body: request.body, as: principal, bearerToken: session?.bearerToken ?? BearerTokenID(0),
+            actingNode: session?.actingNode ?? NodeID(0), correlation: correlation, timeout: request.timeout,
+            into: &output.bytes)
         output.send(from: start, to: route.connection)
         peers.recordSending(to: route.leader)
         return true
     }
 
     /// The leader, if it is another node that accepts forwarded requests and is connected.
-    private var forwardingRoute: ForwardedRequests.Route? {
+    var forwardingRoute: ForwardedRequests.Route? {
         guard let leader = raft.leader, leader != configuration.id, let connection = peers.connection(to: leader),
             sessions[connection]?.features.contains(.forwarding) == true
         else { return nil }
@@ -74,7 +79,9 @@ extension Replica {
         guard (try? reader.byte()) != nil, let byte = try? reader.byte() else { return false }
         switch CommandKind(rawValue: byte) {
         case .renew, .release, .complete, .cancel: return true
-        case .acquire, .update, .settings, .forceEnd, .transfer, .quota, .endQuarantine, nil: return false
+        case .acquire, .update, .settings, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights,
+            .changeBearerTokens, nil:
+            return false
         }
     }
 
@@ -111,6 +118,7 @@ extension Replica {
     ) throws(ByteDecodingError) {
         let response = try ClientResponseView(decoding: body)
         peers.recordReceipt(on: session.connection, now: now.monotonic)
+        if try handleReadIndex(response.header, response.body, on: session.connection) { return }
         guard let request = forwarded.remove(response.header.correlation, answeredOn: session.connection) else {
             return output.hit(.lateForwardedResponseDropped)
         }
@@ -160,15 +168,43 @@ extension Replica {
         guard isInitialized, stopState != .stopped else {
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay))
         }
-        guard request.principal.byteCount == 0, request.operation?.isForwardable == true else {
+        guard request.operation?.isForwardable == true else {
             let message = "this node does not serve such a forwarded request"
             return refuseRequest(requester, with: Refusal(.notSupported, message: message))
+        }
+        guard canForward(session, requestOf: request.principal) else {
+            let message = "the node that forwards the request has not proved that it is a member of the cluster"
+            return refuseRequest(requester, with: Refusal(.denied, message: message))
         }
         guard raft.isLeader else {
             output.hit(.forwardedRequestRefused)
             return respondNotLeader(to: requester)
         }
-        performRequest(request.operation, request.body, requester, now: now)
+        if let refusal = refusal(ofForwarded: request.bearerToken) { return refuseRequest(requester, with: refusal) }
+        // The follower may not know yet that the node was removed.
+        guard request.actingNode.rawValue == 0 || raft.membership.member(request.actingNode) != nil else {
+            let message = "node \(request.actingNode) was removed, and cannot act for others"
+            return refuseRequest(requester, with: Refusal(.unauthenticated, message: message))
+        }
+        performRequest(request.operation, request.body, requester, as: request.principal, now: now)
+    }
+
+    /// The refusal of a forwarded request, if the client's bearer token was revoked. The follower may not know that.
+    private func refusal(ofForwarded token: BearerTokenID) -> Refusal? {
+        #if PLANTED_BUGS
+        if planted(.forwardedBearerTokenTrusted) { return nil }
+        #endif
+        return refusal(ofBearerToken: token)
+    }
+
+    /// Whether another node may vouch for the principal of a client. In plaintext, nobody has an identity, and no node
+    /// can claim one for its clients.
+    private func canForward(_ session: Session, requestOf principal: RawSpan) -> Bool {
+        switch session.principal.kind {
+        case .anonymous: principal.byteCount == 0
+        case .node(let node): raft.membership.member(node) != nil
+        case .client, .administrator, .other: false
+        }
     }
 }
 
@@ -183,7 +219,9 @@ extension Replica {
                 from: requester, staleness: .zero)
         } else if let request = try? ListRequest(decoding: body) {
             let (prefix, after) = (request.prefix.copiedBytes, request.after.copiedBytes)
-            respondToRead(.list(prefix: prefix, after: after, limit: request.limit), from: requester, staleness: .zero)
+            respondToRead(
+                .list(prefix: prefix, after: after, limit: request.limit, principalsFor: nil), from: requester,
+                staleness: .zero)
         }
     }
 }

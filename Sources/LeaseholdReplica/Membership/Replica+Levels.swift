@@ -21,6 +21,7 @@ extension Replica {
     /// The level is not raised during a membership change: the new member was checked against the current level.
     mutating func proposeLevelRaise(now: TimeReading) {
         guard raft.isLeader, stopState == .running, raft.hasCommittedInTerm, raft.membershipChangeInProgress == nil,
+            machine.settings.level < configuration.knownLevel,
             proposals.levelRaise.isAllowed(now: now.monotonic), operations.change == nil,
             let level = commonLevel, level > machine.settings.level
         else { return }
@@ -61,11 +62,11 @@ extension Replica {
 
     // MARK: Old versions
 
-    /// Records the levels that another node reports.
+    /// Records the levels that another node reports. Those of a removed node cannot stop this one.
     /// - Returns: False if this node's version is too old for the cluster. Then the node has stopped.
     mutating func updatePeerLevels(from hello: PeerHello) -> Bool {
         if let index = peers.index(of: hello.sender.node) { peers[index].knownLevel = hello.levels.supported }
-        guard hello.levels.active > configuration.knownLevel else { return true }
+        guard hello.levels.active > configuration.knownLevel, !raft.isRemoved(hello.sender.node) else { return true }
         stopAsTooOld(
             "node \(hello.sender.node) reports that the cluster uses commands of level \(hello.levels.active), and this "
                 + "version supports levels up to \(configuration.knownLevel): start a later version")

@@ -1,3 +1,4 @@
+internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdWire
 internal import Raft
@@ -8,7 +9,9 @@ extension Replica {
     ///
     /// The response follows when the change is complete: its entry is committed, and a joint membership that it began
     /// has ended. If the membership already reflects the change, the response follows at once.
-    mutating func handleMembershipChange(_ body: RawSpan, _ requester: Requester, now: TimeReading) {
+    mutating func handleMembershipChange(
+        _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+    ) {
         guard let request = try? MembershipChangeRequest(decoding: body) else {
             return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
         }
@@ -25,7 +28,9 @@ extension Replica {
             return respondMembers(to: requester)
         }
         if let refusal = changeRefusal(for: request) { return refuseRequest(requester, with: refusal) }
-        operations.begin(request.change, isForced: request.isForced, requester, now: now.monotonic)
+        operations.begin(
+            request.change, isForced: request.isForced, requester, as: Principal(principal) ?? .anonymous,
+            now: now.monotonic)
         proposePendingChange(now: now)
     }
 
@@ -48,10 +53,20 @@ extension Replica {
     /// Proposes the requested change, unless the new voters still have time to respond.
     private mutating func proposePendingChange(now: TimeReading) {
         guard let pending = operations.change, !pending.isProposed else { return }
+        // A new leader may not have applied the block of an administrator yet, which an earlier one has acknowledged.
+        if raft.isLeader, pending.principal != .anonymous, raft.log.term(at: appliedIndex) != raft.term { return }
+        guard !isBlocked(pending.principal) else {
+            let refusal = Refusal(.denied, message: "\(pending.principal) is blocked")
+            for requester in operations.finishChange() { refuseRequest(requester, with: refusal) }
+            return
+        }
         // Renewals that arrived earlier precede it in the log.
         proposeRenewalBatch(now: now)
+        // Older programs cannot read who has requested a change.
+        let principal = machine.settings.level >= Settings.rightsLevel ? pending.principal.description : ""
         let result = raft.proposeMembershipChange(
-            pending.change, isForced: pending.isForced, heardSince: pending.requestedAt, now: now)
+            pending.change, isForced: pending.isForced, heardSince: pending.requestedAt, requestedBy: principal,
+            now: now)
         switch result {
         case .appended:
             operations.changeProposed()

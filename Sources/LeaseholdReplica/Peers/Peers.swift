@@ -41,7 +41,7 @@ struct Peers: Sendable {
     private(set) var links: [PeerLink] = []
     private var probeCount: UInt64 = 0
     /// Connected nodes that are not members.
-    private var unknownPeers: [UnknownPeer] = []
+    private(set) var unknownPeers: [UnknownPeer] = []
     /// Connected nodes with empty data directories.
     private var uninitializedPeers: [UninitializedPeer] = []
     private var learnedAddresses = LearnedAddresses()

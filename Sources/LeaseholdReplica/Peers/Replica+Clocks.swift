@@ -8,7 +8,7 @@ extension Replica {
     /// Tells consensus when this node's clock starts or stops to differ from the others. A leader also logs whose clock
     /// differs.
     mutating func checkClocks(now: TimeReading) {
-        let status = raft.membership.clockStatus(of: configuration.id) { peers.clockVerdict(of: $0) }
+        let status = currentClockStatus
         if status != peers.clockStatus {
             let previous = peers.clockStatus
             peers.clockStatus = status
@@ -18,6 +18,11 @@ extension Replica {
         for index in peers.links.indices where peers[index].clock.verdict != peers[index].loggedClockVerdict {
             logPeerClock(index)
         }
+    }
+
+    /// A property, because a closure in a mutating function would copy the peers at each call.
+    private var currentClockStatus: ClockStatus {
+        raft.membership.clockStatus(of: configuration.id) { peers.clockVerdict(of: $0) }
     }
 
     private mutating func handleClockStatusChange(from previous: ClockStatus, now: TimeReading) {

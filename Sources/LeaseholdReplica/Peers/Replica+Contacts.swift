@@ -10,18 +10,31 @@ extension Replica {
     mutating func updateLinks() {
         let unused: [ConnectionID]
         if isInitialized {
-            let members = peers.awaitsClusterConfirmation ? listedMembers : raft.contacts
+            let members =
+                if peers.awaitsClusterConfirmation {
+                    listedMembers
+                } else if isWithoutMembership {
+                    unconnectedListedNodes
+                } else {
+                    raft.contacts
+                }
             let sessions = sessions
             unused = peers.updateLinks(members: members, leader: raft.leader) { sessions.connection(fromPeer: $0) }
         } else {
-            unused = peers.setLinks(
-                to: configuration.listed.map { listed in
-                    Member(
-                        id: listed.id, peerAddress: listed.peerAddress, clientAddress: listed.clientAddress,
-                        incarnation: .unknown)
-                })
+            unused = peers.setLinks(to: configuration.listed.map(\.member))
         }
         for connection in unused { closeConnection(connection) }
+    }
+
+    /// Whether an existing cluster has added this node, but no entry has arrived yet.
+    private var isWithoutMembership: Bool { raft.log.lastIndex == .zero && cluster != .uninitialized }
+
+    /// The listed nodes that have not connected to this one. A new member without a log has to find them if it has moved,
+    /// because they still dial its old address.
+    private var unconnectedListedNodes: [Member] {
+        configuration.listed.filter { listed in
+            listed.id != configuration.id && !peers.unknownPeers.contains { $0.member.id == listed.id }
+        }.map(\.member)
     }
 
     /// Updates the links if the membership has changed since the last time.
@@ -30,7 +43,10 @@ extension Replica {
         let version = raft.contactsVersion
         let hasChanged = version != peers.linkedVersion
         peers.linkedVersion = version
-        if hasChanged { updateLinks() }
+        if hasChanged {
+            updateLinks()
+            enforceCredentials()
+        }
         // A commit changes no link, but it decides whether this node was removed.
         if operations.recordCommittedMembership(raft.membershipChangeInProgress == nil) || hasChanged { logRemoval() }
     }
@@ -64,5 +80,12 @@ extension Replica {
         log(.info, "joined", "joined cluster \(hello.cluster) through node \(hello.sender.node)")
         journal.setCluster(hello.cluster)
         closeEarlyClients()
+    }
+}
+
+extension ListedNode {
+    /// The node as a member whose data directory is not known.
+    fileprivate var member: Member {
+        Member(id: id, peerAddress: peerAddress, clientAddress: clientAddress, incarnation: .unknown)
     }
 }

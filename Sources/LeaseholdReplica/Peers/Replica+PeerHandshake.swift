@@ -10,6 +10,12 @@ extension Replica {
         _ body: RawSpan, _ session: Session, now: TimeReading
     ) throws(ByteDecodingError) {
         let hello = try PeerHello(decoding: body)
+        // First of all: nothing that the hello says may count if its sender is not who it claims to be.
+        if case .node(let verified) = session.principal.kind, verified != hello.sender.node {
+            return refuseConnection(
+                session.connection, .authentication,
+                "the certificate is that of node \(verified), and not of node \(hello.sender.node)")
+        }
         guard hello.protocols.newestCommonVersion(with: .current) != nil else {
             let reason = ProtocolRange.current.incompatibilityMessage(for: hello.protocols, protocolName: "peer")
             return refuseConnection(session.connection, .protocolUnsupported, reason)
@@ -116,6 +122,13 @@ extension Replica {
         return nil
     }
 
+    /// Whether there is a connection with a certain data directory of another node, in either direction.
+    private func isConnected(with other: NodeIdentity) -> Bool {
+        if sessions.isConnected(from: other) { return true }
+        guard let link = peers[other.node], link.openConnection != nil else { return false }
+        return link.incarnation == other.incarnation
+    }
+
     private mutating func logRefusal(
         _ refusal: (code: ConnectionErrorCode, message: String), of sender: NodeIdentity, now: TimeReading
     ) {
@@ -127,7 +140,7 @@ extension Replica {
         }
         // A node that was paused may read a handshake after a later one from the same directory. That says nothing
         // about the disk. If the disk was rolled back, the other node reports that when it stops.
-        if refusal.code == .diskRolledBack, sessions.isConnected(from: sender) { return }
+        if refusal.code == .diskRolledBack, isConnected(with: sender) { return }
         guard
             let suppressed = peers.sentRefusals.recordRefusal(of: sender.node, refusal.code, now: now.monotonic)
         else { return }

@@ -22,17 +22,30 @@ extension Replica {
                 return stopAsTooOld("entry \(index) \(error)")
             }
             if !turn.applyOutput.events.isEmpty { recordEvents(at: stamp) }
+            auditEntry(header)
+            if raft.isLeader, header.term == raft.term {
+                output.metrics.value.countEntry(header, turn.applyOutput, log: raft.log, now: now.wall)
+            }
+            switch turn.applyOutput.outcome {
+            case .rightsChanged: enforceRights()
+            case .bearerToken(.revoked): enforceCredentials()
+            default: break
+            }
             applied = AppliedPosition(index: index, logTime: header.logTime)
             output.counters.entriesApplied &+= 1
             // Every snapshot contains the bootstrap entry, and nodes that join later have it from the log.
             if index == LogIndex(1), header.kind == .membership {
-                bootstrap.payload = raft.payload(at: index).copiedBytes
+                bootstrap.payload = Self.payload(at: index, of: raft.log)
             }
             proposals.entryApplied(index, term: header.term)
             respondToCompletedProposals()
             logLevelChange()
         }
         raft.step(.applied(through: appliedIndex), now: now, into: &turn.raftEffects)
+    }
+
+    private static func payload(at index: LogIndex, of log: borrowing RaftLog) -> [UInt8] {
+        log.payload(at: index).copiedBytes
     }
 
     /// Applies an entry of the log to a state.

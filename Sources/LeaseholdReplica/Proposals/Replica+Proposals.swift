@@ -11,7 +11,8 @@ extension Replica {
     /// Validates a client command against the local state, then proposes it unchanged.
     ///
     /// The state machine validates it again when it is applied, because the state may have changed by then.
-    mutating func handleCommand(_ bytes: RawSpan, _ requester: Requester, now: TimeReading) {
+    /// - Parameter principal: The verified principal of the client. The command must act for it, and for no other.
+    mutating func handleCommand(_ bytes: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
         guard bytes.byteCount <= ReplicaLimits.commandBytes else {
             return refuseRequest(requester, with: Refusal(.malformed, message: "the command is too long"))
@@ -20,8 +21,23 @@ extension Replica {
         do throws(ByteDecodingError) {
             let view = try CommandView(bytes)
             kind = view.kind
+            guard isVerified(view, for: principal) else {
+                return refuseRequest(requester, with: foreignPrincipalRefusal(for: principal))
+            }
+            // The validation of a list of rules takes milliseconds, so nobody else may ask for it.
+            if kind == .changeRights, machine.settings.level >= Settings.rightsLevel,
+                let error = machine.authorizationError(for: view)
+            {
+                return refuseInvalidRequest(requester, with: error)
+            }
             if let error = view.validationError(under: machine.settings, knownLevel: configuration.knownLevel) {
                 return refuseInvalidRequest(requester, with: error)
+            }
+            if let error = machine.authorizationError(for: view) {
+                return denyRequest(.command, bytes, requester, with: error, now: now)
+            }
+            if kind == .changeRights, let refusal = blockRefusal(bytes) {
+                return refuseRequest(requester, with: refusal)
             }
             // Higher instances are reserved for the cluster's own commands.
             guard view.request.instance < .clusterTiming else {
@@ -39,10 +55,31 @@ extension Replica {
         #endif
         if let refusal = overloadRefusal(for: kind) { return refuseRequest(requester, with: refusal) }
         switch raft.propose(.command, payload: bytes, now: now) {
-        case .appended(let index, let term): proposals.add(requester, index: index, term: term)
+        case .appended(let index, let term):
+            #if PLANTED_BUGS
+            if planted(.auditedAtProposal) { auditProposal(bytes, at: index) }
+            #endif
+            proposals.add(requester, index: index, term: term)
         case .notLeader, .transferring: respondNotLeader(to: requester)
         case .tooManyUncommitted: refuseRequest(requester, with: logFullRefusal())
         }
+    }
+
+    private func isVerified(_ command: borrowing CommandView, for principal: RawSpan) -> Bool {
+        #if PLANTED_BUGS
+        if planted(.principalBelieved) { return true }
+        #endif
+        return command.acts(onlyFor: principal)
+    }
+
+    /// The refusal of a command that names another principal than that of its connection.
+    private func foreignPrincipalRefusal(for principal: RawSpan) -> Refusal {
+        let own = String(decoding: principal.copiedBytes, as: UTF8.self)
+        let message =
+            own.isEmpty
+            ? "the command names a principal, but this connection has no verified identity"
+            : "the command names another principal than \(own), the verified identity of this connection"
+        return Refusal(.denied, message: message)
     }
 
     /// Why a command is refused because of the load or the disk space, if so.

@@ -1,22 +1,34 @@
+internal import LeaseStateMachine
 internal import LeaseholdBase
+internal import LeaseholdWire
 internal import Raft
 
 /// What a read asks for.
 enum ReadQuery: Sendable {
     /// One lease, optionally with the last completion of its work.
     case get(name: [UInt8], after: ClaimID, wantsCompletion: Bool)
-    /// A page of leases.
-    case list(prefix: [UInt8], after: [UInt8], limit: Int)
+    /// A page of leases. With a reader, the page also has the principals of the holders, if it is an administrator.
+    case list(prefix: [UInt8], after: [UInt8], limit: Int, principalsFor: [UInt8]?)
     /// The status of a fencing token.
     case token(FencingToken, name: [UInt8])
-    /// The past holders of a lease.
-    case history(name: [UInt8])
+    /// The past holders of a lease, optionally with their principals.
+    case history(name: [UInt8], wantsPrincipals: Bool)
     /// The queue of a lease.
     case queue(name: [UInt8])
-    /// The replicated settings.
-    case settings
+    /// The replicated settings, and the quotas for names that this principal may read.
+    case settings(reader: [UInt8])
     /// The members of the cluster.
     case members
+    /// Who may do what.
+    case rights
+    /// Nothing. The request is denied once this node is known to be up to date.
+    indirect case denial(LeaseError)
+    /// The bearer tokens after this one.
+    case bearerTokens(after: BearerTokenID)
+    /// The last applied entry.
+    case readIndex
+    /// Whether the caller of a gateway may use the cluster.
+    indirect case caller(CallerIdentity)
 }
 
 /// Linearizable reads on their way to a response.
@@ -32,6 +44,8 @@ struct PendingReads: Sendable {
         var number: ReadNumber
         var requester: Requester
         var query: ReadQuery
+        /// The principal of a client whose request was forwarded. Nil: that of the connection.
+        var forwardedPrincipal: [UInt8]?
     }
 
     private struct PausedRead {

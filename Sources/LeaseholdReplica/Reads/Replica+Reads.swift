@@ -9,12 +9,12 @@ extension Replica {
     /// Handles a read. A linearizable read waits until a quorum confirms that this node still leads. A stale read is
     /// answered at once from the entries that are applied here.
     mutating func handleRead(
-        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, now: TimeReading
+        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
     ) {
         let query: ReadQuery
         let isStale: Bool
         do throws(ReadRequestError) {
-            (query, isStale) = try Self.decodeRead(operation, body)
+            (query, isStale) = try Self.decodeRead(operation, body, as: principal)
         } catch {
             switch error {
             case .invalidName: return refuseInvalidRequest(requester, with: .nameInvalid)
@@ -31,21 +31,31 @@ extension Replica {
             }
             return respondToRead(query, from: requester, staleness: staleness(at: now))
         }
+        #if PLANTED_BUGS
+        if raft.isLeader, planted(.oldLeaderServesReads) || planted(.tokenCheckedAlone) && operation == .token {
+            return respondToRead(query, from: requester, staleness: .zero)
+        }
+        #endif
+        addRead(query, from: requester, as: principal, now: now)
+    }
+
+    /// Adds a read that is answered once a quorum has confirmed that this node still leads.
+    mutating func addRead(
+        _ query: ReadQuery, from requester: Requester, as principal: RawSpan = RawSpan(), now: TimeReading
+    ) {
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
         guard reads.count < ReplicaLimits.pendingReads else {
             let refusal = Refusal(.overloaded, retryAfter: retryDelay, message: "too many reads are waiting")
             return refuseRequest(requester, with: refusal)
         }
-        #if PLANTED_BUGS
-        if planted(.oldLeaderServesReads) || planted(.tokenCheckedAlone) && operation == .token {
-            return respondToRead(query, from: requester, staleness: .zero)
-        }
-        #endif
         guard let number = raft.requestRead(now: now) else {
             output.hit(.readNotReady)
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(5)))
         }
-        reads.add(PendingReads.Read(number: number, requester: requester, query: query))
+        reads.add(
+            PendingReads.Read(
+                number: number, requester: requester, query: query,
+                forwardedPrincipal: isForwarded(requester) ? principal.copiedBytes : nil))
     }
 
     private enum ReadRequestError: Error {
@@ -53,7 +63,7 @@ extension Replica {
     }
 
     private static func decodeRead(
-        _ operation: RequestOperation, _ body: RawSpan
+        _ operation: RequestOperation, _ body: RawSpan, as principal: RawSpan
     ) throws(ReadRequestError) -> (query: ReadQuery, isStale: Bool) {
         func checked(_ name: RawSpan) throws(ReadRequestError) -> [UInt8] {
             guard CommandView.validationError(forName: name) == nil else { throw .invalidName }
@@ -67,19 +77,27 @@ extension Replica {
         case .list:
             guard let request = try? ListRequest(decoding: body) else { throw .malformed }
             let prefix = request.prefix.byteCount > 0 ? try checked(request.prefix) : []
-            return (
-                .list(prefix: prefix, after: request.after.copiedBytes, limit: request.limit), request.stale
-            )
+            let query = ReadQuery.list(
+                prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
+                principalsFor: request.wantsPrincipals ? principal.copiedBytes : nil)
+            return (query, request.stale)
         case .token:
             guard let request = try? TokenRequest(decoding: body) else { throw .malformed }
             return (.token(request.token, name: try checked(request.name)), false)
         case .history, .queue:
             guard let request = try? HistoryRequest(decoding: body) else { throw .malformed }
             let name = try checked(request.name)
-            return (operation == .queue ? .queue(name: name) : .history(name: name), false)
-        case .settings: return (.settings, false)
+            if operation == .queue { return (.queue(name: name), false) }
+            return (.history(name: name, wantsPrincipals: request.wantsPrincipals), false)
+        case .settings: return (.settings(reader: principal.copiedBytes), false)
         case .members: return (.members, false)
-        case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch: throw .malformed
+        case .rights: return (.rights, false)
+        case .bearerTokens:
+            guard let after = try? BearerTokensRequest.decode(body) else { throw .malformed }
+            return (.bearerTokens(after: after), false)
+        case .readIndex: return (.readIndex, false)
+        case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch, .checkCaller:
+            throw .malformed
         }
     }
 
@@ -93,6 +111,12 @@ extension Replica {
     mutating func respondToConfirmedReads() {
         while reads.hasRoomThisTurn, let read = reads.nextConfirmed() {
             guard let session = sessions[read.requester.connection] else { continue }
+            // The right may have been removed since the request arrived.
+            let principal = read.forwardedPrincipal ?? session.principal.bytes
+            if let error = unsafe authorizationError(for: principal.span.bytes, read.query) {
+                refuseInvalidRequest(read.requester, with: error)
+                continue
+            }
             guard session.hasBackpressure else {
                 respondToRead(read.query, from: read.requester, staleness: .zero)
                 continue
@@ -128,6 +152,7 @@ extension Replica {
         let frame: Int
         switch query {
         case .members: return respondMembers(to: requester)
+        case .denial(let error): return respondToDeniedRequest(requester, with: error)
         case .get(let name, let after, let wantsCompletion):
             chargeRead(ofLeaseNamed: name)
             frame = responseHeader(for: requester, .lease).begin(in: &output.bytes)
@@ -136,13 +161,16 @@ extension Replica {
             if wantsCompletion, let completion = unsafe machine.completion(ofLeaseNamed: name.span.bytes) {
                 completion.encode(into: &output.bytes)
             }
-        case .list(let prefix, let after, let limit):
+        case .list(let prefix, let after, let limit, let reader):
             frame = responseHeader(for: requester, .page).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
+            let includesPrincipals =
+                reader.map { unsafe machine.rights.allows($0.span.bytes, .administer, RawSpan()) } ?? false
+            let maxBytes = includesPrincipals ? 256 << 10 : 512 << 10
             unsafe machine.encodeList(
                 prefix: prefix.span.bytes, after: after.span.bytes, limit: limit,
-                maxBytes: isForwarded(requester) ? ReplicaLimits.forwardedPageBytes : 512 << 10,
-                into: &output.bytes)
+                maxBytes: isForwarded(requester) ? ReplicaLimits.forwardedPageBytes : maxBytes,
+                includesPrincipals: includesPrincipals, into: &output.bytes)
         case .token(let token, let name):
             chargeRead(ofLeaseNamed: name)
             frame = responseHeader(for: requester, .token).begin(in: &output.bytes)
@@ -151,18 +179,36 @@ extension Replica {
             let elapsed = raft.leaderLogTime.map { clock in clock - machine.logTime } ?? .zero
             unsafe machine.validity(of: token, ofLeaseNamed: name.span.bytes).advanced(by: elapsed)
                 .encode(into: &output.bytes)
-        case .history(let name):
+        case .history(let name, let wantsPrincipals):
             frame = responseHeader(for: requester, .history).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
-            unsafe machine.encodeHistory(ofLeaseNamed: name.span.bytes, into: &output.bytes)
+            unsafe machine.encodeHistory(
+                ofLeaseNamed: name.span.bytes, withPrincipals: wantsPrincipals, into: &output.bytes)
         case .queue(let name):
             chargeRead(ofLeaseNamed: name)
             frame = responseHeader(for: requester, .queue).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             unsafe machine.queue(ofLeaseNamed: name.span.bytes).encode(into: &output.bytes)
-        case .settings:
+        case .settings(let reader):
             frame = responseHeader(for: requester, .settings).begin(in: &output.bytes)
-            SettingsResponse.encode(machine.settings, quotas: machine.quotas, into: &output.bytes)
+            let quotas = machine.quotas.filter { use in
+                unsafe machine.rights.allows(reader.span.bytes, .read, Array(use.quota.prefix.utf8).span.bytes)
+            }
+            SettingsResponse.encode(machine.settings, quotas: quotas, into: &output.bytes)
+        case .rights:
+            frame = responseHeader(for: requester, .rights).begin(in: &output.bytes)
+            machine.rights.encode(into: &output.bytes)
+        case .bearerTokens(let id):
+            frame = responseHeader(for: requester, .bearerTokens).begin(in: &output.bytes)
+            metadata.encode(into: &output.bytes)
+            let page = machine.bearerTokens.page(after: id, maxBytes: ReplicaLimits.forwardedPageBytes)
+            page.encode(into: &output.bytes)
+        case .caller(let caller):
+            frame = responseHeader(for: requester, .callerStatus).begin(in: &output.bytes)
+            output.bytes.append(status(of: caller).rawValue)
+        case .readIndex:
+            frame = responseHeader(for: requester, .readIndex).begin(in: &output.bytes)
+            metadata.encode(into: &output.bytes)
         }
         FrameWriter.finish(at: frame, in: &output.bytes)
         output.send(from: start, to: requester.connection)

@@ -87,9 +87,11 @@ struct IncomingSnapshotState: Sendable {
     /// A snapshot whose bytes are intact, but contain no valid state. It is not accepted again.
     private(set) var unloadable: SnapshotID?
     /// A complete state that consensus has not installed or refused yet.
-    private(set) var received: ReceivedState?
+    private var received: Boxed<ReceivedState>?
     private var lastPieceAt = MonotonicTime.zero
 
+    /// Whether there is a complete state that consensus has not installed or refused yet.
+    var hasReceived: Bool { received != nil }
     /// Whether a snapshot is being loaded.
     var isLoading: Bool { loading != nil }
     /// How many bytes of the current snapshot were loaded.
@@ -122,8 +124,7 @@ struct IncomingSnapshotState: Sendable {
     /// Discards the snapshot that is being loaded.
     mutating func abandon() { loading = nil }
 
-    /// Finishes loading a snapshot that is complete and durable. Its state is in ``received`` until it is installed or
-    /// discarded.
+    /// Finishes loading a snapshot that is complete and durable. Its state is kept until ``takeReceived()``.
     /// - Returns: The metadata for consensus.
     mutating func finish(
         _ incoming: consuming IncomingSnapshot
@@ -131,7 +132,7 @@ struct IncomingSnapshotState: Sendable {
         let id = incoming.id
         do throws(IncomingSnapshot.LoadError) {
             let (state, metadata) = try incoming.finish()
-            received = state
+            received = Boxed(state)
             return metadata
         } catch {
             unloadable = id
@@ -143,7 +144,7 @@ struct IncomingSnapshotState: Sendable {
     mutating func takeLoading() -> IncomingSnapshot? { loading.take() }
 
     /// Removes the complete state, to install or discard it.
-    mutating func takeReceived() -> ReceivedState? { received.take() }
+    mutating func takeReceived() -> ReceivedState? { received.take()?.value }
 }
 
 extension SnapshotMetadata {

@@ -18,7 +18,9 @@ extension Replica {
         switch received.content {
         case .piece(let offset, let bytes):
             // Only from the current leader, the only node that receives the result.
-            guard raft.leader == sender.node, sender.node != configuration.id else { return }
+            guard raft.leader == sender.node, sender.node != configuration.id, !raft.isRemoved(sender.node) else {
+                return
+            }
             let (id, content) = (received.reference.id, body.extracting(bytes))
             let reply = receivePiece(content, at: offset, of: id, from: sender.node, now: now)
             sendSnapshotReply(reply, to: received.reference, for: sender.node)
@@ -144,7 +146,7 @@ extension Replica {
         } catch {
             handleLoadError(error, of: snapshot.id)
         }
-        guard snapshots.incoming.received != nil || raft.commitIndex < snapshot.id.lastIndex else { return }
+        guard snapshots.incoming.hasReceived || raft.commitIndex < snapshot.id.lastIndex else { return }
         output.hit(.snapshotDiscarded)
         _ = snapshots.incoming.takeReceived()
         journal.discardReceivedSnapshot(into: &output.diskEffects)
@@ -164,6 +166,9 @@ extension Replica {
         machine = state.machine
         applied = AppliedPosition(index: metadata.index, logTime: metadata.logTime)
         watches.reset(after: metadata.index)
+        audit?.recordSnapshot(at: metadata.index, metadata.membership)
+        enforceRights()
+        enforceCredentials()
         if !state.bootstrapEntry.isEmpty { bootstrap.payload = state.bootstrapEntry }
         output.hit(.snapshotInstalled)
         output.counters.snapshotsInstalled &+= 1

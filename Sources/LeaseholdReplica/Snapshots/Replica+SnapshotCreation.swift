@@ -23,7 +23,7 @@ extension Replica {
         switch snapshots.creation.stage {
         case .idle:
             if journal.receivingSnapshot != nil { return snapshots.incoming.deadline }
-            guard journal.bytesSinceSnapshot >= configuration.snapshots.logBytesMinimum,
+            guard journal.bytesSinceSnapshot >= configuration.snapshots.minLogBytes,
                 !journal.isBusyWithSnapshot, !snapshots.isSending(now: turn.endedAt)
             else { return .never }
             return max(
@@ -45,27 +45,30 @@ extension Replica {
     // MARK: Writing
 
     private mutating func beginSnapshotIfDue(now: TimeReading) {
-        guard now.monotonic >= snapshots.creation.nextStart else { return }
-        let current = journal.snapshot
-        let situation = SnapshotPolicy.Situation(
-            logBytes: journal.bytesSinceSnapshot, snapshotBytes: current?.id.byteCount ?? 0,
-            age: now.monotonic - snapshots.creation.startedAt,
-            isBusy: journal.isBusyWithSnapshot || appliedIndex <= (current?.id.lastIndex ?? .zero),
-            isSending: snapshots.isSending(now: now.monotonic), isDiskLow: journal.isDiskLow,
-            isRequested: snapshots.creation.isRequested(
-                after: journal.readableSnapshot?.id.lastIndex, now: now.monotonic))
-        let isDue =
-            configuration.snapshots.isDue(situation)
-            || isSnapshotDamaged && !situation.isBusy && situation.logBytes > 0
-        guard isDue, let metadata = raft.snapshotMetadata(at: appliedIndex, logTime: appliedLogTime) else { return }
+        guard now.monotonic >= snapshots.creation.nextStart, isSnapshotDue(now: now.monotonic),
+            let metadata = raft.snapshotMetadata(at: appliedIndex, logTime: appliedLogTime)
+        else { return }
         machine.beginSnapshot()
+        audit?.markPosition()
         let header = SnapshotHeader(
             cluster: cluster, lastIndex: metadata.index, lastTerm: metadata.term, logTime: metadata.logTime,
             wallTime: machine.snapshotInProgress?.wallTime ?? .zero, membershipIndex: metadata.membershipIndex,
-            membership: metadata.membership.encoded(), birth: bootstrap.payload ?? [])
-        snapshots.creation.recordStart(afterSnapshotOf: current?.id.byteCount ?? 0, now: now.monotonic)
+            membership: metadata.membership.encoded(), bootstrapEntry: bootstrap.payload ?? [])
+        snapshots.creation.recordStart(afterSnapshotOf: journal.snapshot?.id.byteCount ?? 0, now: now.monotonic)
         snapshots.creation.stage = .waiting(header)
         beginWriting(header, now: now)
+    }
+
+    private func isSnapshotDue(now: MonotonicTime) -> Bool {
+        let current = journal.snapshot?.id
+        let situation = SnapshotPolicy.Situation(
+            logBytes: journal.bytesSinceSnapshot, snapshotBytes: current?.byteCount ?? 0,
+            age: now - snapshots.creation.startedAt,
+            isBusy: journal.isBusyWithSnapshot || appliedIndex <= (current?.lastIndex ?? .zero),
+            isSending: snapshots.isSending(now: now), isDiskLow: journal.isDiskLow,
+            isRequested: snapshots.creation.isRequested(after: journal.readableSnapshot?.id.lastIndex, now: now))
+        return configuration.snapshots.isDue(situation)
+            || isSnapshotDamaged && !situation.isBusy && situation.logBytes > 0
     }
 
     /// Begins to write the captured state, once its last entry is durable here. A leader may apply entries before that,
@@ -107,7 +110,10 @@ extension Replica {
     // MARK: Results
 
     /// Whether the current snapshot was found damaged.
-    var isSnapshotDamaged: Bool { journal.snapshot.map { $0.id == snapshots.creation.damagedSnapshot } ?? false }
+    var isSnapshotDamaged: Bool {
+        guard let current = journal.snapshot?.id else { return false }
+        return current == snapshots.creation.damagedSnapshot
+    }
 
     /// Handles that the journal could not write a snapshot.
     mutating func handleSnapshotFailure(_ failure: JournalFailure, now: TimeReading) {

@@ -27,7 +27,7 @@ struct SnapshotTransfers: Sendable {
     func violations(isLeader: Bool) -> [String] {
         var found: [String] = []
         if !isLeader, !outgoing.isEmpty { found.append("a node that does not lead sends snapshots") }
-        if incoming.received != nil { found.append("a received state outlives its turn") }
+        if incoming.hasReceived { found.append("a received state outlives its turn") }
         if downloads.count > SnapshotDownloads.maxQueuedPieces + 1 {
             found.append("\(downloads.count) pieces wait for clients")
         }

@@ -12,7 +12,7 @@ struct ExistingCluster: Sendable {
 /// How this node becomes part of a cluster: it bootstraps a new one with the listed nodes, or joins an existing one.
 struct BootstrapState: Sendable {
     /// The bootstrap in progress. `nil` once the node takes part in consensus.
-    var process: Bootstrap?
+    var process: Boxed<Bootstrap>?
     /// Whether an empty data directory waits until an existing cluster adds it.
     private(set) var isJoining: Bool
     /// The payload of the cluster's first entry, for a listed node that missed the bootstrap.
@@ -26,7 +26,7 @@ struct BootstrapState: Sendable {
     private var nextLog: MonotonicTime?
 
     init(process: Bootstrap?, isJoining: Bool, payload: [UInt8]?) {
-        self.process = process
+        self.process = process.map { Boxed($0) }
         self.isJoining = isJoining
         self.payload = payload
     }

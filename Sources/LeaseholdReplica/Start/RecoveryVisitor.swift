@@ -15,6 +15,8 @@ struct RecoveryVisitor: JournalVisitor {
     private(set) var bootstrapPayload: [UInt8]?
     /// The events of the applied entries.
     private(set) var eventLog: EventLog
+    /// The audit lines of the applied entries that the node has not written yet. Nil if it writes none.
+    private(set) var audit: AuditLog?
     /// Why the journal is not that of a correct node. Set for records that cannot report a failure themselves.
     private(set) var failure: String?
     private var output = ApplyOutput()
@@ -26,7 +28,11 @@ struct RecoveryVisitor: JournalVisitor {
     private let hashSeed: UInt64
     private let knownLevel: UInt64
 
-    init(recovery: RaftRecovery, hashSeed: UInt64, knownLevel: UInt64, eventLogBytes: Int = 0) {
+    init(
+        recovery: RaftRecovery, hashSeed: UInt64, knownLevel: UInt64, eventLogBytes: Int = 0,
+        auditPosition: AuditPosition? = nil
+    ) {
+        audit = auditPosition.map { AuditLog(after: $0) }
         self.recovery = recovery
         self.hashSeed = hashSeed
         self.knownLevel = knownLevel
@@ -62,6 +68,7 @@ struct RecoveryVisitor: JournalVisitor {
         attempt { visitor throws(RecoveryError) in try visitor.recovery.startLog(with: metadata) }
         applied = AppliedPosition(index: metadata.index, logTime: metadata.logTime)
         eventLog.reset(after: metadata.index)
+        audit?.recordSnapshot(at: metadata.index, metadata.membership)
         if !durable.header.bootstrapEntry.isEmpty { bootstrapPayload = durable.header.bootstrapEntry }
         return failure == nil
     }
@@ -105,6 +112,7 @@ struct RecoveryVisitor: JournalVisitor {
                 return
             }
             eventLog.append(output, at: stamp)
+            audit?.recordEntry(header, of: recovery.log, output)
             applied = AppliedPosition(index: next, logTime: header.logTime)
             recovery.markApplied(through: next)
         }

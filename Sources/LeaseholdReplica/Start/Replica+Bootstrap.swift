@@ -62,7 +62,7 @@ extension Replica {
 
     private mutating func stepBootstrap(_ event: BootstrapEvent, now: TimeReading) {
         var effects: [BootstrapEffect] = []
-        bootstrap.process?.step(event, now: now, into: &effects)
+        bootstrap.process?.value.step(event, now: now, into: &effects)
         for effect in effects {
             switch effect {
             case .send(let node, let message): sendBootstrapMessage(message, to: node)
@@ -131,7 +131,9 @@ extension Replica {
 
     /// Logs which listed nodes the bootstrap waits for: some time after the start, and then at intervals.
     private mutating func logMissingNodes(now: MonotonicTime) {
-        guard let process = bootstrap.process, stopState == .running, bootstrap.shouldLog(now: now) else { return }
+        guard let process = bootstrap.process?.value, stopState == .running, bootstrap.shouldLog(now: now) else {
+            return
+        }
         if let existing = bootstrap.existingCluster { return logExistingCluster(existing) }
         let missing = process.missingNodes.compactMap { id in configuration.listed.first { $0.id == id } }
         guard !missing.isEmpty else { return }

@@ -25,13 +25,14 @@ extension Replica {
         var random = RandomSource(seed: seed)
         if try JournalDirectory.identity(on: &disk) == nil {
             let incarnation = Incarnation(max(1, random.next()))
-            try JournalDirectory.make(
+            try JournalDirectory.initialize(
                 on: &disk, identity: DirectoryIdentity(node: configuration.id, incarnation: incarnation),
                 configuration: configuration.journalConfiguration, seed: random.next())
         }
         var visitor = RecoveryVisitor(
             recovery: RaftRecovery(logMemoryBytes: configuration.logMemoryBytes), hashSeed: random.next(),
-            knownLevel: configuration.knownLevel, eventLogBytes: configuration.eventLogBytes)
+            knownLevel: configuration.knownLevel, eventLogBytes: configuration.eventLogBytes,
+            auditPosition: configuration.auditPosition)
         let seed = random.next()
         let journal: Journal
         do throws(JournalError) {
@@ -127,6 +128,8 @@ extension Replica {
             electionTimeout: configuration.electionTimeout, level: recovered.machine.settings.level,
             startedAt: now.monotonic)
         turn = TurnState(endedAt: now.monotonic)
+        audit = recovered.audit
+        audit?.finishRecovery(applied: applied.index, lastIndex: raft.log.lastIndex)
         updateLinks()
     }
 }

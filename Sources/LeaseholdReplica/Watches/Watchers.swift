@@ -124,6 +124,10 @@ struct Watchers: Sendable {
     /// The number of watches.
     var count: Int { watches.count }
 
+    /// The number of watches that are behind.
+    /// - Complexity: O(watches).
+    var behindCount: Int { topics.reduce(0) { $0 + $1.watches.count { watches[$0].isBehind } } }
+
     /// The watches of a connection, if it has ever had any.
     subscript(connection: ConnectionID) -> Listener? {
         guard connection.slot < listeners.count, let listener = listeners[connection.slot],
@@ -176,6 +180,22 @@ struct Watchers: Sendable {
             return
         }
         remove(slot)
+    }
+
+    /// Removes the watches for which `error` returns one, and returns them with it.
+    /// - Complexity: O(watches).
+    mutating func removeAll(where error: (ConnectionID, RawSpan) -> LeaseError?) -> [(Requester, LeaseError)] {
+        var removed: [(Requester, LeaseError)] = []
+        for listener in listeners {
+            for slot in listener?.watches ?? [] {
+                let watch = watches[slot]
+                let name = topics[Int(watch.topic)].text
+                guard let error = unsafe error(watch.connection, name.span.bytes) else { continue }
+                removed.append((Requester(connection: watch.connection, correlation: watch.correlation), error))
+                remove(slot)
+            }
+        }
+        return removed
     }
 
     /// Removes the watches of a connection that has ended.

@@ -4,6 +4,8 @@ internal import LeaseholdSystem
 final class SharedFile: Sendable {
     let file: File
 
+    init(_ path: String, _ mode: File.Mode) throws(SystemError) { file = try File(path, mode) }
+
     init(_ name: String, in directory: Directory, _ mode: File.Mode) throws(SystemError) {
         file = try File(name, in: directory, mode)
     }

@@ -16,30 +16,9 @@ package struct EventLogWriter: Sendable {
 
     /// Formats a wall-clock time in nanoseconds as RFC 3339, in UTC with milliseconds.
     static func timestamp(_ nanoseconds: UInt64) -> String {
-        let days = nanoseconds / 86_400_000_000_000
-        let inDay = nanoseconds % 86_400_000_000_000
-        let (year, month, day) = civilDate(days)
-        let second = inDay / 1_000_000_000
-        let date = "\(year)-\(twoDigits(month))-\(twoDigits(day))"
-        let time = "\(twoDigits(second / 3_600)):\(twoDigits(second / 60 % 60)):\(twoDigits(second % 60))"
-        return "\(date)T\(time).\(padded(inDay / 1_000_000 % 1_000, to: 3))Z"
+        let date = calendarTime(WallTime(nanoseconds), separator: "T")
+        return "\(date).\(padded(nanoseconds / 1_000_000 % 1_000, to: 3))Z"
     }
-
-    /// Returns the date for a number of days since 1970-01-01 (Howard Hinnant, "chrono-compatible low-level date
-    /// algorithms").
-    private static func civilDate(_ days: UInt64) -> (year: UInt64, month: UInt64, day: UInt64) {
-        let shifted = days + 719_468
-        let era = shifted / 146_097
-        let ofEra = shifted % 146_097
-        let yearOfEra = (ofEra - ofEra / 1_460 + ofEra / 36_524 - ofEra / 146_096) / 365
-        let ofYear = ofEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let monthFromMarch = (5 * ofYear + 2) / 153
-        let day = ofYear - (153 * monthFromMarch + 2) / 5 + 1
-        let month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
-        return (yearOfEra + era * 400 + (month <= 2 ? 1 : 0), month, day)
-    }
-
-    private static func twoDigits(_ number: UInt64) -> String { padded(number, to: 2) }
 
     private static func padded(_ number: UInt64, to width: Int) -> String {
         let digits = String(number)

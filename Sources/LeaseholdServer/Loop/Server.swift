@@ -19,9 +19,28 @@ public struct Server: ~Copyable {
     let knownPeers: KnownPeers?
     /// Nodes for which no connection attempt could be started.
     var failedDials: [NodeID] = []
+    /// The node's certificate. Nil without TLS.
+    var credentials: NodeCredentials?
+    let acceptsPlaintext: Bool
+    var nextCertificateCheck = MonotonicTime.zero
+    /// The last problem with changed files, and whether it was logged.
+    var certificateProblem: TLSError?
+    var isCertificateProblemLogged = false
+    /// The smallest number of days before the expiration for which a warning was logged.
+    var loggedExpiration: Int?
+    /// Bearer tokens of new clients, which are hashed after all effects were performed.
+    var bearerTokens: [(connection: ConnectionID, secret: [UInt8])] = []
+    /// When the next refused connection can be logged, and how many were not.
+    var nextRefusalLog = MonotonicTime.zero
+    var suppressedRefusals = 0
+    /// The file of the audit log, if there is one.
+    let audit: AuditFile?
+    private let metricsReceiver: (@Sendable (MetricsPage) -> Void)?
+    /// When the metrics are published next.
+    private var nextMetrics = MonotonicTime.zero
     var stopReason: StopReason?
     var stopRequestCount = 0
-    let signalPolicy = SignalPolicy(hasTerminal: ControllingTerminal() != nil)
+    let signalPolicy: SignalPolicy
     let log = EventLogWriter()
 
     /// Tags of the event sources.
@@ -37,25 +56,35 @@ public struct Server: ~Copyable {
     static let maxConnections = ReplicaLimits.clientConnections + 256
     /// The output limit for a connection to a peer, in bytes: a full replication window.
     static let maxPeerOutputBytes = 32 << 20
+    static var peerLimits: ConnectionLimits { ConnectionLimits(maxOutputBytes: maxPeerOutputBytes) }
 
     /// Runs a node. Returns after it was asked to stop.
     public static func run(_ configuration: ServerConfiguration) throws(ServerError) {
         var server = try open(configuration)
+        configuration.whenServing?()
         try server.runLoop()
     }
 
     private init(
         _ loop: consuming ConnectionLoop, _ replica: consuming Replica, _ disk: consuming DiskDriver,
-        _ signals: consuming SignalQueue, _ knownPeers: KnownPeers?
+        _ signals: consuming SignalQueue, _ credentials: NodeCredentials?, _ audit: AuditFile?,
+        _ configuration: ServerConfiguration
     ) {
         self.loop = loop
         self.replica = replica
         self.disk = disk
         self.signals = signals
-        self.knownPeers = knownPeers
+        self.credentials = credentials
+        self.audit = audit
+        acceptsPlaintext = configuration.acceptsPlaintext
+        knownPeers = configuration.knownPeers
+        metricsReceiver = configuration.publishMetrics
+        signalPolicy = SignalPolicy(
+            hasTerminal: ControllingTerminal() != nil, canReload: credentials != nil || audit != nil)
     }
 
     private static func open(_ configuration: ServerConfiguration) throws(ServerError) -> Server {
+        let credentials = try credentials(configuration)
         let lock = try lock(configuration.directory)
         // Open the ports before reading the journal, so that a conflict is reported at once.
         let clientListener = try listener(at: configuration.clientEndpoint)
@@ -65,26 +94,40 @@ public struct Server: ~Copyable {
         do throws(SystemError) { signals = try SignalQueue(SignalPolicy.handled) } catch {
             throw .ioError("\(error)")
         }
-        let replica = try recover(configuration, lock.directory)
+        // Reserve descriptors for the journal. Without them, the node would have to exit.
+        let maxClients = ReplicaLimits.clientConnections(
+            descriptors: CurrentProcess.raiseDescriptorLimit() - configuration.reservedDescriptors)
+        var configuration = configuration
+        configuration.replica.maxClientConnections = min(maxClients, ReplicaLimits.clientConnections)
+        let audit = try auditFile(configuration.auditFile)
+        let replica = try recover(configuration, lock.directory, audit?.position)
         let isDirectoryLocked = lock.isDirectoryLocked
         do throws(SystemError) {
             let disk = try DiskDriver(lock, electionTimeout: configuration.replica.electionTimeout)
             var loop = try ConnectionLoop(maxConnections: maxConnections)
-            // Reserve descriptors for the journal. Without them, the node would have to exit.
-            let maxClients = ReplicaLimits.clientConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
-            try loop.listen(clientListener, tag: Tag.clients, maxConnections: maxClients)
+            let acceptsPlaintext = configuration.acceptsPlaintext
             try loop.listen(
-                peerListener, tag: Tag.peers, limits: ConnectionLimits(maxOutputBytes: maxPeerOutputBytes),
-                maxConnections: ReplicaLimits.peerConnections)
+                clientListener, tag: Tag.clients, maxConnections: maxClients,
+                security: security(of: Tag.clients, credentials, acceptsPlaintext: acceptsPlaintext))
+            try loop.listen(
+                peerListener, tag: Tag.peers, limits: peerLimits, maxConnections: ReplicaLimits.peerConnections,
+                security: security(of: Tag.peers, credentials, acceptsPlaintext: acceptsPlaintext))
             try loop.watch(disk.wakeUp, tag: Tag.disk)
             try loop.watch(signals, tag: Tag.signals)
             if let knownPeers = configuration.knownPeers { try loop.watch(knownPeers.wakeUp, tag: Tag.knownPeers) }
-            let server = Server(loop, replica, disk, signals, configuration.knownPeers)
+            var server = Server(loop, replica, disk, signals, credentials, audit, configuration)
+            server.reportProtection(isUnprotected: configuration.isUnprotected)
+            if credentials != nil { CurrentProcess.disableCoreFiles() }
+            if let credentials, !credentials.isKeyPrivate {
+                let path = configuration.certificateFolder ?? ""
+                server.log.write(
+                    LogLine(.warning, "key_readable", "other users can read the key in \(path): use chmod 600"))
+            }
             server.log.write(
                 LogLine(
                     .info, "serving",
                     "node \(configuration.replica.id) clients \(configuration.clientEndpoint) peers "
-                        + "\(configuration.peerEndpoint) data \(configuration.directory)"))
+                        + "\(configuration.peerEndpoint) data \(configuration.directory)\(tlsNote(credentials))"))
             if maxClients < ReplicaLimits.clientConnections {
                 let message = "at most \(maxClients) clients can connect, because the limit for open files is too low"
                 server.log.write(LogLine(.warning, "few_descriptors", message))
@@ -99,11 +142,24 @@ public struct Server: ~Copyable {
         } catch { throw .ioError("\(error)") }
     }
 
+    private static func credentials(_ configuration: ServerConfiguration) throws(ServerError) -> NodeCredentials? {
+        guard let folder = configuration.certificateFolder else { return nil }
+        do throws(TLSError) {
+            return try NodeCredentials(folder, node: configuration.replica.id, now: SystemClocks.wall)
+        } catch { throw .tls(error) }
+    }
+
+    private static func tlsNote(_ credentials: NodeCredentials?) -> String {
+        guard let credentials, let version = try? TLSLibrary.load() else { return "" }
+        return " tls until \(calendarTime(credentials.certificate.validUntil, separator: "T"))Z with \(version)"
+    }
+
     private static func recover(
-        _ configuration: ServerConfiguration, _ locked: Directory
+        _ configuration: ServerConfiguration, _ locked: Directory, _ auditPosition: AuditPosition?
     ) throws(ServerError) -> Replica {
         var directory = DataDirectory(locked)
         var replica = configuration.replica
+        replica.auditPosition = auditPosition
         // Use the size of the volume, not its free space: a disk that is full now may have space again in a minute.
         if let bytes = try? FileSystem.size(ofVolumeAt: locked.path) { replica.fitDisk(bytes: bytes) }
         let inUse: String
@@ -164,18 +220,30 @@ public struct Server: ~Copyable {
         replica.endTurn(now: SystemClocks.now)
         performEffects()
         while stopReason == nil {
-            do throws(SystemError) { try loop.wait(until: replica.deadline, into: &events) } catch {
+            do throws(SystemError) { try loop.wait(until: min(replica.deadline, nextMetrics), into: &events) } catch {
                 throw .ioError("\(error)")
             }
             // Read the clock after receiving the data, so that no timestamp is older than its event.
             let now = SystemClocks.now
             for event in events { handleLoopEvent(event, now) }
+            if now.monotonic >= nextCertificateCheck { checkCertificates(now) }
             deliverDiskCompletions(now)
             replica.endTurn(now: now)
             performEffects()
+            if now.monotonic >= nextMetrics { publishMetrics(now) }
         }
         loop.flush()
         try throwStopReason()
+    }
+
+    /// The node publishes its metrics at its own pace, so that requests for them cannot delay it.
+    private mutating func publishMetrics(_ now: TimeReading) {
+        nextMetrics = metricsReceiver == nil ? .never : now.monotonic + .seconds(1)
+        guard let metricsReceiver else { return }
+        var page = MetricsPage()
+        replica.writeMetrics(to: &page, now: now.wall)
+        disk.writeMetrics(to: &page)
+        metricsReceiver(page)
     }
 
     /// Throws an error if the node has not stopped on request.

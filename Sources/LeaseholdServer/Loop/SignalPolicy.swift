@@ -5,7 +5,7 @@ package import LeaseholdSystem
 /// | Signal | Response |
 /// |---|---|
 /// | TERM, INT | stops: transfers leadership, closes the journal, exits with 0; a second one exits at once |
-/// | HUP | stops if the node has a terminal, which is closing; otherwise ignored, because nothing can be reloaded |
+/// | HUP | stops if the node has a terminal, which is closing; otherwise loads changed certificates and reopens the audit file |
 /// | USR1, USR2 | ignored: log rotation tools send them to every service |
 /// | QUIT, ABRT | the kernel ends the process at once, with a core dump |
 package struct SignalPolicy: Hashable, Sendable {
@@ -13,16 +13,24 @@ package struct SignalPolicy: Hashable, Sendable {
     package enum Response: Hashable, Sendable {
         /// Stop gracefully.
         case stop
+        /// Load changed certificates, and open the audit file again.
+        case reload
         /// Ignore the signal and log the reason.
         case ignore(String)
     }
 
     private let hasTerminal: Bool
+    private let canReload: Bool
 
     /// Creates a policy.
     ///
-    /// - Parameter hasTerminal: Whether the process was started from a terminal that can close.
-    package init(hasTerminal: Bool) { self.hasTerminal = hasTerminal }
+    /// - Parameters:
+    ///   - hasTerminal: Whether the process was started from a terminal that can close.
+    ///   - canReload: Whether the node has certificates or an audit file.
+    package init(hasTerminal: Bool, canReload: Bool = false) {
+        self.hasTerminal = hasTerminal
+        self.canReload = canReload
+    }
 
     /// The signals that a node handles. If HUP is ignored, as with `nohup`, it stays ignored. INT is always handled,
     /// because shell scripts start background processes with INT ignored, and those nodes must be stoppable too.
@@ -33,7 +41,9 @@ package struct SignalPolicy: Hashable, Sendable {
     /// Returns the response to a signal.
     package func response(to signal: Signal) -> Response {
         switch signal {
-        case .hangUp where !hasTerminal: .ignore("SIGHUP asks for a reload, but a node has no configuration to reload")
+        case .hangUp where !hasTerminal && canReload: .reload
+        case .hangUp where !hasTerminal:
+            .ignore("SIGHUP asks for a reload, but this node has neither certificates nor an audit file")
         case .user1: .ignore("SIGUSR1 has no meaning for a node")
         case .user2: .ignore("SIGUSR2 has no meaning for a node")
         default: .stop

@@ -9,6 +9,8 @@ struct Connection: ~Copyable {
         case resolving
         /// The connection is being established.
         case connecting
+        /// The protocol is being recognized, or the TLS handshake is not complete. The owner does not know the connection.
+        case tlsHandshake
         /// Data can be sent and received.
         case open
         /// This side has closed the connection. Queued output is still being sent.
@@ -18,9 +20,20 @@ struct Connection: ~Copyable {
         case draining
     }
 
+    /// Whether the session has data that was read from the socket, but not decrypted.
+    enum DecryptionState {
+        case idle
+        /// The input is full, or reading is paused.
+        case paused
+        /// The next turn continues.
+        case scheduled
+    }
+
     /// The addresses of an outgoing connection, to try one after the other.
     struct DialAttempt {
         var endpoint: Endpoint
+        /// Nil: without TLS.
+        var security: DialSecurity?
         var addresses: [SocketAddress] = []
         /// The index of the first address that was tried, and how many were tried.
         var firstAddressIndex = 0
@@ -31,6 +44,8 @@ struct Connection: ~Copyable {
     /// maximum.
     static var minReadSize: Int { 4 << 10 }
     static var maxReadSize: Int { 256 << 10 }
+    /// The size of a read during the handshake.
+    static var handshakeReadSize: Int { 16 << 10 }
     /// How much memory a slot keeps for its next connection, in bytes for each queue.
     static var retainedCapacity: Int { 16 << 10 }
 
@@ -48,12 +63,29 @@ struct Connection: ~Copyable {
     var input = ByteQueue(limit: ConnectionLimits().maxInputBytes)
     var output = ByteQueue(limit: ConnectionLimits().maxOutputBytes)
     var dial: DialAttempt?
+    /// Encrypts the connection. Nil without TLS.
+    var tls: TLSSession?
+    var decryption = DecryptionState.idle
+    /// Whether the next step of the handshake waits for its turn.
+    var isHandshakeQueued = false
+    /// Whether a step of the handshake was done.
+    var hasBegunHandshake = false
+    /// Whether the first bytes may still show that the other side speaks another protocol.
+    var expectsFirstBytes = false
+
+    /// The bytes that were queued and are not written yet.
+    var queuedOutputCount: Int {
+        guard let tls else { return output.count }
+        return output.count + tls.outputCount
+    }
 
     /// The events that the poller should report in the current state.
     var desiredInterest: Readiness {
         switch phase {
         case .free, .resolving: []
         case .connecting: .writable
+        case .tlsHandshake:
+            (isHandshakeQueued ? [] : Readiness.readable).union(flowControl.isWriteBlocked ? .writable : [])
         case .closing: flowControl.isWriteBlocked ? .writable : []
         case .draining: .readable
         case .open:
@@ -81,6 +113,11 @@ struct Connection: ~Copyable {
         isWriteScheduled = false
         flowControl = FlowControl()
         dial = nil
+        tls = nil
+        decryption = .idle
+        isHandshakeQueued = false
+        hasBegunHandshake = false
+        expectsFirstBytes = false
         input.removeAll(keeping: Connection.retainedCapacity)
         output.removeAll(keeping: Connection.retainedCapacity)
     }

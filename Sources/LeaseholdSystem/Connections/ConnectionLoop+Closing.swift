@@ -7,7 +7,7 @@ extension ConnectionLoop {
     public mutating func close(_ id: ConnectionID) {
         guard let slot = table.slot(of: id) else { return }
         switch table[slot].phase {
-        case .resolving, .connecting: releaseConnection(slot)
+        case .resolving, .connecting, .tlsHandshake: releaseConnection(slot)
         case .open:
             table[slot].phase = .closing
             table[slot].input.removeAll(keeping: Connection.retainedCapacity)
@@ -23,7 +23,29 @@ extension ConnectionLoop {
         if let slot = table.slot(of: id) { releaseConnection(slot) }
     }
 
+    /// Returns whether a listener may accept another connection. At its limit, ends the connection that this side
+    /// closed first. Otherwise, refused clients that never close their side would keep others from connecting.
+    /// - Complexity: O(connections) at the limit.
+    mutating func makeRoom(at listener: Int) -> Bool {
+        if listeners[listener].connections < listeners[listener].maxConnections { return true }
+        for (id, _) in deadlines {
+            guard let slot = table.slot(of: id), table[slot].listener == listener else { continue }
+            switch table[slot].phase {
+            case .closing, .draining:
+                releaseConnection(slot)
+                return true
+            case .free, .resolving, .connecting, .tlsHandshake, .open: continue
+            }
+        }
+        return false
+    }
+
     mutating func beginDraining(_ slot: Int) {
+        if let session = table[slot].tls {
+            session.close()
+            // If this does not fit into the buffer of the kernel, the other side takes the end for an interruption.
+            try? session.send(to: table[slot].descriptor)
+        }
         _ = leasehold_shutdown_writing(table[slot].descriptor)
         table[slot].phase = .draining
     }
@@ -54,7 +76,7 @@ extension ConnectionLoop {
             let (id, deadline) = deadlines[index]
             guard let slot = table.slot(of: id), table[slot].phase != .open else { continue }
             if deadline <= now {
-                let wasDialing = table[slot].phase == .connecting || table[slot].phase == .resolving
+                let wasDialing = table[slot].dial != nil
                 releaseConnection(slot)
                 if wasDialing { events.append(.dialFailed(id, .timedOut)) }
             } else {

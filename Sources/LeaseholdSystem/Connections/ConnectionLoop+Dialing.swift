@@ -8,13 +8,14 @@ extension ConnectionLoop {
     ///
     /// Names are resolved for each attempt, so that a node that has moved is found. The only exception is a result that
     /// arrived after the previous attempt had timed out.
+    /// - Parameter security: The credentials, and the node that must answer. Nil: without TLS.
     public mutating func dial(
-        _ endpoint: Endpoint, limits: ConnectionLimits = ConnectionLimits()
+        _ endpoint: Endpoint, limits: ConnectionLimits = ConnectionLimits(), security: DialSecurity? = nil
     ) -> ConnectionID? {
         guard !table.isFull else { return nil }
         let slot = table.allocateSlot()
         table[slot].activate(.resolving, descriptor: -1, listener: -1, limits: limits)
-        table[slot].dial = Connection.DialAttempt(endpoint: endpoint)
+        table[slot].dial = Connection.DialAttempt(endpoint: endpoint, security: security)
         let id = table.id(at: slot)
         setDeadline(id, in: dialTimeout)
         if let address = endpoint.numericAddress {
@@ -95,9 +96,9 @@ extension ConnectionLoop {
             do throws(SystemError) {
                 let number = try syscall(.connect) { unsafe leasehold_connect(&address.raw, &isPending) }
                 table[slot].descriptor = number
-                table[slot].phase = isPending == 0 ? .open : .connecting
+                table[slot].phase = .connecting
                 if let refused = registerInterest(slot) { throw refused }
-                if isPending == 0 { reportConnected(slot, &events) }
+                if isPending == 0 { handleEstablished(slot, &events) }
                 return
             } catch {
                 failure = error
@@ -118,7 +119,7 @@ extension ConnectionLoop {
         return dial.addresses[index]
     }
 
-    private mutating func reportConnected(_ slot: Int, _ events: inout [LoopEvent]) {
+    mutating func reportConnected(_ slot: Int, _ events: inout [LoopEvent]) {
         if let dial = table[slot].dial {
             addressCache.recordAttempt(
                 dial.endpoint, address: (dial.firstAddressIndex + dial.triedAddressCount - 1) % dial.addresses.count,
@@ -135,8 +136,6 @@ extension ConnectionLoop {
             connectToNextAddress(slot, after: error, &events)
             return
         }
-        table[slot].phase = .open
-        reportConnected(slot, &events)
-        updateInterest(slot)
+        handleEstablished(slot, &events)
     }
 }

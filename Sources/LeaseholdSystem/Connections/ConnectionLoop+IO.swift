@@ -14,6 +14,7 @@ extension ConnectionLoop {
     public mutating func consume(_ count: Int, of id: ConnectionID) {
         guard let slot = table.slot(of: id), table[slot].phase == .open else { return }
         table[slot].input.consume(count)
+        if table[slot].decryption == .paused { scheduleDecryption(slot) }
         updateInterest(slot)
     }
 
@@ -46,7 +47,7 @@ extension ConnectionLoop {
     /// Returns the number of bytes that are queued for a connection.
     public func queuedBytes(for id: ConnectionID) -> Int {
         guard let slot = table.slot(of: id) else { return 0 }
-        return table[slot].output.count
+        return table[slot].queuedOutputCount
     }
 
     /// Writes the queued output of each connection once.
@@ -72,7 +73,9 @@ extension ConnectionLoop {
 
     /// Writes the queued output once, as much as the kernel accepts.
     private mutating func write(_ slot: Int) {
-        if !table[slot].output.isEmpty {
+        if let session = table[slot].tls {
+            guard writeEncrypted(slot, session) else { return }
+        } else if !table[slot].output.isEmpty {
             do throws(SystemError) {
                 _ = try table[slot].output.send(to: table[slot].descriptor)
             } catch {
@@ -80,13 +83,14 @@ extension ConnectionLoop {
                 return
             }
         }
-        let remaining = table[slot].output.count
+        let remaining = table[slot].queuedOutputCount
         // Memory for a burst is freed at once, since there may be thousands of connections.
         if remaining == 0 { table[slot].output.removeAll(keeping: table[slot].flowControl.limits.maxOutputBytes / 4) }
         let wasPaused = table[slot].flowControl.isReadingPaused
         table[slot].flowControl.recordWrite(remainingBytes: remaining)
         if table[slot].flowControl.isReadingPaused != wasPaused {
             deferredEvents.append(.readingPaused(table.id(at: slot), !wasPaused))
+            if table[slot].decryption == .paused { scheduleDecryption(slot) }
         }
         if remaining == 0 && table[slot].phase == .closing { beginDraining(slot) }
         updateInterest(slot)
@@ -101,11 +105,13 @@ extension ConnectionLoop {
     mutating func receive(_ slot: Int, _ events: inout [LoopEvent]) {
         // Reading may have been paused after the poller was configured.
         guard table[slot].flowControl.shouldRead(unconsumedBytes: table[slot].input.count) else { return }
+        if let session = table[slot].tls { return receiveEncrypted(slot, session, &events) }
         let readSize = table[slot].readSize
         do throws(SystemError) {
             switch try table[slot].input.receive(from: table[slot].descriptor, atMost: readSize) {
             case .transferred(let moved):
                 if moved == readSize && readSize < Connection.maxReadSize { table[slot].readSize = readSize &* 4 }
+                if table[slot].expectsFirstBytes, recognizeUnexpectedProtocol(slot, &events) { return }
                 events.append(.received(table.id(at: slot)))
                 if !table[slot].flowControl.shouldRead(unconsumedBytes: table[slot].input.count) {
                     updateInterest(slot)

@@ -36,6 +36,10 @@ public struct ConnectionLoop: ~Copyable {
     /// Time limits for connection attempts and for closing.
     var deadlines: [(id: ConnectionID, time: MonotonicTime)] = []
     var nextDeadline = MonotonicTime.never
+    /// Handshakes that wait for their next step.
+    var handshakeQueue = HandshakeQueue()
+    /// Connections with received data that is not decrypted.
+    var scheduledDecryptions: [ConnectionID] = []
     var resolver: Resolver?
     var addressCache = AddressCache()
     /// A reserved descriptor. It is closed when descriptors run out, so that waiting connections can be accepted and
@@ -43,20 +47,25 @@ public struct ConnectionLoop: ~Copyable {
     var reservedDescriptor: Int32
 
     /// The number of connections that were rejected because of a connection limit.
-    public private(set) var rejectedConnections = 0
+    public internal(set) var rejectedConnections = 0
     /// The last error of a name lookup.
     public internal(set) var lastResolutionError: ResolutionError?
     /// The time limit for establishing an outgoing connection.
     public var dialTimeout = ConnectionTimeouts.dial
+    /// The time limit from accepting a connection to the end of its TLS handshake.
+    public var handshakeTimeout = ConnectionTimeouts.dial
     /// The time limit for the other side to close after this side did.
     public var lingerTimeout = ConnectionTimeouts.linger
 
     struct ListeningSocket {
-        let descriptor: Int32
+        var descriptor: Int32
         let tag: Int
         let limits: ConnectionLimits
         let maxConnections: Int
+        /// Nil: without TLS.
+        var security: ListenerSecurity?
         var connections = 0
+        var handshakes = PendingHandshakes()
     }
 
     /// Poller data of events that do not belong to a connection.
@@ -85,27 +94,25 @@ public struct ConnectionLoop: ~Copyable {
     public var count: Int { table.count }
 
     /// Accepts connections from a listener, up to a limit.
+    /// - Parameter security: How the connections are protected. Nil: they do not use TLS.
     public mutating func listen(
         _ listener: consuming Listener, tag: Int, limits: ConnectionLimits = ConnectionLimits(),
-        maxConnections: Int = .max
+        maxConnections: Int = .max, security: ListenerSecurity? = nil
     ) throws(SystemError) {
         let number = listener.release()
         listeners.append(
-            ListeningSocket(descriptor: number, tag: tag, limits: limits, maxConnections: maxConnections))
+            ListeningSocket(
+                descriptor: number, tag: tag, limits: limits, maxConnections: maxConnections, security: security))
         try poller.add(number, .readable, data: UInt64(listeners.count - 1))
     }
 
     /// Stops accepting connections. Existing connections continue.
     public mutating func stopListening() {
-        for listener in listeners {
-            poller.remove(listener.descriptor)
-            _ = leasehold_close(listener.descriptor)
-        }
-        // Connections refer to their listener by index, so the entries must stay. Their descriptors are closed.
-        listeners = listeners.map { old in
-            ListeningSocket(
-                descriptor: -1, tag: old.tag, limits: old.limits, maxConnections: old.maxConnections,
-                connections: old.connections)
+        // Connections refer to their listener by index, so the entries must stay.
+        for index in listeners.indices where listeners[index].descriptor >= 0 {
+            poller.remove(listeners[index].descriptor)
+            _ = leasehold_close(listeners[index].descriptor)
+            listeners[index].descriptor = -1
         }
     }
 
@@ -148,6 +155,9 @@ public struct ConnectionLoop: ~Copyable {
         table.recycleReportedSlots()
         events.removeAll(keepingCapacity: true)
         let count = try poller.wait(atMost: timeout(until: deadline))
+        // Data that is decrypted in this turn is handled before the end of its connection, so further data waits.
+        var decryptions: [ConnectionID] = []
+        if !scheduledDecryptions.isEmpty { swap(&decryptions, &scheduledDecryptions) }
         // Deferred events come first, so that the end of a connection is reported before events of its successor.
         swap(&events, &deferredEvents)
         for index in 0..<count {
@@ -163,12 +173,14 @@ public struct ConnectionLoop: ~Copyable {
                 accept(at: Int(data), &events)
             }
         }
+        for id in decryptions { continueDecryption(id, &events) }
+        if !handshakeQueue.isEmpty { continueHandshakes(&events) }
         if nextDeadline != .never { expireDeadlines(&events) }
         table.markRetiredSlotsReported()
     }
 
     private func timeout(until deadline: MonotonicTime) -> Nanoseconds? {
-        if !deferredEvents.isEmpty { return .zero }
+        if !deferredEvents.isEmpty || !scheduledDecryptions.isEmpty || !handshakeQueue.isEmpty { return .zero }
         let next = min(deadline, nextDeadline)
         if next == .never { return nil }
         if next == .zero { return .zero }
@@ -180,6 +192,13 @@ public struct ConnectionLoop: ~Copyable {
         switch table[slot].phase {
         case .free, .resolving: break
         case .connecting: finishConnecting(slot, &events)
+        case .tlsHandshake:
+            if readiness.contains(.writable) { handleWritable(slot) }
+            if readiness.contains(.readable) {
+                receiveHandshake(slot, &events)
+            } else if readiness.contains(.broken) {
+                abandonHandshake(slot, &events)
+            }
         case .open:
             if readiness.contains(.writable) { handleWritable(slot) }
             if readiness.contains(.readable) {
@@ -205,23 +224,33 @@ public struct ConnectionLoop: ~Copyable {
     private static func openReservedDescriptor() -> Int32 { unsafe leasehold_open("/dev/null", 0, 0) }
 
     private mutating func accept(at index: Int, _ events: inout [LoopEvent]) {
+        var hasRoom = true
         for _ in 0..<Self.maxAcceptsPerTurn {
             let number = acceptOne(listeners[index].descriptor)
             guard number >= 0 else { return }
-            guard !table.isFull, listeners[index].connections < listeners[index].maxConnections else {
+            hasRoom = hasRoom && makeRoom(at: index)
+            guard hasRoom, !table.isFull else {
                 rejectedConnections += 1
                 _ = leasehold_close(number)
                 continue
             }
             let slot = table.allocateSlot()
-            table[slot].activate(.open, descriptor: number, listener: index, limits: listeners[index].limits)
+            let security = listeners[index].security
+            table[slot].activate(
+                security == nil ? .open : .tlsHandshake, descriptor: number, listener: index,
+                limits: listeners[index].limits)
             listeners[index].connections += 1
             let id = table.id(at: slot)
             guard registerInterest(slot) == nil else {
                 releaseConnection(slot)
                 continue
             }
-            events.append(.accepted(id, listener: listeners[index].tag))
+            if let security {
+                beginAccepting(slot, maxHandshakes: security.maxHandshakes)
+            } else {
+                table[slot].expectsFirstBytes = true
+                events.append(.accepted(id, listener: listeners[index].tag))
+            }
         }
     }
 
@@ -281,7 +310,10 @@ public struct ConnectionLoop: ~Copyable {
     /// Closes the descriptor of a connection and frees its slot. The kernel removes closed descriptors from the poller.
     mutating func releaseConnection(_ slot: Int) {
         let listener = table[slot].listener
-        if listener >= 0 { listeners[listener].connections -= 1 }
+        if listener >= 0 {
+            listeners[listener].connections -= 1
+            if table[slot].phase == .tlsHandshake { listeners[listener].handshakes.remove(table.id(at: slot)) }
+        }
         if table[slot].descriptor >= 0 { _ = leasehold_close(table[slot].descriptor) }
         table.freeSlot(slot)
     }

@@ -14,6 +14,10 @@ public enum LoopEvent: Sendable {
     case readingPaused(ConnectionID, Bool)
     /// The other side or an error ended the connection. Its ID is stale.
     case closed(ConnectionID, CloseReason)
+    /// The other side of an accepted connection speaks another protocol. Respond in that protocol, and close the connection.
+    case unexpectedProtocol(ConnectionID, listener: Int, UnexpectedProtocol)
+    /// The TLS handshake of an accepted connection has failed. The connection is being closed.
+    case handshakeFailed(ConnectionID, listener: Int, TLSFailure)
     /// The watched descriptor with this tag is readable.
     case ready(tag: Int)
 }
@@ -26,6 +30,8 @@ public enum DialFailure: Hashable, Sendable, CustomStringConvertible {
     case timedOut
     /// A system call failed.
     case failed(SystemError)
+    /// The TLS handshake has failed.
+    case tls(TLSFailure)
 
     /// A short description for a log line.
     public var description: String {
@@ -33,6 +39,7 @@ public enum DialFailure: Hashable, Sendable, CustomStringConvertible {
         case .unresolvable: "no address"
         case .timedOut: "no answer"
         case .failed(let error): "\(error)"
+        case .tls(let failure): "\(failure)"
         }
     }
 }
@@ -45,6 +52,8 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     case outputLimitExceeded
     /// A system call failed.
     case failed(SystemError)
+    /// The other side has sent data that it could not have encrypted.
+    case tls(TLSFailure)
 
     /// A short description for a log line.
     public var description: String {
@@ -52,6 +61,7 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
         case .closedByPeer: "closed by the other side"
         case .outputLimitExceeded: "the other side does not read the data"
         case .failed(let error): "\(error)"
+        case .tls(let failure): "\(failure)"
         }
     }
 }

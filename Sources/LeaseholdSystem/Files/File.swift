@@ -57,6 +57,9 @@ public struct File: ~Copyable, Sendable {
     /// The descriptor, for jobs on other threads while the file stays open.
     public var number: Int32 { descriptor.number }
 
+    /// Whether only the owner of the file can read it.
+    var isPrivate: Bool { leasehold_is_private(number) != 0 }
+
     /// Returns the size of the file in bytes.
     public func size() throws(SystemError) -> Int { Int(try syscall(.stat) { leasehold_size(number) }) }
 

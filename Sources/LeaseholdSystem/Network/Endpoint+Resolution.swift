@@ -36,6 +36,15 @@ extension Endpoint {
         return unsafe leasehold_address_is_any(&address) == 0
     }
 
+    /// Whether only this machine can connect to the endpoint. Resolves names, which may block.
+    public func isLocal() throws(ResolutionError) -> Bool {
+        for address in try resolve() {
+            var raw = address.raw
+            guard unsafe leasehold_address_is_local(&raw) != 0 else { return false }
+        }
+        return true
+    }
+
     /// Resolves the endpoint. Returns the addresses in the order to try them. This may block for seconds, so never call
     /// it on the thread of an event loop.
     func resolve() throws(ResolutionError) -> [SocketAddress] {

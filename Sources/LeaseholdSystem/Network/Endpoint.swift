@@ -42,6 +42,14 @@ public enum Endpoint: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// The host name or IP address that a certificate must be for.
+    var host: String {
+        switch self {
+        case .internet(let host, _): host
+        case .unixSocket: "localhost"
+        }
+    }
+
     /// The port, or zero for a Unix domain socket.
     public var port: UInt16 {
         switch self {

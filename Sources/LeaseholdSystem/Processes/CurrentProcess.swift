@@ -77,6 +77,10 @@ public enum CurrentProcess {
         leasehold_exit_immediately(code)
     }
 
+    /// Keeps the kernel from writing the memory of this process to a file if it crashes. The memory contains a private
+    /// key.
+    public static func disableCoreFiles() { leasehold_disable_core_files() }
+
     /// Sets the name of the process in system tools, up to 15 bytes.
     public static func setName(_ name: String) { unsafe leasehold_set_process_name(name) }
 

@@ -1,12 +1,25 @@
 public import LeaseholdBase
 
-/// How a client authenticates. Version 1 has no authentication.
+/// How a client authenticates.
 public enum AuthenticationMethod: UInt8, Hashable, Sendable {
-    /// No credentials. The principal is empty.
+    /// No credentials. The client's certificate decides, if it has one.
     case none = 0
+    /// The credentials are a bearer token. It takes precedence over a certificate.
+    case bearerToken = 1
+    /// The credentials are the name of a principal that a node of the cluster has verified, for which it acts. Needs the
+    /// certificate of that node.
+    case member = 2
 }
 
-/// A client's first frame.
+/// What identifies a client instead of the certificate of its connection.
+public enum ClientCredential: Hashable, Sendable {
+    /// The secret of a bearer token.
+    case bearerToken([UInt8])
+    /// A principal that this node of the cluster has verified.
+    case verifiedByMember(Principal)
+}
+
+/// A client's first frame. With credentials, the client sends nothing more until it has received the ``ServerHello``.
 public struct ClientHello: Hashable, Sendable {
     /// The protocol versions that the client supports.
     public var protocols: ProtocolRange
@@ -18,17 +31,30 @@ public struct ClientHello: Hashable, Sendable {
     public var instance: ClientInstance
     /// The authentication method. Nil if this build does not know it (``ConnectionErrorCode/authentication``).
     public var authentication: AuthenticationMethod?
+    /// A secret for the authentication, at most ``WireLimits/credentialBytes``.
+    public var credentials: [UInt8]
 
     /// Memberwise initializer.
     public init(
         protocols: ProtocolRange = .current, features: FeatureSet = .current, cluster: ClusterID = .uninitialized,
-        instance: ClientInstance, authentication: AuthenticationMethod = .none
+        instance: ClientInstance, authentication: AuthenticationMethod = .none, credentials: [UInt8] = []
     ) {
         self.protocols = protocols
         self.features = features
         self.cluster = cluster
         self.instance = instance
         self.authentication = authentication
+        self.credentials = credentials
+    }
+
+    /// The hello of a client that identifies itself with a credential, if it has one.
+    public init(cluster: ClusterID = .uninitialized, instance: ClientInstance, credential: ClientCredential?) {
+        self.init(cluster: cluster, instance: instance)
+        switch credential {
+        case .bearerToken(let secret): (authentication, credentials) = (.bearerToken, secret)
+        case .verifiedByMember(let principal): (authentication, credentials) = (.member, principal.bytes)
+        case nil: break
+        }
     }
 
     /// Appends the message as a complete frame.
@@ -39,7 +65,9 @@ public struct ClientHello: Hashable, Sendable {
         bytes.append(cluster: cluster)
         bytes.append(uint64: instance.rawValue)
         bytes.append((authentication ?? .none).rawValue)
-        bytes.append(uint16: 0)
+        let credentials = credentials.prefix(WireLimits.credentialBytes)
+        bytes.append(uint16: UInt16(credentials.count))
+        bytes.append(contentsOf: credentials)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -52,9 +80,10 @@ public struct ClientHello: Hashable, Sendable {
         cluster = try reader.cluster()
         instance = ClientInstance(try reader.uint64())
         authentication = AuthenticationMethod(rawValue: try reader.byte())
-        let credentials = Int(try reader.uint16())
-        guard credentials <= WireLimits.credentialBytes else { throw .invalid }
-        _ = try reader.slice(credentials)
+        let count = Int(try reader.uint16())
+        guard count <= WireLimits.credentialBytes else { throw .invalid }
+        credentials = []
+        credentials.append(bytes: try reader.slice(count))
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

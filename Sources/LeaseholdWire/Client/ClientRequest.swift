@@ -30,13 +30,23 @@ public import LeaseholdBase
     case cancelWatch = 13
     /// Reads who waits for a lease. Has the body of a ``HistoryRequest``.
     case queue = 14
+    /// Reads who may do what. No body.
+    case rights = 15
+    /// Reads the bearer tokens, without their secrets: ``BearerTokensRequest``.
+    case bearerTokens = 16
+    /// Asks a leader which entry it has applied. No body.
+    case readIndex = 17
+    /// Asks whether the caller of a gateway may use the cluster: ``CallerIdentity``.
+    case checkCaller = 18
 
     /// Whether a follower may forward the operation to the leader.
     ///
     /// Each node serves snapshots from its own disk. Status and watches are about the node that receives the request.
     public var isForwardable: Bool {
         switch self {
-        case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue: true
+        case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
+            .bearerTokens, .readIndex, .checkCaller:
+            true
         case .status, .snapshot, .watch, .cancelWatch: false
         }
     }
@@ -155,6 +165,24 @@ public struct GetRequest: ~Escapable {
     }
 }
 
+/// Requests a part of the list of bearer tokens.
+public enum BearerTokensRequest {
+    /// Decodes a request's body. Returns the ID after which the list begins.
+    public static func decode(_ body: RawSpan) throws(ByteDecodingError) -> BearerTokenID {
+        var reader = ByteReader(body)
+        let id = BearerTokenID(try reader.uint64())
+        try reader.skipOptionalFields()
+        try reader.expectEnd()
+        return id
+    }
+
+    /// Appends the request's body.
+    public static func encode(after id: BearerTokenID, into bytes: inout [UInt8]) {
+        bytes.append(uint64: id.rawValue)
+        bytes.appendNoOptionalFields()
+    }
+}
+
 /// Requests a page of leases, in the byte order of their names.
 public struct ListRequest: ~Escapable {
     /// Whether any node may answer from its applied state.
@@ -165,6 +193,8 @@ public struct ListRequest: ~Escapable {
     public let after: RawSpan
     /// The maximum number of leases, at most ``WireLimits/pageLeases``. Zero in the request means the maximum.
     public let limit: Int
+    /// Whether the response should contain the principals of the holders. Only administrators get them.
+    public let wantsPrincipals: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
@@ -174,7 +204,8 @@ public struct ListRequest: ~Escapable {
         let prefix = try reader.slice(Int(try reader.uint16()))
         let after = try reader.slice(Int(try reader.uint16()))
         let limit = Int(try reader.uint32())
-        try reader.skipOptionalFields()
+        var optional = ByteReader(try reader.optionalFields())
+        wantsPrincipals = optional.remaining > 0 ? try optional.flag() : false
         try reader.expectEnd()
         self.stale = stale
         self.prefix = prefix
@@ -184,12 +215,17 @@ public struct ListRequest: ~Escapable {
 
     /// Appends the request's body.
     public static func encode(
-        prefix: String, after: String, limit: Int, stale: Bool, into bytes: inout [UInt8]
+        prefix: String, after: String, limit: Int, stale: Bool, wantsPrincipals: Bool = false,
+        into bytes: inout [UInt8]
     ) {
         bytes.append(flag: stale)
         bytes.append(longText: prefix, upTo: 65_535)
         bytes.append(longText: after, upTo: 65_535)
         bytes.append(uint32: UInt32(clamping: limit))
-        bytes.appendNoOptionalFields()
+        if wantsPrincipals {
+            bytes.appendOptionalFields { $0.append(flag: true) }
+        } else {
+            bytes.appendNoOptionalFields()
+        }
     }
 }

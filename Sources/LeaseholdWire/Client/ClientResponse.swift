@@ -38,6 +38,14 @@ public import LeaseholdBase
     /// *Unknown* for this attempt: the node forwarded the request, and then lost the connection to the leader, or the
     /// leader changed. Contains a ``LeaderHint``. The client retries with the same request ID.
     case attemptOutcomeUnknown = 17
+    /// Who may do what: `ClusterRights`.
+    case rights = 18
+    /// A part of the list of bearer tokens: ``BearerTokensResponse``.
+    case bearerTokens = 19
+    /// The last entry that the leader has applied: ``ReadMetadata``.
+    case readIndex = 20
+    /// A ``CallerStatus``.
+    case callerStatus = 21
 }
 
 /// The header of every response.

@@ -1,4 +1,5 @@
 public import LeaseholdBase
+public import Raft
 
 /// A node's role in its cluster.
 public enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {
@@ -18,28 +19,6 @@ public enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {
         case .follower: "follower"
         case .candidate: "candidate"
         case .learner: "learner"
-        }
-    }
-}
-
-/// How a node's clock compares with those of the other voters, as the node itself reports.
-public enum NodeClockStatus: UInt8, Hashable, Sendable, CaseIterable {
-    /// Nothing is proved, or the node does not report it.
-    case unknown = 0
-    /// The clocks of a quorum, including this node, agree.
-    case normal = 1
-    /// The clock is too fast compared with a quorum of other voters.
-    case fast = 2
-    /// The clock is too slow compared with a quorum of other voters.
-    case slow = 3
-
-    /// The name for output and scripts.
-    public var name: String {
-        switch self {
-        case .unknown: "unknown"
-        case .normal: "normal"
-        case .fast: "fast"
-        case .slow: "slow"
         }
     }
 }
@@ -107,7 +86,7 @@ public struct NodeStatus: Hashable, Sendable {
     /// The lower half of the digest.
     public var digestLow: UInt64
     /// How the node's clock compares with the others.
-    public var clock: NodeClockStatus
+    public var clock: ClockStatus
     /// The command levels that the node supports and the cluster uses.
     public var levels: CommandLevels
     /// For how long the node's state may have been out of date, in whole milliseconds. Small on a leader with a quorum,
@@ -117,6 +96,10 @@ public struct NodeStatus: Hashable, Sendable {
     public var quarantine: Nanoseconds
     /// The node's timing. Nil from older versions.
     public var timing: NodeTiming?
+    /// How the node protects its connections. Nil from older versions.
+    public var protection: ProtectionStatus?
+    /// Whether the space for the node's journal is nearly used up. Nil from older versions.
+    public var isDiskLow: Bool?
     /// All members, ordered by ID. At most ``WireLimits/statusMembers`` are sent.
     public var members: [MemberStatus]
 
@@ -124,9 +107,9 @@ public struct NodeStatus: Hashable, Sendable {
     public init(
         cluster: ClusterID, identity: NodeIdentity, role: NodeRole, term: Term, leader: NodeID?, last: LogIndex,
         commit: LogIndex, applied: LogIndex, process: UInt64, clientAddress: String, peerAddress: String,
-        digestHigh: UInt64, digestLow: UInt64, clock: NodeClockStatus = .unknown, levels: CommandLevels = .first,
+        digestHigh: UInt64, digestLow: UInt64, clock: ClockStatus = .unknown, levels: CommandLevels = .first,
         staleness: Nanoseconds? = nil, quarantine: Nanoseconds = .zero, timing: NodeTiming? = nil,
-        members: [MemberStatus]
+        protection: ProtectionStatus? = nil, isDiskLow: Bool? = nil, members: [MemberStatus]
     ) {
         self.cluster = cluster
         self.identity = identity
@@ -146,6 +129,8 @@ public struct NodeStatus: Hashable, Sendable {
         self.staleness = staleness
         self.quarantine = quarantine
         self.timing = timing
+        self.protection = protection
+        self.isDiskLow = isDiskLow
         self.members = members
     }
 
@@ -156,8 +141,8 @@ public struct NodeStatus: Hashable, Sendable {
     /// Whether the node can serve requests: it knows a leader, and its state is up to date.
     public var isReady: Bool { leader != nil && (staleness ?? .zero) <= Self.readyStaleness }
 
-    /// The size of the optional fields in bytes.
-    package static let optionalFieldBytes = 1 + CommandLevels.byteCount + 4 + 8 + 8
+    /// The size of all optional fields in bytes.
+    package static let optionalFieldBytes = 1 + CommandLevels.byteCount + 4 + 8 + 8 + ProtectionStatus.byteCount + 1
 
     /// The digest as 32 hexadecimal digits.
     public var digest: String { hexadecimal(digestHigh) + hexadecimal(digestLow) }
@@ -192,6 +177,10 @@ public struct NodeStatus: Hashable, Sendable {
             $0.append(nanoseconds: quarantine)
             $0.append(milliseconds: timing?.heartbeat ?? .zero)
             $0.append(milliseconds: timing?.electionTimeout ?? .zero)
+            // Unknown fields at the end are left out. If you add a field after them, always encode these.
+            guard protection != nil || isDiskLow != nil else { return }
+            (protection ?? .unknown).encode(into: &$0)
+            if let isDiskLow { $0.append(flag: isDiskLow) }
         }
     }
 
@@ -225,7 +214,7 @@ public struct NodeStatus: Hashable, Sendable {
         }
         var optional = ByteReader(try reader.optionalFields())
         // A newer version may report a status that this build does not know.
-        clock = optional.remaining > 0 ? NodeClockStatus(rawValue: try optional.byte()) ?? .unknown : .unknown
+        clock = optional.remaining > 0 ? ClockStatus(rawValue: try optional.byte()) ?? .unknown : .unknown
         levels = try CommandLevels(decoding: &optional)
         let staleness = optional.remaining > 0 ? try optional.uint32() : .max
         self.staleness = staleness == .max ? nil : .milliseconds(Int64(staleness))
@@ -235,6 +224,11 @@ public struct NodeStatus: Hashable, Sendable {
                 heartbeat: try optional.milliseconds(), electionTimeout: try optional.milliseconds())
             if configured.electionTimeout > .zero { timing = configured }
         }
+        if optional.remaining > 0 {
+            let reported = try ProtectionStatus(decoding: &optional)
+            if reported != .unknown { protection = reported }
+        }
+        if optional.remaining > 0 { isDiskLow = try optional.flag() }
         try reader.expectEnd()
     }
 }

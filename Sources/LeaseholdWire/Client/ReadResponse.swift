@@ -26,6 +26,28 @@ public import LeaseholdBase
         index = LogIndex(try reader.uint64())
         staleness = try reader.nanoseconds()
     }
+
+    /// Decodes the body of a ``ResponseKind/readIndex`` response.
+    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+        var reader = ByteReader(body)
+        try self.init(decoding: &reader)
+    }
+}
+
+/// The response to a ``BearerTokensRequest``.
+public struct BearerTokensResponse: Hashable, Sendable {
+    /// The state that was read.
+    public var preface: ReadMetadata
+    /// The tokens.
+    public var page: BearerTokenPage
+
+    /// Decodes a response's body.
+    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+        var reader = ByteReader(body)
+        preface = try ReadMetadata(decoding: &reader)
+        page = try BearerTokenPage(decoding: &reader)
+        try reader.expectEnd()
+    }
 }
 
 /// The response to a ``GetRequest``.
@@ -60,11 +82,14 @@ public struct LeasePageResponse: Hashable, Sendable {
     public var preface: ReadMetadata
     /// The leases.
     public var page: LeaseViewPage
+    /// The principal of each holder in the page, lease by lease. Empty unless an administrator has requested them.
+    public var principals: [String]
 
     /// Memberwise initializer.
-    public init(preface: ReadMetadata, page: LeaseViewPage) {
+    public init(preface: ReadMetadata, page: LeaseViewPage, principals: [String] = []) {
         self.preface = preface
         self.page = page
+        self.principals = principals
     }
 
     /// Decodes a response's body.
@@ -72,7 +97,11 @@ public struct LeasePageResponse: Hashable, Sendable {
         var reader = ByteReader(body)
         preface = try ReadMetadata(decoding: &reader)
         page = try LeaseViewPage(decoding: &reader)
-        try reader.expectEnd()
+        principals = []
+        while reader.remaining > 0 { principals.append(try reader.longText(upTo: Principal.maxBytes)) }
+        guard principals.isEmpty || principals.count == page.leases.reduce(0, { $0 + $1.holders.count }) else {
+            throw .invalid
+        }
     }
 }
 

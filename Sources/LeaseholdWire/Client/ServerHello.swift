@@ -88,12 +88,15 @@ public struct ServerHello: Hashable, Sendable {
     public var logTime: LogTime
     /// The current leader.
     public var leader: LeaderHint
+    /// The client's principal, as the node has verified it. Empty without an identity. The client names it in its
+    /// commands.
+    public var principal: String
 
     /// Memberwise initializer.
     public init(
         protocolVersion: UInt16 = ProtocolRange.current.newest, features: FeatureSet = .current, cluster: ClusterID,
         node: NodeID, validityRule: ValidityRule = ValidityRule(), limits: AdvertisedLimits = AdvertisedLimits(),
-        logTime: LogTime, leader: LeaderHint
+        logTime: LogTime, leader: LeaderHint, principal: String = ""
     ) {
         self.protocolVersion = protocolVersion
         self.features = features
@@ -103,6 +106,7 @@ public struct ServerHello: Hashable, Sendable {
         self.limits = limits
         self.logTime = logTime
         self.leader = leader
+        self.principal = principal
     }
 
     /// Appends the message as a complete frame.
@@ -122,7 +126,11 @@ public struct ServerHello: Hashable, Sendable {
         bytes.append(nanoseconds: limits.longestTTL)
         bytes.append(uint64: logTime.rawValue)
         leader.encode(into: &bytes)
-        bytes.appendNoOptionalFields()
+        if principal.isEmpty {
+            bytes.appendNoOptionalFields()
+        } else {
+            bytes.appendOptionalFields { $0.append(shortText: principal) }
+        }
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -145,7 +153,8 @@ public struct ServerHello: Hashable, Sendable {
         limits.longestTTL = try reader.nanoseconds()
         logTime = LogTime(try reader.uint64())
         leader = try LeaderHint(decoding: &reader)
-        try reader.skipOptionalFields()
+        var optional = ByteReader(try reader.optionalFields())
+        principal = optional.remaining > 0 ? try optional.shortText(upTo: Principal.maxBytes) : ""
         try reader.expectEnd()
     }
 }

@@ -59,21 +59,24 @@ public struct TokenResponse: Hashable, Sendable {
 public struct HistoryRequest: ~Escapable {
     /// The lease's name, not validated.
     public let name: RawSpan
+    /// Whether the response should contain the principals of the holders. Older clients cannot decode them.
+    public let wantsPrincipals: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let name = try reader.slice(Int(try reader.uint16()))
-        try reader.skipOptionalFields()
+        var optional = ByteReader(try reader.optionalFields())
+        wantsPrincipals = optional.remaining > 0 ? try optional.flag() : false
         try reader.expectEnd()
         self.name = name
     }
 
     /// Appends the request's body.
-    public static func encode(name: String, into bytes: inout [UInt8]) {
+    public static func encode(name: String, wantsPrincipals: Bool = false, into bytes: inout [UInt8]) {
         bytes.append(longText: name, upTo: 65_535)
-        bytes.appendNoOptionalFields()
+        bytes.appendOptionalFields { if wantsPrincipals { $0.append(flag: true) } }
     }
 }
 
@@ -90,12 +93,17 @@ public struct HistoryResponse: Hashable, Sendable {
         self.tenures = tenures
     }
 
-    /// Decodes a response's body: the metadata, a 4-byte count, and the tenures.
+    /// Decodes a response's body: the metadata, a 4-byte count, the tenures and, if requested, their principals.
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         preface = try ReadMetadata(decoding: &reader)
         tenures = []
         for _ in 0..<(try reader.uint32()) { tenures.append(try TenureView(decoding: &reader)) }
+        if reader.remaining > 0 {
+            for position in tenures.indices {
+                tenures[position].principal = try reader.shortText(upTo: Principal.maxBytes)
+            }
+        }
         try reader.expectEnd()
     }
 }

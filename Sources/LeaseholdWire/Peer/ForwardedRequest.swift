@@ -13,8 +13,12 @@ public struct ForwardedRequest: ~Escapable {
     public let timeout: Nanoseconds
     /// The operation. Nil if this build does not know it.
     public let operation: RequestOperation?
-    /// The client's identity, as authenticated by the follower. Empty, because there is no authentication yet.
+    /// The client's identity, as authenticated by the follower. Empty without TLS.
     public let principal: RawSpan
+    /// The bearer token with which the client has authenticated, or zero. The leader checks that it still exists.
+    public let bearerToken: BearerTokenID
+    /// The node that acts for the client and has named its principal, or zero. The leader checks that it is a member.
+    public let actingNode: NodeID
     /// The body of the request, as the client sent it.
     public let body: RawSpan
 
@@ -27,27 +31,42 @@ public struct ForwardedRequest: ~Escapable {
         let remaining = try reader.milliseconds()
         let operation = RequestOperation(rawValue: try reader.byte())
         let principal = try reader.slice(Int(try reader.byte()))
-        try reader.skipOptionalFields()
+        var optional = ByteReader(try reader.optionalFields())
+        let bearerToken = BearerTokenID(optional.remaining > 0 ? try optional.uint64() : 0)
+        let actingNode = NodeID(optional.remaining > 0 ? try optional.uint64() : 0)
         let body = try reader.slice(reader.remaining)
         self.correlation = correlation
         self.timeout = remaining
         self.operation = operation
         self.principal = principal
+        self.bearerToken = bearerToken
+        self.actingNode = actingNode
         self.body = body
     }
 
-    /// Appends a request without a principal as a complete frame.
+    /// Appends a request as a complete frame.
+    /// - Parameter principal: The client's principal, as this node has verified it, at most 255 bytes.
     /// - Returns: False if the frame would be longer than 1 MiB. Nothing is appended then.
     public static func encodeFrame(
-        _ operation: RequestOperation, body: RawSpan, correlation: CorrelationID, timeout: Nanoseconds,
-        into bytes: inout [UInt8]
+        _ operation: RequestOperation, body: RawSpan, as principal: RawSpan,
+        bearerToken: BearerTokenID = BearerTokenID(0), actingNode: NodeID = NodeID(0), correlation: CorrelationID,
+        timeout: Nanoseconds, into bytes: inout [UInt8]
     ) -> Bool {
         let start = FrameWriter.begin(.forwardedRequest, in: &bytes)
         bytes.append(uint64: correlation.rawValue)
         bytes.append(milliseconds: timeout)
         bytes.append(operation.rawValue)
-        bytes.append(0)
-        bytes.appendNoOptionalFields()
+        precondition(principal.byteCount <= Principal.maxBytes, "the principal was verified")
+        bytes.append(UInt8(truncatingIfNeeded: principal.byteCount))
+        bytes.append(bytes: principal)
+        if bearerToken.rawValue == 0, actingNode.rawValue == 0 {
+            bytes.appendNoOptionalFields()
+        } else {
+            bytes.appendOptionalFields {
+                $0.append(uint64: bearerToken.rawValue)
+                $0.append(uint64: actingNode.rawValue)
+            }
+        }
         bytes.append(bytes: body)
         return FrameWriter.finish(at: start, in: &bytes)
     }

@@ -38,6 +38,12 @@ public enum ConnectionErrorCode: UInt16, Hashable, Sendable, CaseIterable {
     case group = 17
     /// The cluster uses commands that the other side's program is too old to support.
     case levelUnsupported = 18
+    /// The node accepts only connections that use TLS.
+    case tlsRequired = 19
+    /// The node cannot load OpenSSL, and so cannot check a bearer token.
+    case tlsUnavailable = 20
+    /// The node does not know the bearer token, and has no leader that it could ask whether it is new.
+    case notReady = 21
 
     /// The stable name for output and scripts.
     public var name: String {
@@ -60,6 +66,9 @@ public enum ConnectionErrorCode: UInt16, Hashable, Sendable, CaseIterable {
         case .authentication: "authentication"
         case .group: "group_unknown"
         case .levelUnsupported: "level_unsupported"
+        case .tlsRequired: "tls_required"
+        case .tlsUnavailable: "tls_unavailable"
+        case .notReady: "not_ready"
         }
     }
 }

@@ -43,6 +43,8 @@ public enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
     case levelUnsupported = 18
     /// The connection has reached its limit of watches. Cancel one first.
     case tooManyWatches = 19
+    /// The client's bearer token was revoked. A retry will not help.
+    case unauthenticated = 20
 
     /// Whether the same request may succeed later, or at another node.
     public var isTransient: Bool {
@@ -51,7 +53,7 @@ public enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
             .changeInProgress, .snapshotInProgress:
             true
         case .denied, .notSupported, .malformed, .memberUnknown, .transferFailed, .losesQuorum, .memberRefused,
-            .snapshotGone, .levelUnsupported, .tooManyWatches:
+            .snapshotGone, .levelUnsupported, .tooManyWatches, .unauthenticated:
             false
         }
     }
@@ -78,6 +80,7 @@ public enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
         case .snapshotInProgress: "snapshot_in_progress"
         case .levelUnsupported: "level_unsupported"
         case .tooManyWatches: "too_many_watches"
+        case .unauthenticated: "unauthenticated"
         }
     }
 }

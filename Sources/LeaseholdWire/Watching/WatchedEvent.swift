@@ -52,7 +52,7 @@ public struct WatchedEvent: Hashable, Sendable {
 
     /// The maximum size of an event in bytes.
     public static let maxBytes =
-        minBytes + Limits.nameBytes + Limits.holderBytes + Limits.valueBytes + 9 + 2 * Limits.noteBytes
+        minBytes + Limits.nameBytes + Limits.holderBytes + Limits.valueBytes + Limits.storedNoteBytes
 
     /// Appends an event that the state machine returned for an entry.
     /// - Complexity: O(bytes). Does not allocate once the buffer has grown to its working size.

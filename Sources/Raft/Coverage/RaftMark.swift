@@ -100,6 +100,8 @@ package enum RaftMark: UInt8, CoverageMark {
     case removalNoticeSent
     /// A node stopped campaigning because it was told that it is not a member.
     case campaignEndedByRemovalNotice
+    /// A message of a removed node was ignored.
+    case removedNodeIgnored
     /// Entries that a snapshot contains were removed.
     case logCompacted
     /// A snapshot was requested for a peer that needs compacted entries.

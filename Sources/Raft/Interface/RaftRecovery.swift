@@ -6,6 +6,8 @@ public enum RecoveryError: Error, Hashable, Sendable {
     case gap(expected: LogIndex, found: LogIndex)
     /// The term of this entry is lower than the previous entry's, or greater than the persisted term.
     case term(at: LogIndex)
+    /// The log time of this entry is earlier than the previous entry's.
+    case logTime(at: LogIndex)
     /// A truncation or reset would remove committed entries.
     case truncatedCommitted(LogIndex)
     /// The persisted term decreases.
@@ -70,6 +72,9 @@ public struct RaftRecovery: Sendable {
             throw .gap(expected: log.lastIndex.next, found: header.index)
         }
         guard header.term >= log.lastTerm, header.term <= hardState.term else { throw .term(at: header.index) }
+        if let previous = log.header(at: log.lastIndex), header.logTime < previous.logTime {
+            throw .logTime(at: header.index)
+        }
         if header.kind == .membership {
             do {
                 memberships.append(try Membership(payload: payload), at: header.index)

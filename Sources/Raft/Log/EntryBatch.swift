@@ -21,6 +21,7 @@ public struct EntryBatch: Sendable {
 
     /// Removes all entries and keeps the allocated memory.
     public mutating func removeAll() {
+        guard !isEmpty else { return }
         headers.removeAll(keepingCapacity: true)
         starts.removeAll(keepingCapacity: true)
         payloads.removeAll(keepingCapacity: true)

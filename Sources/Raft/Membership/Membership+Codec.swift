@@ -63,12 +63,40 @@ extension Membership {
         self = membership
     }
 
-    /// Decodes a membership that takes up all of the bytes.
+    /// The payload of an entry: the membership, and the verified identity of the requester, with a one-byte length.
+    /// Older programs can read the payload only without an identity.
+    func payload(requestedBy principal: String) -> [UInt8] {
+        var bytes = encoded()
+        guard !principal.isEmpty else { return bytes }
+        bytes.append(UInt8(truncatingIfNeeded: principal.utf8.count))
+        bytes.append(contentsOf: principal.utf8)
+        return bytes
+    }
+
+    /// Decodes the payload of an entry. ``requester(inEntry:)`` returns the rest of it.
     public init(payload: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(payload)
         let membership = try Membership(decoding: &reader)
+        if reader.remaining > 0 {
+            let length = Int(try reader.byte())
+            guard length > 0 else { throw .trailingBytes }
+            _ = try reader.slice(length)
+        }
         try reader.expectEnd()
         self = membership
+    }
+
+    /// The verified identity of the operator or node that has requested the change in an entry. Empty if there is none,
+    /// or if the cluster has made the change by itself.
+    public static func requester(inEntry payload: RawSpan) -> String {
+        do {
+            var reader = ByteReader(payload)
+            _ = try Membership(decoding: &reader)
+            guard reader.remaining > 0 else { return "" }
+            var name: [UInt8] = []
+            name.append(bytes: try reader.slice(Int(try reader.byte())))
+            return String(decoding: name, as: UTF8.self)
+        } catch { return "" }
     }
 
     private static func encode(_ address: String, into bytes: inout [UInt8]) {

@@ -60,7 +60,7 @@ public struct Membership: Hashable, Sendable {
     /// Whether the voters that satisfy a condition are a quorum. In a joint membership, both groups must have a
     /// majority.
     public func isQuorum(_ isCounted: (NodeID) -> Bool) -> Bool {
-        Quorum.highestValue(in: self) { isCounted($0) ? 1 : 0 } == 1
+        Quorum.isMajority(of: voters, isCounted) && (!isJoint || Quorum.isMajority(of: outgoing, isCounted))
     }
 
     private var isConsistent: Bool {

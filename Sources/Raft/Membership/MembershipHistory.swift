@@ -8,11 +8,11 @@ struct MembershipHistory: Hashable, Sendable {
     }
 
     private(set) var versions: [Version] = []
-    /// Whether the current membership is joint.
-    private(set) var isJoint = false
-
     /// The membership in effect: the newest in the log, committed or not (trap 28).
-    var current: Membership { versions.last?.membership ?? .none }
+    private(set) var current = Membership.none
+
+    /// Whether the current membership is joint.
+    var isJoint: Bool { current.isJoint }
 
     /// The index of the current membership's entry. Zero if there is none.
     var currentIndex: LogIndex { versions.last?.index ?? .zero }
@@ -34,13 +34,13 @@ struct MembershipHistory: Hashable, Sendable {
     /// Adds a membership that is appended to the log, and takes effect.
     mutating func append(_ membership: Membership, at index: LogIndex) {
         versions.append(Version(index: index, membership: membership))
-        isJoint = membership.isJoint
+        current = membership
     }
 
     /// Removes the memberships whose entries are truncated (trap 29).
     mutating func truncate(after index: LogIndex) {
         while let last = versions.last, last.index > index { versions.removeLast() }
-        isJoint = current.isJoint
+        current = versions.last?.membership ?? .none
     }
 
     /// Replaces all memberships up to a snapshot's index with the one in the snapshot. Later ones stay as long as their
@@ -48,7 +48,7 @@ struct MembershipHistory: Hashable, Sendable {
     mutating func restore(from snapshot: SnapshotMetadata) {
         versions.removeAll { $0.index <= snapshot.index }
         versions.insert(Version(index: snapshot.membershipIndex, membership: snapshot.membership), at: 0)
-        isJoint = current.isJoint
+        current = versions.last?.membership ?? .none
     }
 
     /// Removes all memberships.
@@ -64,13 +64,16 @@ extension MembershipHistory {
     /// Describes each violated invariant. Empty unless there is a bug.
     func violations() -> [String] {
         var found: [String] = []
-        for (before, after) in zip(versions, versions.dropFirst()) {
+        for index in versions.indices.dropFirst() {
+            let (before, after) = (versions[index - 1], versions[index])
             if before.index >= after.index { found.append("memberships are out of order at \(after.index)") }
             if !after.membership.sharesQuorums(with: before.membership) {
                 found.append("the memberships at \(before.index) and \(after.index) have disjoint quorums")
             }
         }
-        if isJoint != current.isJoint { found.append("isJoint does not match the current membership") }
+        if versions.isEmpty ? current != .none : current != versions[versions.count - 1].membership {
+            found.append("the current membership is not the newest in the log")
+        }
         return found
     }
 }

@@ -32,7 +32,14 @@ enum Quorum {
 
     /// Whether a node is a quorum by itself.
     static func isSoleVoter(_ id: NodeID, in membership: Membership) -> Bool {
-        highestValue(in: membership) { $0 == id ? 1 : 0 } == 1
+        membership.isQuorum { $0 == id }
+    }
+
+    /// Whether more than half of a group satisfies a condition.
+    static func isMajority(of voters: [NodeID], _ isCounted: (NodeID) -> Bool) -> Bool {
+        var count = 0
+        for voter in voters where isCounted(voter) { count += 1 }
+        return count > voters.count / 2
     }
 
     private static func highestValue(among voters: [NodeID], reachedBy value: (NodeID) -> UInt64) -> UInt64 {

@@ -152,7 +152,10 @@ struct LeaderState: Sendable {
     }
 
     func violations(lastIndex: LogIndex) -> [String] {
-        var found = peers.flatMap { $0.violations(lastIndex: lastIndex, round: round) }
+        var found: [String] = []
+        for index in peers.indices {
+            found.appendViolations(peers[index].violations(lastIndex: lastIndex, round: round))
+        }
         if termStartIndex > lastIndex { found.append("the leader's first entry \(termStartIndex) is missing") }
         return found
     }

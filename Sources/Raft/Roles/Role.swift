@@ -8,8 +8,8 @@ enum Role: Sendable {
     case preCandidate(ElectionRound)
     /// Requests votes in its term.
     case candidate(ElectionRound)
-    /// Leads its term.
-    case leader(LeaderState)
+    /// Leads its term. The state is boxed, because it is large, and every turn reads the role many times.
+    case leader(Boxed<LeaderState>)
     /// Ignores all events.
     case stopped
 
@@ -30,7 +30,7 @@ enum Role: Sendable {
 
     /// The leader's state, or nil in any other role.
     var leaderState: LeaderState? {
-        if case .leader(let leader) = self { leader } else { nil }
+        if case .leader(let leader) = self { leader.value } else { nil }
     }
 
     /// Changes the leader's state in place. Returns nil in any other role.
@@ -42,7 +42,7 @@ enum Role: Sendable {
     mutating func updateLeaderState<Result>(_ change: (inout LeaderState) -> Result) -> Result? {
         guard case .leader(var leader) = self else { return nil }
         self = .stopped
-        let result = change(&leader)
+        let result = change(&leader.value)
         self = .leader(leader)
         return result
     }

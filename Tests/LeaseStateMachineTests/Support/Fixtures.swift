@@ -46,6 +46,16 @@ enum Fixtures {
         .quota(header, Quota(prefix: "jobs/", maxClaims: 9)), .quota(header, Quota(prefix: "jobs/", maxClaims: nil)),
         .acquire(header, Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever, oncePer: .seconds(3_600))),
         .complete(header, ClaimReference(id: ClaimID(4), name: "n")), .endQuarantine(header),
+        .changeRights(header, .setRules([], replacing: 7)),
+        .changeRights(
+            header,
+            .setRules(
+                [
+                    RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
+                    RightsRule(principal: "*", right: .read, prefix: ""),
+                ], replacing: 0)),
+        .changeRights(header, .block("client/a")), .changeRights(header, .unblock("client/a")),
+        .changeBearerTokens(header, .revoke(BearerTokenID(7))),
     ]
 
     static let completion = Completion(
@@ -58,7 +68,8 @@ enum Fixtures {
         .claimUnknown, .ended(.expired), .requestExpired, .requestReused, .overloaded,
         .quarantined(remaining: .seconds(7)), .malformed, .settingInvalid,
         .budgetExceeded(service: "é", available: 3, expected: 7), .budgetInvalid,
-        .alreadyDone(completion),
+        .alreadyDone(completion), .denied(principal: "client/é", .manage, name: "n"),
+        .denied(principal: "client/é", .read, name: "", readable: ["a/", "é"]),
     ]
 
     static let statuses: [ClaimStatus] =
@@ -77,6 +88,8 @@ enum Fixtures {
             .renewed, .cancelled(.ended(claim: ClaimID(7))), .cancelled(.remembered),
             .cancelled(.hadEnded(claim: ClaimID(8), .expired)), .cancelled(.nothing), .updated(claim: ClaimID(9)),
             .settingsChanged, .quarantineEnded(remaining: .seconds(3)),
+            .rightsChanged(version: 4), .rightsUnchanged(version: 5), .bearerToken(.created(BearerTokenID(6))),
+            .bearerToken(.revoked(at: LogIndex(7))), .bearerToken(.unknown), .bearerToken(.limitReached),
         ]
 
     static let page = LeaseViewPage(
@@ -93,4 +106,10 @@ enum Fixtures {
                         remaining: .seconds(1)),
                 ], waiterCount: 3),
         ], hasMore: true, index: LogIndex(99))
+}
+
+extension RequestID {
+    static func of(_ client: UInt64, _ sequence: UInt64) -> RequestID {
+        RequestID(instance: ClientInstance(client), sequence: RequestSequence(sequence))
+    }
 }

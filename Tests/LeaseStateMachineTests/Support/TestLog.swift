@@ -7,6 +7,8 @@ struct TestLog {
     var output = ApplyOutput()
     var index: UInt64 = 0
     var now = Nanoseconds.zero
+    /// Whether the invariants are checked after each entry, which takes long for a large state.
+    var checksInvariants = true
     /// The next sequence number of each client.
     private var sequences: [UInt64: UInt64] = [:]
     /// The violated invariants. Must always be empty.
@@ -42,7 +44,7 @@ struct TestLog {
         } catch {
             violations.append("an unknown command was applied")
         }
-        violations += machine.violations()
+        if checksInvariants { violations += machine.violations() }
         return output.outcome
     }
 
@@ -51,7 +53,7 @@ struct TestLog {
         now = now + time
         index += 1
         machine.applyEmpty(at: stamp, into: &output)
-        violations += machine.violations()
+        if checksInvariants { violations += machine.violations() }
     }
 
     @discardableResult mutating func acquire(

@@ -1,7 +1,7 @@
 import LeaseholdBase
 import Testing
 
-@Suite struct ChunkedTableTests {
+struct ChunkedTableTests {
     @Test func copiesAreIndependent() {
         var table = ChunkedTable<UInt64>()
         for number in 0..<1_000 { table.append(UInt64(number)) }
@@ -22,7 +22,7 @@ import Testing
     }
 }
 
-@Suite struct SlotPoolTests {
+struct SlotPoolTests {
     @Test func allocatedSlotsAreUnique() {
         var random = RandomSource(seed: 3)
         var pool = SlotPool<UInt64>()
@@ -45,7 +45,7 @@ import Testing
     }
 }
 
-@Suite struct LookupTableTests {
+struct LookupTableTests {
     private static func find(_ key: UInt64, in table: LookupTable, hash: UInt64, keys: [UInt64]) -> UInt32? {
         var probe = table.probe(hash)
         while let slot = table.next(&probe) {
@@ -106,7 +106,7 @@ import Testing
     }
 }
 
-@Suite struct SlotHeapTests {
+struct SlotHeapTests {
     @Test func slotsAreOrderedWhateverTheInsertionOrder() {
         for seed in 0..<40 as Range<UInt64> {
             var random = RandomSource(seed: seed)
@@ -145,7 +145,7 @@ import Testing
     }
 }
 
-@Suite struct OrderedIndexTests {
+struct OrderedIndexTests {
     private static func difference(
         _ key: [UInt8], _ index: OrderedIndex, _ keys: [[UInt8]]
     ) -> CriticalBit? {
@@ -205,7 +205,7 @@ import Testing
     }
 }
 
-@Suite struct ByteArenaTests {
+struct ByteArenaTests {
     @Test func stringsOfAllLengthsAreStored() {
         var random = RandomSource(seed: 8)
         var arena = ByteArena()
@@ -216,7 +216,8 @@ import Testing
                 arena.remove(gone.slot, length: gone.bytes.count)
             } else {
                 let length = number <= ByteArena.maximumLength ? number : random.integer(in: 0...300)
-                let bytes = (0..<length).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ number) }
+                var bytes = [UInt8](repeating: UInt8(truncatingIfNeeded: number), count: length)
+                if length > 0 { bytes[length / 2] = UInt8(truncatingIfNeeded: length) }
                 model.append((arena.insert(bytes.span.bytes), bytes))
             }
         }
@@ -250,7 +251,7 @@ import Testing
     }
 }
 
-@Suite struct BorrowedBytesTests {
+struct BorrowedBytesTests {
     @Test func hashesDependOnBytesAndSeed() {
         let texts = ["", "a", "ab", "abcdefg", "abcdefgh", "abcdefghi", "abcdefgi", String(repeating: "x", count: 99)]
         let (one, two) = (SeededHash(seed: 1), SeededHash(seed: 2))

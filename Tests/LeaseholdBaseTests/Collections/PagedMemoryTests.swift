@@ -4,7 +4,7 @@ import Testing
 @testable import LeaseholdBase
 
 /// Copies of tables share memory, but must behave like independent values.
-@Suite struct PagedMemoryTests {
+struct PagedMemoryTests {
     /// A table that can be compared with a simple model.
     private protocol Table {
         init()

@@ -3,7 +3,7 @@ import Testing
 
 @testable import LeaseholdClientCore
 
-@Suite struct CircuitBreakerTests {
+struct CircuitBreakerTests {
     private func time(_ milliseconds: UInt64) -> MonotonicTime { MonotonicTime(milliseconds * 1_000_000) }
 
     /// Returns a breaker that three failures have opened, and when it admits the next request.

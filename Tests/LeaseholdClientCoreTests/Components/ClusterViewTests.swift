@@ -5,7 +5,7 @@ import Testing
 
 @testable import LeaseholdClientCore
 
-@Suite struct ClusterViewTests {
+struct ClusterViewTests {
     private let own = ClusterID(high: 1, low: 1)
     private let other = ClusterID(high: 2, low: 2)
     private let third = ClusterID(high: 3, low: 3)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import LeaseholdClientCore
 
-@Suite struct ConnectionPoolTests {
+struct ConnectionPoolTests {
     private var context = ClientContext(seed: 1, now: MonotonicTime(1_000_000_000))
 
     private mutating func pool(_ endpoints: [String] = ["n1:1", "n2:2", "n3:3"]) -> ConnectionPool {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import LeaseholdClientCore
 
-@Suite struct LeaseTableTests {
+struct LeaseTableTests {
     private var context = ClientContext(seed: 1, now: MonotonicTime(1_000_000_000_000))
     private var table = LeaseTable()
 
@@ -82,10 +82,10 @@ import Testing
         var request = PendingRequest()
         request.renewedLeases = [table.handle(first), table.handle(second)]
         _ = table.lose(first, .released, &context)
-        let hasLeases = table.encodeRenewal(&request, now: context.now)
+        let hasLeases = table.encodeRenewal(&request, principal: "", now: context.now)
         #expect(hasLeases && request.renewedLeases == [table.handle(second)])
         _ = table.lose(second, .released, &context)
-        let hasMore = table.encodeRenewal(&request, now: context.now)
+        let hasMore = table.encodeRenewal(&request, principal: "", now: context.now)
         #expect(!hasMore && table.shortestTTL == nil)
     }
 }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import LeaseholdClientCore
 
-@Suite struct RequestTableTests {
+struct RequestTableTests {
     private var context = ClientContext(seed: 1, now: MonotonicTime(1_000_000_000))
 
     private func table(_ adjust: (inout ClientConfiguration) -> Void = { _ in }) -> RequestTable {
@@ -42,7 +42,7 @@ import Testing
             let index = try table.submit(.acquire, timeout: nil, now: context.now, &context)
             table.setMayWait(index)
             table[index].command = .acquire(acquire(wait: .forever))
-            table.encode(index, instance: ClientInstance(1), newestLogTime: .zero)
+            table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
             table.beginWait(index, for: .forever, position: 1, now: context.now)
             table.setQueued(index, claim: LeaseHandle(slot: number, generation: 1))
         }
@@ -59,15 +59,15 @@ import Testing
         let acquire = acquire()
         let index = try table.submit(.acquire, timeout: nil, now: context.now, &context)
         table[index].command = .acquire(acquire)
-        table.encode(index, instance: ClientInstance(1), newestLogTime: .zero)
+        table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
         let target = RequestID(instance: ClientInstance(1), sequence: try #require(table[index].sequence))
         table.replaceByCancel(index, of: acquire, target, deadline: context.now + .seconds(30))
-        table.encode(index, instance: ClientInstance(1), newestLogTime: .zero)
+        table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
         #expect(try lowestUnanswered(table[index].body) == target.sequence)
         table.complete(index)
         let next = try table.submit(.release, timeout: nil, now: context.now, &context)
         table[next].command = .release(ClaimReference(id: ClaimID(1), name: "jobs/a"))
-        table.encode(next, instance: ClientInstance(1), newestLogTime: .zero)
+        table.encode(next, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
         #expect(try lowestUnanswered(table[next].body) == RequestSequence(3) && table.brokenInvariant == nil)
     }
 

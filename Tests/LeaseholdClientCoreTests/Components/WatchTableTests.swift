@@ -4,7 +4,7 @@ import Testing
 
 @testable import LeaseholdClientCore
 
-@Suite struct WatchTableTests {
+struct WatchTableTests {
     private var context = ClientContext(seed: 1, now: MonotonicTime(1_000_000_000))
     private let configuration = ClientConfiguration(endpoints: ["n1:1", "n2:2"])
 

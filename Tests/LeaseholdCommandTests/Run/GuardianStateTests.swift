@@ -3,7 +3,7 @@ import LeaseholdCommand
 import Testing
 
 /// The guardian's decisions, in virtual time.
-@Suite struct GuardianStateTests {
+struct GuardianStateTests {
     /// A time on the steady clock.
     static func at(_ milliseconds: Int64) -> MonotonicTime {
         MonotonicTime(1_000_000_000) + .milliseconds(milliseconds)

@@ -3,7 +3,7 @@ import LeaseholdCommand
 import Testing
 
 /// The pauses before a stopped command is resumed, in virtual time.
-@Suite struct ResumeBackoffTests {
+struct ResumeBackoffTests {
     @Test func pausesGrowWhileTheCommandKeepsStopping() {
         var resumption = ResumeBackoff()
         #expect(resumption.nextResume == .never)

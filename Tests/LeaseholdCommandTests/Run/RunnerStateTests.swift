@@ -7,7 +7,7 @@ import LeaseholdSystem
 import Testing
 
 /// The runner's decisions, in virtual time.
-@Suite struct RunnerStateTests {
+struct RunnerStateTests {
     static func at(_ milliseconds: Int64) -> MonotonicTime { GuardianStateTests.at(milliseconds) }
     /// Held for a second; killed after 950 ms.
     var run = RunnerState(heldUntil: at(1_000), ttl: .seconds(1), grace: .milliseconds(250))

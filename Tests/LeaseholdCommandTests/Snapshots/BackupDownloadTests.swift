@@ -10,7 +10,7 @@ import Raft
 import Testing
 
 /// A backup that is downloaded from a running cluster.
-@Suite struct BackupDownloadTests {
+struct BackupDownloadTests {
     private let bytes: [UInt8]
     private let reference: SnapshotReference
 

@@ -25,13 +25,14 @@ final class ScratchDirectory {
     var names: [String] { (try? FileSystem.list(path)) ?? [] }
 }
 
-@Suite struct SnapshotCommandTests {
+struct SnapshotCommandTests {
     private static let small = JournalConfiguration(budgetBytes: 512 << 10)
     private static let node = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:7901", clientAddress: "127.0.0.1:7801")
     private static let saved = WallTime(1_750_000_000 * 1_000_000_000)
 
     /// A backup with two leases of a cluster with three members.
-    static func backup() throws -> [UInt8] {
+    /// - Parameter rules: The rules of the cluster, which has also blocked a client if there are any.
+    static func backup(rules: [RightsRule] = []) throws -> [UInt8] {
         let members = (1...3 as ClosedRange<UInt64>).map {
             Member(
                 id: NodeID($0), peerAddress: "10.0.0.\($0):7501", clientAddress: "10.0.0.\($0):7401",
@@ -41,7 +42,9 @@ final class ScratchDirectory {
         let membership = try #require(
             Membership(
                 clusterID: cluster, members: members, voters: [NodeID(1), NodeID(2)], learners: [NodeID(3)]))
-        var machine = StateMachine()
+        var settings = Settings.initial
+        if !rules.isEmpty { settings.level = Settings.rightsLevel }
+        var machine = StateMachine(settings: settings)
         var output = ApplyOutput()
         for number in 1...2 as ClosedRange<UInt64> {
             let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(number))
@@ -50,6 +53,25 @@ final class ScratchDirectory {
             Command.acquire(head, Acquire(name: "jobs/\(number)", holder: "h", ttl: .seconds(9))).encode(into: &payload)
             let stamp = EntryStamp(index: LogIndex(number + 1), logTime: LogTime(5_000_000), wallTime: saved)
             try machine.apply(payload.span.bytes, at: stamp, into: &output)
+        }
+        if !rules.isEmpty {
+            let administrator = ClientInstance(10)
+            let secret = try #require(unsafe BearerTokenHash([UInt8](repeating: 7, count: 32).span.bytes))
+            let changes: [(UInt64, (RequestHeader) -> Command)] = [
+                (4, { .changeRights($0, .setRules(rules, replacing: 0)) }),
+                (5, { .changeRights($0, .block("client/eve")) }),
+                (6, { .changeBearerTokens($0, .create(secret, principal: "client/cron", note: "billing")) }),
+            ]
+            for (index, command) in changes {
+                let request = RequestID(instance: administrator, sequence: RequestSequence(index))
+                let head = RequestHeader(
+                    request: request, lowestUnanswered: request.sequence, newestSeen: .zero, principal: "admin/ana")
+                var payload: [UInt8] = []
+                command(head).encode(into: &payload)
+                let stamp = EntryStamp(index: LogIndex(index), logTime: LogTime(5_000_000), wallTime: saved)
+                try machine.apply(payload.span.bytes, at: stamp, into: &output)
+                if case .refused(let error) = output.outcome { Issue.record("\(error)") }
+            }
         }
         var content: [UInt8] = []
         machine.beginSnapshot()
@@ -140,7 +162,7 @@ final class ScratchDirectory {
         #expect(
             json.hasSuffix(
                 #""old_cluster": "00000000000000070000000000000008", "old_last": 3, "old_wall_time_ms": 1750000000000, "#
-                    + #""proposed_quarantine_ms": 86400000}"#))
+                    + #""proposed_quarantine_ms": 86400000, "rules": [], "blocked": [], "tokens": []}"#))
         #expect(restored.table.contains("quarantine   no leases for the first 24h\n"))
         let serve = """
             leasehold serve --id 1 --data \(scratch("deep/1")) --listen-client 127.0.0.1:7801 \
@@ -161,6 +183,30 @@ final class ScratchDirectory {
         _ = try RestoredNode(
             scratch("g"), as: Self.node, in: scratch("2"), at: clock, quarantine: .zero, journal: Self.small)
         #expect(scratch.names == ["2", "deep", "f", "g"], "no other files are left")
+    }
+
+    @Test func restoreAsksWhatToDoWithRules() throws {
+        let scratch = try ScratchDirectory()
+        let rule = RightsRule(principal: "client/worker", right: .hold, prefix: "jobs/")
+        try FileSystem.writeAll(try Self.backup(rules: [rule]), to: scratch("f"))
+        let clock = WallTime(Self.saved.rawValue + 1_000_000_000)
+        func restore(_ name: String, _ rights: RestoredRights) throws(CommandError) -> RestoredNode {
+            try RestoredNode(
+                scratch("f"), as: Self.node, in: scratch(name), at: clock, quarantine: .zero, rights: rights,
+                journal: Self.small)
+        }
+        // Nobody could change the rules.
+        let refused = #expect(throws: CommandError.self) { try restore("plain", RestoredRights()) }
+        #expect(refused?.code == .tlsRequired && refused?.message.contains("--drop-rights") == true)
+        #expect(scratch.names == ["f"])
+        let itself = RestoredRights(usesTLS: true, blocked: ["node/1"])
+        #expect(throws: CommandError.self) { try restore("itself", itself) }
+        let kept = try restore("kept", RestoredRights(usesTLS: true, blocked: ["client/late"]))
+        let list = "client/worker hold jobs/\n# blocked: client/eve\n# blocked: client/late\nThese bearer tokens"
+        #expect(kept.table.contains(list))
+        #expect(kept.table.contains("These bearer tokens are valid in the new cluster:\n6 client/cron \"billing\"\n"))
+        let dropped = try restore("dropped", RestoredRights(dropsRules: true, dropsTokens: true))
+        #expect(text(dropped.jsonFields).hasSuffix(#""rules": [], "blocked": ["client/eve"], "tokens": []}"#))
     }
 
     @Test func existingFilesAndDirectoriesAreNotOverwritten() throws {

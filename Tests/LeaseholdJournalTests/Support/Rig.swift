@@ -105,7 +105,7 @@ struct Rig {
         disk.script.recordsCalls = true
         var configuration = Self.configuration(segmentBytes: segmentBytes, tail: tail)
         configure(&configuration)
-        try JournalDirectory.make(
+        try JournalDirectory.initialize(
             on: &disk, identity: DirectoryIdentity(node: Self.node, incarnation: Self.incarnation),
             configuration: configuration, seed: 1)
         var visitor = Recovered()

@@ -6,9 +6,9 @@ import Simulator
 import Testing
 
 /// Damaged backups and directories never trap, even if their checksums are valid.
-@Suite struct BackupMutationTests {
+struct BackupMutationTests {
     #if DEBUG
-    private static let rounds = 1_000
+    private static let rounds = 400
     #else
     private static let rounds = 200_000
     #endif

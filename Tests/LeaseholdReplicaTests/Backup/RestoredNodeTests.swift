@@ -8,7 +8,7 @@ import Simulator
 import Testing
 
 /// A node that runs on a restored directory.
-@Suite struct RestoredNodeTests {
+struct RestoredNodeTests {
     private static func node(_ listed: ListedNode, on disk: SimulatedDisk) throws -> SingleNode {
         try SingleNode(on: disk) { configuration in
             (configuration.id, configuration.listed) = (listed.id, [listed])

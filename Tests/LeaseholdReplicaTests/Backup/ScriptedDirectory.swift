@@ -40,7 +40,7 @@ struct ScriptedDirectory {
 
     /// The directory of a node after the bootstrap of a cluster of three.
     init(_ ids: [UInt64] = [1, 2, 3]) throws {
-        try JournalDirectory.make(
+        try JournalDirectory.initialize(
             on: &disk, identity: DirectoryIdentity(node: Self.node, incarnation: Incarnation(22)),
             configuration: Self.configuration, seed: 3)
         (index, term) = (0, 0)

@@ -6,7 +6,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct StoppedNodeTests {
+struct StoppedNodeTests {
     @Test func backupHasOnlyCommittedEntries() throws {
         var script = try ScriptedDirectory.threeLeases()
         for name in ["late/a", "late/b"] { script.acquire(name) }
@@ -129,7 +129,7 @@ import Testing
         var empty = SimulatedDisk()
         #expect(throws: BackupError.journal(.notInitialized)) { try StoppedNode(recoveredFrom: &empty, seed: 1) }
         var unborn = SimulatedDisk()
-        try JournalDirectory.make(
+        try JournalDirectory.initialize(
             on: &unborn, identity: DirectoryIdentity(node: NodeID(1), incarnation: Incarnation(1)),
             configuration: ScriptedDirectory.configuration, seed: 3)
         #expect(throws: BackupError.nothingCommitted) { try StoppedNode(recoveredFrom: &unborn, seed: 1) }

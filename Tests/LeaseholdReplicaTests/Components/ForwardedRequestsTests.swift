@@ -3,7 +3,7 @@ import Testing
 
 @testable import LeaseholdReplica
 
-@Suite struct ForwardedRequestsTests {
+struct ForwardedRequestsTests {
     private let client = Requester(
         connection: ConnectionID(slot: 1, generation: 1), correlation: CorrelationID(1))
     private let route = ForwardedRequests.Route(

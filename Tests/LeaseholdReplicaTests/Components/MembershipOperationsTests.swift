@@ -4,7 +4,7 @@ import Testing
 
 @testable import LeaseholdReplica
 
-@Suite struct MembershipOperationsTests {
+struct MembershipOperationsTests {
     private func requester(_ number: Int) -> Requester {
         Requester(connection: ConnectionID(slot: number, generation: 1), correlation: CorrelationID(1))
     }
@@ -13,7 +13,7 @@ import Testing
         var operations = MembershipOperations()
         let change = MembershipChange.remove(NodeID(3))
         #expect(operations.join(change, requester(0)) == .notInProgress)
-        operations.begin(change, isForced: false, requester(0), now: .zero)
+        operations.begin(change, isForced: false, requester(0), as: .anonymous, now: .zero)
         #expect(operations.join(.remove(NodeID(4)), requester(1)) == .notInProgress)
         for number in 1..<PendingMembershipChange.maxRequesters {
             #expect(operations.join(change, requester(number)) == .joined)
@@ -29,7 +29,7 @@ import Testing
         var operations = MembershipOperations()
         let timeout = Nanoseconds.seconds(1)
         #expect(operations.deadline(electionTimeout: timeout) == .never)
-        operations.begin(.remove(NodeID(3)), isForced: false, requester(0), now: .zero)
+        operations.begin(.remove(NodeID(3)), isForced: false, requester(0), as: .anonymous, now: .zero)
         #expect(operations.deadline(electionTimeout: timeout) == MonotonicTime.zero + timeout)
         operations.changeProposed()
         #expect(operations.deadline(electionTimeout: timeout) == MonotonicTime.zero + PendingMembershipChange.timeout)

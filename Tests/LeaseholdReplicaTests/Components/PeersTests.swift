@@ -5,7 +5,7 @@ import Testing
 
 @testable import LeaseholdReplica
 
-@Suite struct PeersTests {
+struct PeersTests {
     private func member(_ id: UInt64, at address: String? = nil) -> Member {
         Member(
             id: NodeID(id), peerAddress: address ?? "host\(id):1", clientAddress: "host\(id):2",

@@ -4,14 +4,14 @@ import Testing
 
 @testable import LeaseholdReplica
 
-@Suite struct PendingReadsTests {
+struct PendingReadsTests {
     private let connections = (0..<3).map { ConnectionID(slot: $0, generation: 1) }
 
     private func read(_ number: UInt64, on connection: Int = 0) -> PendingReads.Read {
         PendingReads.Read(
             number: ReadNumber(number),
             requester: Requester(connection: connections[connection], correlation: CorrelationID(number)),
-            query: .settings)
+            query: .settings(reader: []))
     }
 
     @Test func onlyConfirmedReadsAreReturned() {

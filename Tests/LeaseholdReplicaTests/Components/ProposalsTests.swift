@@ -5,7 +5,7 @@ import Testing
 
 @testable import LeaseholdReplica
 
-@Suite struct ProposalsTests {
+struct ProposalsTests {
     private func requester(_ number: UInt64) -> Requester {
         Requester(connection: ConnectionID(slot: 1, generation: 1), correlation: CorrelationID(number))
     }

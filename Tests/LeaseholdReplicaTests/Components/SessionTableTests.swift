@@ -4,7 +4,7 @@ import Testing
 
 @testable import LeaseholdReplica
 
-@Suite struct SessionTableTests {
+struct SessionTableTests {
     private func connection(_ slot: Int, _ generation: UInt32 = 1) -> ConnectionID {
         ConnectionID(slot: slot, generation: generation)
     }
@@ -18,6 +18,20 @@ import Testing
         #expect(sessions[connection(4)] == nil && sessions[connection(4, 2)] != nil && sessions.clientCount == 1)
         sessions.remove(connection(4))
         #expect(sessions.clientCount == 1, "the slot belongs to another connection")
+    }
+
+    @Test func connectionsWithoutAnIdentityAreCounted() throws {
+        var sessions = table()
+        let worker = try #require(Principal("client/worker"))
+        sessions.insert(Session(connection: connection(1), role: .newClient, openedAt: .zero))
+        sessions.insert(Session(connection: connection(2), role: .newPeer, openedAt: .zero))
+        sessions.insert(Session(connection: connection(3), role: .newClient, principal: worker, openedAt: .zero))
+        sessions.insert(Session(connection: connection(4), role: .link(NodeID(2)), openedAt: .zero))
+        #expect(sessions.anonymousCount == 2)
+        sessions.update(connection(1)) { $0.principal = worker }
+        #expect(sessions.anonymousCount == 1)
+        for slot in 1...4 { sessions.remove(connection(slot)) }
+        #expect(sessions.anonymousCount == 0)
     }
 
     @Test func handshakesAndFramesTimeOut() throws {

@@ -4,7 +4,7 @@ import Testing
 
 @testable import LeaseholdReplica
 
-@Suite struct SnapshotTransfersTests {
+struct SnapshotTransfersTests {
     private let id = SnapshotID(lastIndex: LogIndex(5), lastTerm: Term(1), byteCount: 100, checksum: 1)
 
     private func requester(_ slot: Int) -> Requester {

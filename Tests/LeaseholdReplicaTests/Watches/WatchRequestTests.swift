@@ -6,7 +6,7 @@ import Testing
 @testable import LeaseholdReplica
 
 /// Watch requests of a client.
-@Suite struct WatchRequestTests {
+struct WatchRequestTests {
     private func body(_ scope: WatchScope, after position: EventPosition? = nil) -> [UInt8] {
         var bytes: [UInt8] = []
         WatchRequest.encode(scope, after: position, into: &bytes)

@@ -107,47 +107,19 @@ enum ArticleCode {
         }
     }
 
-    struct LeaseLogger: LeaseClient.EventHandler {
-        let logger: Logger
-
-        func handle(_ event: LeaseClient.Event) {
-            switch event {
-            case .renewed: logger.trace("\(event)")
-            case .atRisk, .bodyStillRunning, .releaseFailed: logger.warning("\(event)")
-            default: logger.info("\(event)")
-            }
-        }
+    static func security() throws {
+        let client = try LeaseClient(endpoints: endpoints, tls: .folder("certs/client-worker"))
+        print(client.holder)
     }
 
-    struct LeaseMetrics: LeaseClient.EventHandler {
-        let acquired = Counter(label: "leases_acquired")
-        let lost = Counter(label: "leases_lost")
-
-        func handle(_ event: LeaseClient.Event) {
-            switch event {
-            case .acquired: acquired.increment()
-            case .lost(let loss) where loss.reason != .released: lost.increment()
-            default: break
-            }
-        }
-    }
-
-    struct LeaseService: Service {
-        let client: LeaseClient
-
-        func run() async throws {
-            try await withGracefulShutdownHandler {
-                try await client.run()
-            } onGracefulShutdown: {
-                Task { await client.stop() }
-            }
-        }
+    static func bearerTokens() throws {
+        let client = try LeaseClient(endpoints: endpoints, tls: .folder("trust"), bearerToken: .file("worker.token"))
+        print(client.holder)
     }
 
     static func handlingEvents() async throws {
-        let client = try LeaseClient(endpoints: endpoints, eventHandler: LeaseLogger(logger: Logger(label: "leases")))
-        let services: [any Service] = [LeaseService(client: client), server]
-        let group = ServiceGroup(services: services, gracefulShutdownSignals: [.sigterm], logger: logger)
-        try await group.run()
+        let client = try LeaseClient(
+            endpoints: endpoints, eventHandlers: [LeaseLogger(logger: logger), LeaseMetrics()])
+        print(client)
     }
 }

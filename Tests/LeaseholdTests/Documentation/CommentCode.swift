@@ -102,11 +102,11 @@ enum CommentCode {
         do {
             let lease = try await client.acquire("jobs/nightly", ttl: .seconds(15))
             print(lease)
-        } catch .refused(.held(let holder, let token, _)) {
+        } catch LeaseholdError.refused(.held(let holder, let token, _)) {
             print("\(holder) holds the lease with token \(token)")
-        } catch .notDone(let reason) {
+        } catch LeaseholdError.notDone(let reason) {
             print("nothing was done: \(reason)")
-        } catch .unknown {
+        } catch LeaseholdError.unknown {
             print("no answer in time")
         } catch {
             print(error)
@@ -141,8 +141,31 @@ enum CommentCode {
         }
     }
 
+    static func configuring(logger: Logger) throws {
+        let client = try LeaseClient(
+            endpoints: ["10.0.0.1:7401", "10.0.0.2:7401"], holder: "api-7",
+            eventHandlers: [LeaseLogger(logger: logger)])
+        print(client)
+    }
+
+    static func observing(client: LeaseClient) throws {
+        let scheduler = try client.observe("services/scheduler")
+        let api = try client.observe("services/api")
+
+        print(scheduler.leader?.valueString ?? "no leader")
+        let address = api.nextMember()?.valueString  // another member each time
+        print(address ?? "")
+    }
+
+    static func retrying(client: LeaseClient) async throws {
+        func bill(fencedBy token: Lease.Token) async throws {}
+        try await client.lead("jobs/billing", ttl: .seconds(10), onError: .retry(upTo: .seconds(60))) { leadership in
+            try await bill(fencedBy: leadership.token)
+        }
+    }
+
     static func handlingEvents(endpoints: [String]) throws {
-        let client = try LeaseClient(endpoints: endpoints, eventHandler: LossLogger())
+        let client = try LeaseClient(endpoints: endpoints, eventHandlers: [LossLogger()])
         print(client)
     }
 

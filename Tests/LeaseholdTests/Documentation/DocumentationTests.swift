@@ -3,7 +3,7 @@ import Leasehold
 import Testing
 
 /// Runs the examples of the README and of the comments.
-@Suite struct DocumentationTests {
+struct DocumentationTests {
     /// A resource that rejects tokens lower than the highest one it has seen.
     actor Database {
         struct Fenced: Error {}
@@ -54,7 +54,8 @@ import Testing
         for file in printing {
             let text = try String(contentsOf: Self.root.appending(path: file), encoding: .utf8)
             // An example with an ellipsis is incomplete, and cannot be compiled.
-            for example in Self.examples(in: text) where !example.contains(where: { $0.contains("…") }) {
+            for example in Self.examples(in: text, areInComments: file.hasSuffix(".swift"))
+            where !example.contains(where: { $0.contains("…") }) {
                 count += example.count
                 for statement in example where !compiled.contains(statement) {
                     Issue.record("\(file) prints what no test compiles: \(statement)")
@@ -64,12 +65,12 @@ import Testing
         #expect(count > 200)
     }
 
-    /// Returns the statements of each Swift example in a text or its comments.
-    static func examples(in text: String) -> [[String]] {
+    /// Returns the statements of each Swift example in a text, or in its comments.
+    static func examples(in text: String, areInComments: Bool) -> [[String]] {
         var (examples, example): ([[String]], String?) = ([], nil)
         for line in text.components(separatedBy: "\n") {
             var line = line.trimmingCharacters(in: .whitespaces)
-            if line.hasPrefix("///") { line = line.dropFirst(3).trimmingCharacters(in: .whitespaces) }
+            if areInComments, line.hasPrefix("///") { line = line.dropFirst(3).trimmingCharacters(in: .whitespaces) }
             if line == "```swift" {
                 example = ""
             } else if line == "```", let code = example {
@@ -130,9 +131,9 @@ import Testing
         do {
             let lease = try await client.acquire("jobs/contended", ttl: .seconds(15))
             output = "acquired with token \(lease.token)"
-        } catch .refused(.held(let holder, let token, _)) {
+        } catch LeaseholdError.refused(.held(let holder, let token, _)) {
             output = "\(holder) holds the lease with token \(token)"
-        } catch .notDone(let reason) {
+        } catch LeaseholdError.notDone(let reason) {
             output = "nothing was done: \(reason)"
         } catch {
             output = "no answer in time"

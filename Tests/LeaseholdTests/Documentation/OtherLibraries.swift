@@ -1,34 +1,23 @@
 import Leasehold
 
-/// Types of other libraries that the articles use: swift-log, swift-metrics and swift-service-lifecycle.
+// The adapters for other libraries are compiled by `Tools/end-to-end/run swift-server`.
+
 struct Logger {
     let label: String
-    func trace(_ message: String) {}
-    func info(_ message: String) {}
     func warning(_ message: String) {}
 }
 
-struct Counter {
-    let label: String
-    func increment() {}
+struct LeaseLogger: LeaseClient.EventHandler {
+    let logger: Logger
+    func handle(_ event: LeaseClient.Event) {}
 }
 
-protocol Service: Sendable {
-    func run() async throws
+struct LeaseMetrics: LeaseClient.EventHandler {
+    func handle(_ event: LeaseClient.Event) {}
 }
-
-struct ServiceGroup {
-    enum Signal { case sigterm }
-    init(services: [any Service], gracefulShutdownSignals: [Signal], logger: Logger) {}
-    func run() async throws {}
-}
-
-func withGracefulShutdownHandler<Result>(
-    operation: () async throws -> Result, onGracefulShutdown handler: @escaping @Sendable () -> Void
-) async rethrows -> Result { try await operation() }
 
 /// Types of the reader's program that the articles use.
-struct Server: Service {
+struct Server {
     func run() async throws {}
     func warmUp() async throws {}
 }

@@ -33,7 +33,7 @@ enum OtherClient {
             try loop.runTurn(until: .never)
             for event in loop.coreEvents {
                 if case .completed(_, let result) = event.effect {
-                    return result == .done(.outcome(.released(claim: claim.claim, .released)))
+                    return result == .done(.outcome(.released(claim: claim.id, .released)))
                 }
             }
         }

@@ -108,7 +108,7 @@ enum SharedNode {
 
     /// Creates a client of the shared node.
     static func client(eventHandler: (any LeaseClient.EventHandler)? = nil) throws -> LeaseClient {
-        try LeaseClient(endpoints: [endpoint], eventHandler: eventHandler)
+        try LeaseClient(endpoints: [endpoint], eventHandlers: eventHandler.map { [$0] } ?? [])
     }
 }
 
@@ -163,12 +163,12 @@ private struct RunningNode: ~Copyable {
 
     private mutating func handle(_ event: LoopEvent, _ now: TimeReading) {
         switch event {
-        case .accepted(let connection, _): replica.accepted(connection, on: .client, now: now)
+        case .accepted(let connection, _): replica.accepted(connection, on: .client, as: .anonymous, now: now)
         case .received(let connection):
             Self.feed(connection, from: &loop, to: &replica, now)
         case .closed(let connection, _): replica.closed(connection, now: now)
         case .ready: wakeUp.clear()
-        case .connected, .dialFailed, .readingPaused: break
+        case .connected, .dialFailed, .unexpectedProtocol, .handshakeFailed, .readingPaused: break
         }
     }
 
@@ -203,7 +203,7 @@ private struct RunningNode: ~Copyable {
                 case .close(let connection): loop.close(connection)
                 case .dial(let node, _): replica.dialFailed(node, now: SystemClocks.now)
                 case .disk(let effect): perform(effect)
-                case .log, .stop: break
+                case .hashBearerToken, .logRefusal, .log, .stop: break
                 }
             }
             replica.clearEffects()

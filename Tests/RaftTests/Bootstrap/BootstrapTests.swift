@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite struct BootstrapTests {
+struct BootstrapTests {
     @Test func threeEmptyNodesBootstrapOneCluster() throws {
         let cluster = BootstrapCluster(3, seed: 1)
         cluster.startAll()

@@ -37,7 +37,7 @@ private struct Pair {
     }
 }
 
-@Suite struct ClockComparisonTests {
+struct ClockComparisonTests {
     @Test(arguments: [-15_000, -9_000, 0, 9_000, 15_000] as [Int64])
     func similarClocksAgreeOverAnyNetwork(gain: Int64) {
         for delay in [100_000, 1_000_000, 100_000_000, 2_000_000_000] as [UInt64] {

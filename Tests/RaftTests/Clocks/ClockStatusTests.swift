@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite struct ClockStatusTests {
+struct ClockStatusTests {
     typealias Verdict = ClockComparison.Verdict
 
     /// The status of node 1, given the verdicts of its comparisons with the other nodes.

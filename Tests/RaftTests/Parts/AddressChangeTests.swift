@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// Several members get new addresses in one step.
-@Suite struct AddressChangeTests {
+struct AddressChangeTests {
     private func moved(_ id: UInt64, to port: UInt64) -> Member {
         var member = members([id])[0]
         (member.peerAddress, member.clientAddress) = ("127.0.0.1:\(7500 + port)", "127.0.0.1:\(7400 + port)")

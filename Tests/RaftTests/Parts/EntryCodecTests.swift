@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite struct EntryCodecTests {
+struct EntryCodecTests {
     private let header = EntryHeader(
         index: LogIndex(0x0102_0304_0506_0708), term: Term(3), logTime: LogTime(4), wallTime: WallTime(.max),
         kind: .membership, payloadCount: 2)

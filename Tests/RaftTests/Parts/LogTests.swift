@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite struct LogTests {
+struct LogTests {
     private func header(_ log: RaftLog, term: UInt64, count: Int) -> EntryHeader {
         EntryHeader(log.lastIndex.rawValue + 1, term: term, count: count)
     }
@@ -162,7 +162,7 @@ import Testing
     }
 }
 
-@Suite struct DequeTests {
+struct DequeTests {
     @Test func dequeMatchesAnArray() {
         var random = RandomSource(seed: 4)
         var deque = Deque<Int>()

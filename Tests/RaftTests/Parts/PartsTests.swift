@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite struct LogClockTests {
+struct LogClockTests {
     private func time(_ milliseconds: Int64) -> MonotonicTime { MonotonicTime(UInt64(milliseconds) * 1_000_000) }
 
     @Test func logTimeAdvancesByAtMostTwoHeartbeats() {
@@ -53,7 +53,7 @@ import Testing
     }
 }
 
-@Suite struct QuorumTests {
+struct QuorumTests {
     /// Every combination of small values for up to five voters.
     @Test func quorumValueMatchesSorting() {
         for count in 1...5 as ClosedRange<UInt64> {
@@ -96,12 +96,21 @@ import Testing
     }
 }
 
-@Suite struct MembershipTests {
+struct MembershipTests {
     @Test func membershipRoundTrips() throws {
         let original = membership([1, 2, 3], outgoing: [3, 4], learners: [9])
         let decoded = try Membership(payload: original.encoded().span.bytes)
         #expect(decoded == original)
         #expect(decoded.member(NodeID(9))?.clientAddress == "127.0.0.1:7409")
+    }
+
+    @Test func entryNamesWhoHasRequestedTheMembership() throws {
+        let original = membership([1, 2, 3])
+        let payload = original.payload(requestedBy: "admin/ana")
+        #expect(try Membership(payload: payload.span.bytes) == original)
+        #expect(Membership.requester(inEntry: payload.span.bytes) == "admin/ana")
+        #expect(original.payload(requestedBy: "") == original.encoded())
+        #expect(Membership.requester(inEntry: original.encoded().span.bytes) == "")
     }
 
     @Test func inconsistentMembershipIsRejected() {
@@ -138,7 +147,7 @@ import Testing
     }
 }
 
-@Suite struct RecoveryTests {
+struct RecoveryTests {
     @Test func recoveryRestoresTheNode() throws {
         var recovered = try recovery(membership([1, 2, 3]), terms: [2, 2, 3], term: 5, votedFor: 2, commit: 2)
         try recovered.truncate(after: LogIndex(3))
@@ -150,6 +159,19 @@ import Testing
         #expect(node.raft.durableIndex == LogIndex(3))
         #expect(node.raft.membership == membership([1, 2, 3]))
         #expect(node.raft.violations() == [])
+    }
+
+    @Test func decreasingLogTimeIsRejected() throws {
+        func entry(_ index: UInt64, at time: UInt64) -> EntryHeader {
+            EntryHeader(
+                index: LogIndex(index), term: .zero, logTime: LogTime(time), wallTime: .zero, kind: .empty,
+                payloadCount: 0)
+        }
+        var recovered = RaftRecovery(logMemoryBytes: 1 << 20)
+        try recovered.append(entry(1, at: 5), payload: RawSpan())
+        #expect(throws: RecoveryError.logTime(at: LogIndex(2))) {
+            try recovered.append(entry(2, at: 4), payload: RawSpan())
+        }
     }
 
     @Test func inconsistentJournalIsRejected() throws {

@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// How far a leader's confirmation lags behind while many rounds are in flight.
-@Suite struct QuorumCheckTests {
+struct QuorumCheckTests {
     /// The longest time since the send time of the newest confirmed round, in milliseconds. The heartbeat interval is
     /// 50 ms.
     private func longestLag(roundTrip: UInt64) -> Int64 {

@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// Recovery from a journal together with a snapshot.
-@Suite struct SnapshotRecoveryTests {
+struct SnapshotRecoveryTests {
     let three = membership([1, 2, 3])
 
     /// A journal that starts after index 5 with term 2, followed by entries with these terms.

@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// A node whose clock disagrees with the other voters' clocks.
-@Suite struct ClockScripts {
+struct ClockScripts {
     private func leader(of count: UInt64 = 3) throws -> ScriptedNode {
         var leader = ScriptedNode(1, try recovery(membership((1...count).map { $0 })))
         leader.elect(by: Array(2...count / 2 + 1))

@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// Elections after a lost connection, message by message.
-@Suite struct ElectionScripts {
+struct ElectionScripts {
     private func follower(_ id: UInt64, of leader: UInt64) throws -> ScriptedNode {
         var node = ScriptedNode(id, try recovery(membership([1, 2, 3])), seed: id)
         node.append(after: 1, 1, term: 2, from: leader)

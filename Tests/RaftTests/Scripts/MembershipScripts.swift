@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite struct MembershipScripts {
+struct MembershipScripts {
     @Test func learnerIsPromotedThroughAJointMembership() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2, 3])
         #expect(leader.change(.addLearner(newMember(4))) == .appended(LogIndex(3), Term(2)))

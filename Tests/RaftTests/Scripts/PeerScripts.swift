@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// What an operator can see of the other members.
-@Suite struct PeerScripts {
+struct PeerScripts {
     @Test func leaderReportsTheProgressOfItsPeers() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3], learners: [4]), heard: [2, 4])
         _ = leader.propose()

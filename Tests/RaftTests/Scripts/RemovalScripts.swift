@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-@Suite struct RemovalScripts {
+struct RemovalScripts {
     @Test func removedNodeGetsEntriesUntilItKnows() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2, 3])
         #expect(leader.change(.remove(NodeID(3))) == .appended(LogIndex(3), Term(2)))
@@ -93,6 +93,65 @@ import Testing
         #expect(one.committed == LogIndex(3))
         #expect(one.sent(to: 2).last == .timeoutNow)
         #expect(two.membership == membership([2]))
+    }
+
+    /// Somebody else may control the removed node. Whatever it sends, the others keep their term, vote, leader and log.
+    @Test func trap10_removedNodeChangesNothing() throws {
+        var follower = ScriptedNode(2, try recovery(membership([1, 2, 4], highest: 4), commit: 1))
+        follower.append(after: 1, 1, terms: [2], commit: 2, term: 2, from: 1)
+        var leader = try ScriptedNode.leader(membership([1, 2, 4], highest: 4), heard: [2, 4])
+        let (last, far) = (LogIndex(9), LogIndex(99))
+        let hostile: [RaftMessage.Body] = [
+            .requestVote(lastIndex: far, lastTerm: Term(99), transfer: true), .voteResponse(granted: true),
+            .preVoteResponse(granted: false), .timeoutNow, .removalNotice(index: far, indexTerm: Term(99)),
+            .appendEntries(previousIndex: last, previousTerm: Term(99), commit: last, round: 1, entryCount: 0),
+            .appendEntriesResponse(.rejected(previousIndex: last, hintIndex: last, hintTerm: Term(99)), round: 0),
+        ]
+        for term in [1, 2, 99] as [UInt64] {
+            for body in hostile {
+                for var node in [follower, leader] {
+                    let before = (node.raft.term, node.raft.votedFor, node.raft.leader, node.raft.lastIndex)
+                    node.forgetEffects()
+                    node.receive(body, term: term, from: 3)
+                    #expect((node.raft.term, node.raft.votedFor, node.raft.leader, node.raft.lastIndex) == before)
+                    #expect(node.sent(to: 3).isEmpty && !node.raft.wasToldRemoved)
+                }
+            }
+        }
+        // Without a leader, a removed node gets no pre-vote either, but learns about its removal.
+        for _ in 0..<3 { follower.tick() }
+        let role = follower.raft.currentRole
+        follower.forgetEffects()
+        follower.receive(.requestPreVote(lastIndex: far, lastTerm: Term(99)), term: 99, from: 3)
+        #expect(follower.raft.currentRole == role)
+        #expect(
+            follower.sent(to: 3) == [
+                .preVoteResponse(granted: false), .removalNotice(index: LogIndex(1), indexTerm: Term(1)),
+            ])
+        // Its acknowledgements count: the leader stops sending when it knows.
+        leader.forgetEffects()
+        #expect(leader.change(.remove(NodeID(4))) != .refused(.notLeader))
+        leader.commitAll(with: [2, 4])
+        leader.tick(after: 60)
+        leader.commitAll(with: [2, 4])
+        #expect(leader.raft.contacts.map(\.id) == [NodeID(2)])
+    }
+
+    /// It has led the term legitimately, and nobody follows it any longer than the term.
+    @Test func trap33_removedLeaderCanStillNameItsSuccessor() throws {
+        var node = ScriptedNode(2, try recovery(membership([1, 2, 3]), commit: 1))
+        node.receive(
+            .appendEntries(previousIndex: LogIndex(1), previousTerm: Term(1), commit: .zero, round: 1, entryCount: 1),
+            term: 2, from: 1, entries: EntryBatch(membership([2, 3], outgoing: [1, 2, 3]), at: 2, term: 2))
+        node.receive(
+            .appendEntries(
+                previousIndex: LogIndex(2), previousTerm: Term(2), commit: LogIndex(2), round: 2, entryCount: 1),
+            term: 2, from: 1, entries: EntryBatch(membership([2, 3], highest: 3), at: 3, term: 2))
+        node.append(after: 3, 2, commit: 3, round: 3, term: 2, from: 1)
+        node.persistAll()
+        #expect(node.raft.isRemoved(NodeID(1)) && node.raft.leader == NodeID(1))
+        node.receive(.timeoutNow, term: 2, from: 1)
+        #expect(node.raft.currentRole == .candidate && node.raft.term == Term(3))
     }
 
     @Test func removalNoticeHoldsUntilTheLogReachesItsIndex() throws {

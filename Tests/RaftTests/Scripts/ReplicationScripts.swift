@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// A leader and its followers, message by message.
-@Suite struct ReplicationScripts {
+struct ReplicationScripts {
     /// The search for the conflict takes one message per term, not one per entry.
     ///
     ///     index      1 2 3 4 5 6 7 8

@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// The leader's side of snapshot transfers.
-@Suite struct SnapshotSendingScripts {
+struct SnapshotSendingScripts {
     /// A leader of three nodes with entries up to 10. Those up to 6 are compacted. Peer 3 has never responded.
     private func compacted() throws -> ScriptedNode {
         var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2])
@@ -177,7 +177,7 @@ import Testing
 }
 
 /// The follower's side of snapshot transfers.
-@Suite struct SnapshotReceivingScripts {
+struct SnapshotReceivingScripts {
     let three = membership([1, 2, 3])
 
     @Test func snapshotAheadOfTheLogReplacesIt() throws {

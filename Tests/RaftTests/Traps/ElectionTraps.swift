@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// Traps 1 to 10: elections, terms and votes.
-@Suite struct ElectionTraps {
+struct ElectionTraps {
     /// Figure 3.7 of the thesis. The leader of term 4 has replicated an entry of term 2 to a majority. That alone does
     /// not commit it, because a leader of term 3 could still overwrite it. It is committed together with the leader's
     /// own first entry.

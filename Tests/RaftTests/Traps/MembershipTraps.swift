@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// Traps 27 to 36: membership changes.
-@Suite struct MembershipTraps {
+struct MembershipTraps {
     @Test func trap27_noMembershipChangeBeforeACommitInTheTerm() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3]), terms: [1, 1], commit: 3))
         leader.elect(by: [2])

@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// Traps 15, 20 to 23 and 26: reads, leadership transfers and stalled disks.
-@Suite struct ReadAndTransferTraps {
+struct ReadAndTransferTraps {
     /// After a leader change, another entry is committed at the proposed index. Its term shows the difference.
     @Test func trap15_proposalIsIdentifiedByIndexAndTerm() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3])))

@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// Traps 11 to 19: replication and durability.
-@Suite struct ReplicationTraps {
+struct ReplicationTraps {
     @Test func trap11_staleAppendTruncatesNothing() throws {
         var node = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         node.append(after: 1, 1, terms: [2, 2, 2], commit: 4, term: 2, from: 2)

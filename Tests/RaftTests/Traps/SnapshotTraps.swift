@@ -4,7 +4,7 @@ import Testing
 @testable import Raft
 
 /// Traps 16, 29, 30, 35 and 38: snapshots.
-@Suite struct SnapshotTraps {
+struct SnapshotTraps {
     let three = membership([1, 2, 3])
     let joint = membership([2, 3, 4], outgoing: [1, 2, 3])
 

@@ -52,6 +52,12 @@ enum ClaimScenarios {
             var bench = ClaimFixture()
             bench.grant(5, 0, token: 9, &$0)
         },
+        .init(31, "a lease is granted to a client without the right") {
+            var bench = ClaimFixture()
+            bench.ledger.rights.version = 1
+            bench.ledger.rights.rules = [RightsRule(principal: "client/*", right: .hold, prefix: "")]
+            bench.grant(5, 0, &$0)
+        },
         .init(15, "an ended claim is renewed") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)

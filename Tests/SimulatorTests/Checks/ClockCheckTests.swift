@@ -5,7 +5,7 @@ import Testing
 @testable import Simulator
 
 /// Checks of clock evidence and of leaders with wrong clocks.
-@Suite struct ClockCheckTests {
+struct ClockCheckTests {
     private let second: UInt64 = 1_000_000_000
 
     /// A clock that runs at the given rate until `end`, and correctly afterwards.

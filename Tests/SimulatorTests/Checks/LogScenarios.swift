@@ -164,6 +164,8 @@ enum LogScenarios {
             var bench = LogFixture()
             $0.now = 2_000_000_000
             bench.append(0, 1, "a", logTime: 1_000_000_000, &$0)
+            // A log that still has the previous entry would refuse the next one.
+            try? bench.logs[0].startLog(after: LogPosition(index: bench.logs[0].log.lastIndex, term: Term(1)))
             bench.append(0, 1, "b", logTime: 999_999_999, &$0)
         },
         .init(nil, "log time runs at the maximum clock rate, and stands still") {

@@ -6,10 +6,10 @@ import Testing
 
 /// Every check can fail: it finds its violation, and finds nothing if the property is disabled or the scenario is
 /// valid.
-@Suite struct PropertyTests {
+struct PropertyTests {
     static let scenarios =
         LogScenarios.scenarios + ClaimScenarios.scenarios + QueueScenarios.scenarios + LeaderScenarios.scenarios
-        + WatchScenarios.scenarios
+        + WatchScenarios.scenarios + AuditScenarios.scenarios + BearerTokenScenarios.scenarios
     static let contradictions = scenarios.filter { $0.property != nil }
 
     @Test(arguments: contradictions) func violationsAreFound(story: CheckScenario) {
@@ -36,7 +36,7 @@ import Testing
     /// Properties of histories and memberships have their own tests.
     @Test func everyPropertyHasAViolatingScenario() {
         let shown = Set(Self.contradictions.compactMap(\.property))
-        #expect(shown == [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18, 19, 20, 23, 24, 25])
+        #expect(shown == [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18, 19, 20, 23, 24, 25, 31, 33, 34])
     }
 
     @Test func violationDeterminesTheVerdict() {
@@ -55,7 +55,7 @@ import Testing
         var statistics = RunStatistics()
         plan.profile = .swarm
         #expect(statistics.missing(in: plan) == ["elections", "tenures", "retries", "compared restarts"])
-        (statistics.elections, statistics.tenures, statistics.retries, statistics.comparedStarts) = (1, 100, 1, 1)
+        (statistics.elections, statistics.tenures, statistics.retries, statistics.comparedStarts) = (1, 500, 1, 1)
         #expect(statistics.missing(in: plan) == ["expirations", "rejected stale writes"])
         (statistics.expirations, statistics.rejectedStaleWrites) = (1, 1)
         #expect(statistics.missing(in: plan) == [])

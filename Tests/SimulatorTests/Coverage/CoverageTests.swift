@@ -7,7 +7,7 @@ import Raft
 import Simulator
 import Testing
 
-@Suite struct CoverageTests {
+struct CoverageTests {
     private func isNumberedWithoutGaps<Mark: CoverageMark>(_ type: Mark.Type) -> Bool {
         Mark.allCases.map(\.rawValue) == Array(0..<UInt8(Mark.allCases.count)) && Mark.allCases.count <= 128
     }

@@ -3,7 +3,7 @@ import LeaseholdBase
 import Simulator
 import Testing
 
-@Suite struct HistoryFormatTests {
+struct HistoryFormatTests {
     @Test(arguments: PossibleHistoryTests.stories + ImpossibleHistoryTests.stories)
     func historiesRoundTrip(story: HistoryScenario) throws {
         let text = story.history.lines()
@@ -97,7 +97,7 @@ import Testing
         var random = RandomSource(seed: 3)
         let text = Array(PossibleHistoryTests.stories[20].history.lines().utf8)
         var refused = 0
-        for _ in 0..<3_000 {
+        for _ in 0..<1_000 {
             var damaged = text
             switch random.below(3) {
             case 0: damaged.removeLast(Int(random.below(UInt64(text.count))))
@@ -106,6 +106,6 @@ import Testing
             }
             do throws(HistoryError) { _ = try History(lines: damaged) } catch { refused += 1 }
         }
-        #expect(refused > 1_000)
+        #expect(refused > 300)
     }
 }

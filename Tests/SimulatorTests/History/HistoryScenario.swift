@@ -83,7 +83,7 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
         open: Bool = false, name: String = "a"
     ) {
         let claim = ClaimReference(id: ClaimID(token), name: name)
-        let outcome: Outcome = reason.map { .released(claim: claim.claim, $0) } ?? .refused(.claimUnknown)
+        let outcome: Outcome = reason.map { .released(claim: claim.id, $0) } ?? .refused(.claimUnknown)
         add(client, .release(claim), from, to, open ? .unknown : .done(.outcome(outcome)))
     }
 
@@ -91,6 +91,14 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
     mutating func passOn(_ client: Int, _ token: UInt64, _ from: UInt64, _ to: UInt64) {
         let claim = ClaimReference(id: ClaimID(token), name: "a")
         add(client, .handOver(LeaseTransfer(claim: claim, successor: ClaimID(99))), from, to, .unknown)
+    }
+
+    /// An administrator ends a claim at once.
+    mutating func revoke(_ client: Int, _ token: UInt64, _ from: UInt64, _ to: UInt64) {
+        let claim = ClaimReference(id: ClaimID(token), name: "a")
+        add(
+            client, .administer(ForcedEnd(claim: claim, mode: .revokedNow, by: "c\(client)", note: "")), from, to,
+            .done(.outcome(.endForced(claim: claim.id, .ended(.revoked)))))
     }
 
     /// A renewal of one claim.

@@ -4,7 +4,7 @@ import Simulator
 import Testing
 
 /// Histories that cannot have happened.
-@Suite struct ImpossibleHistoryTests {
+struct ImpossibleHistoryTests {
     static let stories: [HistoryScenario] = [
         HistoryScenario("two holders at once") {
             $0.grant(1, 5, 0, 10)
@@ -18,6 +18,16 @@ import Testing
             $0.grantAndEnd(1, 5, 0, 10, .cancelled)
             $0.cancel(1, $0.latest, 40, 50, .ended(claim: ClaimID(5)))
             $0.read(2, 5, of: 1, 20, 30)
+        },
+        HistoryScenario("an administrator ends a claim that nobody acquired") {
+            $0.grant(1, 5, 0, 10)
+            $0.release(1, 5, 20, 30)
+            $0.revoke(2, 7, 40, 50)
+        },
+        HistoryScenario("a claim holds after an administrator ended it") {
+            $0.acquire(1, 0, 10, .unknown)
+            $0.revoke(3, 7, 20, 30)
+            $0.read(2, 7, of: 1, 40, 50)
         },
         HistoryScenario("a token is granted twice") {
             $0.grant(1, 5, 0, 10)

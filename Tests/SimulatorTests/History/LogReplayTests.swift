@@ -6,7 +6,7 @@ import Simulator
 import Testing
 
 /// The checker that uses the log.
-@Suite struct LogReplayTests {
+struct LogReplayTests {
     private func violated(_ history: History, _ rig: HistoryFixture) -> [Int] {
         LogReplayChecker.check(history, rig.log).violations.map(\.property)
     }
@@ -37,6 +37,20 @@ import Testing
         #expect(judged(0, after, changed) == [] && judged(after, after, changed) == [])
         #expect(judged(0, 1, changed) == [18])
         #expect(judged(after, after, .initial) == [18])
+    }
+
+    /// What clients learn about rights must have been true between request and response.
+    @Test func observedRightsMatchTheRules() {
+        let rig = held()
+        func judged(_ fact: LogReplayChecker.RightsObservation.Fact) -> [Int] {
+            let observation = LogReplayChecker.RightsObservation(
+                client: 1, invokedAt: 0, completedAt: rig.now, fact: fact)
+            return LogReplayChecker.check(rig.history, rig.log, rights: [observation]).violations.map(\.property)
+        }
+        #expect(judged(.allowed(principal: "client/a", .hold, name: "a")) == [])
+        #expect(judged(.denied(principal: "client/a", .hold, name: "a")) == [17])
+        #expect(judged(.denied(principal: "client/a", .manage, name: "a")) == [])
+        #expect(judged(.changed(.block("client/a"), version: 0)) == [17])
     }
 
     /// Answers about tokens, past tenures and queues must match their entry, which must not be older than the request.

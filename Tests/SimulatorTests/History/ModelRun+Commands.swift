@@ -23,6 +23,7 @@ extension ModelRun {
                 header(),
                 ForcedEnd(claim: reference(), mode: end(), by: random.chance(1, in: 30) ? "" : "ops", note: "n"))
         case 22: random.chance(1, in: 10) ? .quota(header(), quota()) : transfer()
+        case 19 where random.chance(1, in: 4): rights()
         case 23 where model.logTime < model.quarantineEnd && random.chance(1, in: 2): .endQuarantine(header())
         default: .acquire(header(), acquire())
         }
@@ -33,14 +34,55 @@ extension ModelRun {
         return Quota(prefix: prefix, maxClaims: random.chance(1, in: 4) ? nil : UInt32(random.below(8)))
     }
 
+    /// Mostly rules that allow much, so that other commands still have an effect.
+    private mutating func rights() -> Command {
+        var header = header()
+        if !random.chance(1, in: 8) { header.principal = "admin/q" }
+        if random.chance(1, in: 4) { return .changeBearerTokens(header, bearerTokenChange()) }
+        if random.chance(1, in: 5) {
+            let principal = ["client/p", "cn/r"][random.integer(in: 0...1)]
+            return .changeRights(header, random.chance(1, in: 3) ? .block(principal) : .unblock(principal))
+        }
+        let all = RightsRule(principal: "*", right: .manage, prefix: "")
+        let lists = [
+            [], [all],
+            [
+                RightsRule(principal: "client/*", right: .hold, prefix: "a/"),
+                RightsRule(principal: "cn/r", right: .read, prefix: ""),
+                RightsRule(principal: "*", right: .hold, prefix: "a"),
+            ],
+        ]
+        let version = random.chance(1, in: 10) ? 0 : model.rights.version
+        // The owners learn from the next renewal that they have lost their right.
+        planned = [
+            .renew(model.claims.prefix(8).map { Renewal(claimID: $0.id, name: $0.name, principal: $0.principal) })
+        ]
+        // Sometimes a slot becomes free before, for a waiter that has lost its right.
+        let waiter = model.claims.first { $0.grant == nil && !$0.principal.isEmpty }
+        if let waiter, let holder = model.claims.first(where: { $0.name == waiter.name && $0.grant != nil }) {
+            var release = self.header()
+            release.principal = holder.principal
+            planned.append(.release(release, ClaimReference(id: holder.id)))
+        }
+        return .changeRights(header, .setRules(lists[random.integer(in: 0...2)], replacing: version))
+    }
+
+    private mutating func bearerTokenChange() -> BearerTokenChange {
+        if let known = model.bearerTokens.last, random.chance(1, in: 3) { return .revoke(BearerTokenID(known.id)) }
+        let secret = [UInt8](repeating: UInt8(random.below(4)), count: BearerTokenHash.byteCount)
+        guard let hash = BearerTokenHash(secret.span.bytes) else { return .revoke(BearerTokenID(1)) }
+        let principal = ["client/p", "client/q", "admin/q"][random.integer(in: 0...2)]
+        return .create(hash, principal: principal, note: "n")
+    }
+
     /// Mostly a transfer to a waiter.
     private mutating func transfer() -> Command {
         let waiting = model.claims.filter { $0.grant == nil }
         var pair = (reference(), claim())
         if !waiting.isEmpty, random.chance(4, in: 5) {
             let next = waiting[random.integer(in: 0...waiting.count - 1)]
-            if let holder = holder(of: next.name) { pair.0.claim = holder }
-            pair = (ClaimReference(id: pair.0.claim), next.id)
+            if let holder = holder(of: next.name) { pair.0.id = holder }
+            pair = (ClaimReference(id: pair.0.id), next.id)
         }
         return .transfer(header(), LeaseTransfer(claim: pair.0, successor: pair.1))
     }
@@ -65,7 +107,7 @@ extension ModelRun {
                 instance: ClientInstance(random.chance(1, in: 60) ? 0 : UInt64(client + 1)),
                 sequence: RequestSequence(sequence)),
             lowestUnanswered: RequestSequence(mark), newestSeen: seen,
-            principal: random.chance(1, in: 10) ? "p" : "")
+            principal: random.chance(1, in: 6) ? ["client/p", "admin/q", "cn/r"][random.integer(in: 0...2)] : "")
     }
 
     private mutating func name() -> String {
@@ -95,7 +137,19 @@ extension ModelRun {
             acquire.oncePer = .seconds(
                 [60, 60, 90, 86_400, random.chance(1, in: 10) ? 59 : 60][random.integer(in: 0...4)])
         }
+        if random.chance(1, in: 8) { acquire.budget = budget() }
         return acquire
+    }
+
+    /// Any lease may be the service, mostly the one with the most holders. Some budgets are invalid.
+    private mutating func budget() -> BudgetRule {
+        let service = random.chance(2, in: 3) ? "zz" : Self.names[random.integer(in: 0...Self.names.count - 1)]
+        let amount: BudgetRule.Amount =
+            random.chance(1, in: 2) ? .count(UInt32(random.below(4))) : .percentage(UInt8(random.below(11) * 10))
+        let members = model.claims.filter { $0.name == service }
+        let member = random.chance(1, in: 3) ? members.first?.id ?? claim() : nil
+        return BudgetRule(
+            of: service, random.chance(1, in: 2) ? .maxUnavailable(amount) : .minAvailable(amount), member: member)
     }
 
     private mutating func claim() -> ClaimID {
@@ -131,9 +185,9 @@ extension ModelRun {
 
     private mutating func renewal() -> Renewal {
         let reference = reference()
-        let own = model.claims.first { $0.id == reference.claim }?.principal ?? ""
+        let own = model.claims.first { $0.id == reference.id }?.principal ?? ""
         return Renewal(
-            claimID: reference.claim, name: reference.name, principal: random.chance(1, in: 20) ? "q" : own)
+            claimID: reference.id, name: reference.name, principal: random.chance(1, in: 20) ? "q" : own)
     }
 
     private mutating func cancel() -> Cancel {
@@ -177,7 +231,7 @@ extension ModelRun {
             header.principal = "other"
             return .settings(header, changes)
         case .complete(let header, let claim): return .release(header, claim)
-        case .renew, .forceEnd, .transfer, .quota, .endQuarantine: return command
+        case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights, .changeBearerTokens: return command
         }
     }
 }

@@ -24,7 +24,7 @@ struct ModelRun {
     /// Copies of the state that must not change.
     private var frozen: [(StateMachine, ReferenceModel, Digest)] = []
     /// The next commands, in reverse order.
-    private var planned: [Command] = []
+    var planned: [Command] = []
     var differences: [String] = []
     var coverage = LogCoverage()
 
@@ -44,7 +44,7 @@ struct ModelRun {
         settings.claimsPerPrincipal = random.chance(1, in: 8) ? 1 + random.below(5) : 100
         settings.tenuresPerLease = random.below(5)
         settings.tenures = random.below(12)
-        if !random.chance(1, in: 8) { settings.level = Settings.completionLevel }
+        settings.level = random.chance(1, in: 8) ? 1 : random.chance(1, in: 4) ? 2 : Settings.knownLevel
         first = StateMachine(settings: settings, hashSeed: seed)
         second = StateMachine(settings: settings, hashSeed: ~seed &* 7919)
         model.settings = settings
@@ -147,6 +147,9 @@ struct ModelRun {
             if machine.history(ofLeaseNamed: bytes.span.bytes) != model.history(of: name) {
                 differences.append("entry \(index): the history of \(name) differs")
             }
+            if machine.queue(ofLeaseNamed: bytes.span.bytes).waiters != model.queueView(for: name) {
+                differences.append("entry \(index): the queue of \(name) differs")
+            }
             let token = model.claims.last { $0.name == name && $0.grant != nil }?.grant?.token ?? FencingToken(index)
             if machine.validity(of: token, ofLeaseNamed: bytes.span.bytes) != model.tokenStatus(of: token, name) {
                 differences.append("entry \(index): the validity of \(token) differs")
@@ -219,6 +222,8 @@ extension ModelRun {
         case .transferred: coverage.note("transferred")
         case .quotaChanged: coverage.note("quota")
         case .quarantineEnded: coverage.note("quarantine ended")
+        case .rightsChanged, .rightsUnchanged: coverage.note("rights")
+        case .bearerToken: coverage.note("bearer token")
         case .refused(let error): coverage.note(error.code)
         case nil: break
         }
@@ -230,7 +235,7 @@ extension ReferenceModel {
     fileprivate var nextDue: LogTime? {
         let isGrantable = claims.contains { claim in
             claim.grant == nil && hasFreeSlot(claim.name)
-                && claims.first { $0.name == claim.name && $0.grant == nil }?.id == claim.id
+                && claims.first { $0.name == claim.name && $0.grant == nil }?.id == claim.id && allows(claim.budget)
         }
         return isGrantable ? .zero : (claims.map { expiration(of: $0) } + lockDelays.map(\.until)).min()
     }

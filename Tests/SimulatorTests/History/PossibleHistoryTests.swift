@@ -4,7 +4,7 @@ import Simulator
 import Testing
 
 /// Histories that could have happened.
-@Suite struct PossibleHistoryTests {
+struct PossibleHistoryTests {
     static let stories: [HistoryScenario] = [
         HistoryScenario("nothing") { _ in },
         HistoryScenario("successive tenures") {
@@ -35,6 +35,12 @@ import Testing
             $0.read(2, 0, 20, 30)
             $0.read(2, 7, of: 1, 40, 50)
             $0.held(3, by: 7, of: 1, 60, 70)
+        },
+        HistoryScenario("an acquire with unknown result whose claim was seen only by the administrator who ended it") {
+            $0.acquire(1, 0, 10, .unknown)
+            $0.read(2, 0, 20, 30)
+            $0.revoke(3, 7, 40, 50)
+            $0.grant(2, 9, 60, 70)
         },
         HistoryScenario("an acquire with unknown result that had no effect") {
             $0.acquire(1, 0, 10, .unknown)

@@ -20,14 +20,11 @@ let endpoints = ProcessInfo.processInfo.environment["LEASE_ENDPOINTS"] ?? "127.0
 let client = try LeaseClient(endpoints: endpoints.split(separator: ",").map(String.init))
 let termination = stopOnTermination(client)
 
-do {
-    try await client.lead("workers/invoices", ttl: .seconds(15)) { lease in
-        while true {
-            try lease.ensureHeld()  // throws if the lease is lost
-            try await sendNextInvoice(fencedBy: lease.token)
-        }
+// Runs on one instance at a time, and returns when the client is stopped.
+try await client.lead("workers/invoices", ttl: .seconds(15)) { lease in
+    while true {
+        try lease.ensureHeld()  // throws if the lease is lost
+        try await sendNextInvoice(fencedBy: lease.token)
     }
-} catch LeaseholdError.notDone(.stopped) {
-    print("stopped")
 }
 await client.stop()  // returns when the lease has been released

@@ -2,6 +2,7 @@ internal import CommandLineToolkit
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
@@ -48,7 +49,7 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: """
             leasehold acquire jobs/orphan --ttl 5m
-            leasehold revoke jobs/orphan --now --note "its machine burnt down"
+            leasehold revoke jobs/orphan --now --note "its machine was replaced"
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         try administer(arguments.has("now") ? .revokedNow : .revoked, arguments)
@@ -59,7 +60,7 @@ extension Flag {
     /// Which claim to end, who ends it, and why.
     fileprivate static let administration: [Flag] = [
         .value("claim", "CLAIM", "the claim ID; required if several clients hold the lease"),
-        .value("by", "WHO", "the administrator (default HOST:PID)"),
+        .value("by", "WHO", "who you are (default: your identity, or HOST:PID without TLS)"),
         .value("note", "TEXT", "the reason, shown to the holder and in the history"),
     ]
 }
@@ -67,8 +68,10 @@ extension Flag {
 /// Ends the given claim, or the only one that holds the lease.
 private func administer(_ end: ForcedEndMode, _ arguments: Arguments) throws(CommandError) -> Int32 {
     let name = arguments.positionals[0]
-    let by = arguments.text("by") ?? "\(CurrentProcess.hostName):\(CurrentProcess.id)"
-    guard (1...Limits.holderBytes).contains(by.utf8.count) else {
+    // The client fills in its identity, if it has one.
+    let process = DialCredentials.folder == nil ? "\(CurrentProcess.hostName):\(CurrentProcess.id)" : ""
+    let by = arguments.text("by") ?? process
+    guard (1...Limits.holderBytes).contains(by.utf8.count) || arguments.text("by") == nil else {
         throw CommandError(.usage, "--by needs 1 to \(Limits.holderBytes) bytes")
     }
     let note = arguments.text("note") ?? ""
@@ -82,15 +85,8 @@ private func administer(_ end: ForcedEndMode, _ arguments: Arguments) throws(Com
         claim: ClaimReference(id: claim, name: name), mode: end, by: by, note: note)
     let answer = try session.perform { (core, now) throws(SubmissionError) in try core.administer(order, now: now) }
     guard case .outcome(.endForced(_, let status)) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
-    let remaining: Nanoseconds =
-        switch status {
-        case .ending(_, let validFor, _): validFor
-        default: .zero
-        }
-    let result = JSON.object([
-        ("name", .string(name)), ("claim", .decimalString(claim.rawValue)), ("ended", .bool(remaining <= .zero)),
-        ("remaining_ms", .number(remaining.milliseconds)),
-    ])
+    let remaining = status.remainingAfterForcedEnd
+    let result = JSON.endForced(order.claim, remaining: remaining)
     let words = remaining > .zero ? "in \(formatRemaining(remaining)) at the latest" : "now"
     try arguments.output.write(result, done: "claim \(claim) of \(name) ends \(words)") {
         fieldTable([("name", name), ("claim", "\(claim)"), ("ends", words)])

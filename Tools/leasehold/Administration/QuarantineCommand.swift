@@ -36,7 +36,7 @@ extension Subcommand {
         let result = JSON.object([("remaining_ms", .number(max(0, remaining.milliseconds)))])
         try arguments.output.write(result, done: "the quarantine is over") {
             remaining > .zero
-                ? "leases are granted again, \(formatLongDuration(remaining)) early\n"
+                ? "leases are granted again, \(formatRemaining(remaining)) early\n"
                 : "there was no quarantine: leases are granted\n"
         }
         return 0

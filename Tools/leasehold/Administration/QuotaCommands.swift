@@ -12,7 +12,7 @@ extension Subcommand {
         summary: "Show quotas: how many claims there are, and how many there can be, under prefixes of names.",
         details: """
             A claim counts while it holds or waits. The settings claims-per-principal and claims limit the claims of one
-            client and of the whole cluster.
+            client and of the whole cluster. Quotas for names that you may not read are left out.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold quota show"

@@ -52,28 +52,6 @@ extension Subcommand {
 }
 
 extension SettingKey {
-    /// The name on the command line.
-    package var name: String {
-        switch self {
-        case .level: "level"
-        case .expirationsPerEntry: "expirations-per-entry"
-        case .ttlMinimum: "ttl-minimum"
-        case .ttlMaximum: "ttl-maximum"
-        case .retention: "retention"
-        case .pulse: "pulse"
-        case .claims: "claims"
-        case .instances: "clients"
-        case .requestsPerInstance: "requests-per-client"
-        case .requests: "requests"
-        case .endedClaims: "ended-claims"
-        case .claimsPerLease: "claims-per-lease"
-        case .claimsPerPrincipal: "claims-per-principal"
-        case .tenuresPerLease: "tenures-per-lease"
-        case .tenures: "tenures"
-        case .valueBytes: "value-bytes"
-        }
-    }
-
     fileprivate var meaning: String {
         switch self {
         case .level: "command level; raised by the cluster itself"
@@ -95,21 +73,14 @@ extension SettingKey {
         }
     }
 
-    fileprivate var isTime: Bool {
-        switch self {
-        case .ttlMinimum, .ttlMaximum, .retention, .pulse: true
-        default: false
-        }
-    }
-
     fileprivate var jsonName: String {
-        name.split(separator: "-").joined(separator: "_") + (isTime ? "_ms" : "")
+        name.split(separator: "-").joined(separator: "_") + (isDuration ? "_ms" : "")
     }
 
-    fileprivate func json(_ value: UInt64) -> JSON { .number(isTime ? value / 1_000_000 : value) }
+    fileprivate func json(_ value: UInt64) -> JSON { .number(isDuration ? value / 1_000_000 : value) }
 
     fileprivate func text(_ value: UInt64) -> String {
-        isTime ? formatDuration(Nanoseconds(Int64(clamping: value))) : String(value)
+        isDuration ? formatDuration(Nanoseconds(Int64(clamping: value))) : String(value)
     }
 
     /// The setting with that name.
@@ -124,11 +95,11 @@ extension SettingKey {
 
     /// Parses a value for this setting.
     package func parseValue(_ text: String) throws(CommandError) -> UInt64 {
-        let value = isTime ? parseDuration(text).map { UInt64(max(0, $0.rawValue)) } : UInt64(text)
+        let value = isDuration ? parseDuration(text).map { UInt64(max(0, $0.rawValue)) } : UInt64(text)
         guard let value, range.contains(value) else {
             throw CommandError(
                 .usage,
-                "\(name) takes a \(isTime ? "duration" : "number") from \(self.text(range.lowerBound)) to "
+                "\(name) takes a \(isDuration ? "duration" : "number") from \(self.text(range.lowerBound)) to "
                     + "\(self.text(range.upperBound)), not '\(text)'")
         }
         return value

@@ -2,6 +2,7 @@ internal import CommandLineToolkit
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 
 extension Subcommand {
     /// Transfers a lease to a waiting client.
@@ -37,10 +38,7 @@ extension Subcommand {
         guard case .outcome(.transferred(let successor, let token)) = answer else {
             throw ClientSession.unexpectedAnswerError(answer)
         }
-        let result = JSON.object([
-            ("name", .string(name)), ("claim", .decimalString(successor.rawValue)),
-            ("token", .decimalString(token.rawValue)),
-        ])
+        let result = JSON.transferred(name, to: successor, token)
         try arguments.output.write(result, done: "claim \(successor) holds \(name) under token \(token)") {
             fieldTable([("name", name), ("claim", "\(successor)"), ("token", "\(token)")])
         }

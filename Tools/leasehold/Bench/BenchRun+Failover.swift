@@ -1,5 +1,6 @@
 internal import CommandLineToolkit
 internal import LeaseholdBase
+internal import LeaseholdReports
 internal import LeaseholdSystem
 internal import LeaseholdWire
 

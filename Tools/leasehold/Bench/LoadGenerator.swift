@@ -62,7 +62,9 @@ struct LoadGenerator: ~Copyable {
                     configuration: configuration, instance: ClientInstance(try SystemRandom.next()),
                     seed: try SystemRandom.next(), now: SystemClocks.monotonic))
         }
-        loop = try ClientLoop(maxConnections: plan.connections * Self.connectionsPerClient + 16)
+        loop = try ClientLoop(
+            maxConnections: plan.connections * Self.connectionsPerClient + 16, credentials: try .required(),
+            bearerToken: try .required())
         workers = []
         for core in cores {
             let coreIndex = loop.add(core)

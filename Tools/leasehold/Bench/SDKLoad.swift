@@ -15,6 +15,8 @@ final class SDKLoad: Sendable {
         var isStopping = false
         var fatal: CommandError?
         var runningWorkers: Int
+        /// The leases that are held until the end.
+        var leases: [Lease] = []
         /// Leases to log as released at the end, if there is a log.
         var unreleased: [(name: String, claim: ClaimID, token: FencingToken)] = []
     }
@@ -37,6 +39,8 @@ final class SDKLoad: Sendable {
         }
         self.plan = plan
         var configuration = LeaseClient.Configuration(endpoints: endpoints.map(\.description))
+        configuration.tls = DialCredentials.folder.map { .folder($0) }
+        configuration.bearerToken = BearerTokenFile.path.map { .file($0) }
         configuration.requestTimeout = .nanoseconds(plan.timeout.rawValue)
         configuration.maxLeases = Self.maxLeaseCount
         // At the end all leases are released at once.
@@ -54,16 +58,15 @@ final class SDKLoad: Sendable {
     /// Lets every client find the leader, so that the measurement does not include it.
     func connect() async throws(CommandError) {
         for client in clients {
-            do throws(LeaseholdError) { _ = try await client.get(plan.name(0)) } catch {
-                throw CommandError(error)
-            }
+            do { _ = try await client.get(plan.name(0)) } catch { throw CommandError(calling: error) }
         }
         if plan.workload == .read, let client = clients.first {
-            do throws(LeaseholdError) { _ = try await client.acquire(plan.name(0), ttl: ttl) } catch {
-                throw CommandError(error)
-            }
+            do { keep(try await client.acquire(plan.name(0), ttl: ttl)) } catch { throw CommandError(calling: error) }
         }
     }
+
+    /// Keeps a lease until the end, so that it is renewed.
+    private func keep(_ lease: Lease) { shared.withLock { $0.leases.append(lease) } }
 
     private var ttl: Duration { .nanoseconds(plan.ttl.rawValue) }
 
@@ -107,7 +110,7 @@ final class SDKLoad: Sendable {
         var name: String?
         while let number = nextOperation() {
             let startedAt = SystemClocks.monotonic
-            do throws(LeaseholdError) {
+            do {
                 switch plan.workload {
                 case .read:
                     let lease = try await client.get(plan.name(0))
@@ -122,7 +125,7 @@ final class SDKLoad: Sendable {
                     let claim = (ClaimID(lease.claimID), FencingToken(lease.token.rawValue))
                     record(.acquire, own, claim, sent: startedAt)
                     let sent = SystemClocks.monotonic
-                    do throws(LeaseholdError) { _ = try await lease.release() } catch {
+                    do { _ = try await lease.release() } catch {
                         // The lease may still be held.
                         record(.unknown, own, claim, sent: sent)
                         throw error
@@ -130,6 +133,7 @@ final class SDKLoad: Sendable {
                     acknowledged(.release, own, claim, startedAt, sent: sent)
                 default:
                     let lease = try await client.acquire(plan.name(number), ttl: ttl)
+                    keep(lease)
                     acknowledged(
                         .acquire, lease.name, (ClaimID(lease.claimID), FencingToken(lease.token.rawValue)), startedAt,
                         sent: startedAt)
@@ -171,12 +175,12 @@ final class SDKLoad: Sendable {
         }
     }
 
-    private func failed(_ error: LeaseholdError) {
+    private func failed(_ error: any Error) {
         shared.withLock { shared in
             switch error {
-            case .unknown: shared.statistics.recordUnknownOutcome(1)
-            case .refused, .notDone:
-                let failure = CommandError(error)
+            case LeaseholdError.unknown: shared.statistics.recordUnknownOutcome(1)
+            default:
+                let failure = CommandError(calling: error)
                 shared.statistics.recordFailure(1, failure)
                 if !failure.isToleratedUnderLoad { shared.fatal = shared.fatal ?? failure }
             }
@@ -205,6 +209,15 @@ extension ClaimID {
 }
 
 extension CommandError {
+    /// Converts what a call of the SDK has thrown.
+    init(calling error: any Error) {
+        if let error = error as? LeaseholdError {
+            self.init(error)
+        } else {
+            self.init(.unreachable, "\(error)")
+        }
+    }
+
     /// Command errors for errors of the SDK.
     init(_ error: LeaseholdError) {
         let code: CommandErrorCode

@@ -43,7 +43,8 @@ struct WatchLoad: ~Copyable {
             seed: try SystemRandom.next(), now: SystemClocks.monotonic)
         let receivers = try WatchReceivers.open(plan.connections, of: plan.prefix, at: endpoints)
         let signals = try SignalQueue([.interrupt, .terminate])
-        var clients = try ClientLoop(maxConnections: 64)
+        var clients = try ClientLoop(
+            maxConnections: 64, credentials: try .required(), bearerToken: try .required())
         _ = clients.add(core)
         return WatchLoad(plan, receivers, clients, signals)
     }

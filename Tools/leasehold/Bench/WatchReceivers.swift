@@ -31,6 +31,8 @@ struct WatchReceivers: ~Copyable {
     private let prefix: String
     private(set) var receivers: [Receiver]
     private var loop: ConnectionLoop
+    private var credentials: DialCredentials?
+    private var bearerToken: BearerTokenFile?
     private var events: [LoopEvent] = []
     private var receiverIndexes: [Int] = []
     private var outgoing: [UInt8] = []
@@ -46,12 +48,17 @@ struct WatchReceivers: ~Copyable {
         _ count: Int, of prefix: String, at endpoints: [Endpoint]
     ) throws(SystemError) -> WatchReceivers {
         let instances = try SystemRandom.next()
-        return WatchReceivers(count, prefix, endpoints, instances, try ConnectionLoop(maxConnections: count + 16))
+        var receivers = WatchReceivers(
+            count, prefix, endpoints, instances, try .required(), try ConnectionLoop(maxConnections: count + 16))
+        receivers.bearerToken = try .required()
+        return receivers
     }
 
     private init(
-        _ count: Int, _ prefix: String, _ endpoints: [Endpoint], _ instances: UInt64, _ loop: consuming ConnectionLoop
+        _ count: Int, _ prefix: String, _ endpoints: [Endpoint], _ instances: UInt64,
+        _ credentials: DialCredentials?, _ loop: consuming ConnectionLoop
     ) {
+        self.credentials = credentials
         self.endpoints = endpoints
         self.prefix = prefix
         self.instances = instances
@@ -72,7 +79,8 @@ struct WatchReceivers: ~Copyable {
         let start = SystemClocks.monotonic
         for index in receivers.indices where receivers[index].connection == nil {
             guard start >= receivers[index].dialNotBefore else { continue }
-            guard let connection = loop.dial(endpoints[receivers[index].node]) else {
+            let endpoint = endpoints[receivers[index].node]
+            guard let connection = loop.dial(endpoint, security: credentials?.nextConnection()) else {
                 receivers[index].dialNotBefore = start + .milliseconds(100)
                 continue
             }
@@ -87,7 +95,7 @@ struct WatchReceivers: ~Copyable {
             case .connected(let connection): sendHello(connection)
             case .received(let connection): take(connection, now)
             case .dialFailed(let connection, _), .closed(let connection, _): handleDisconnect(connection, now)
-            case .accepted, .ready, .readingPaused: break
+            case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused: break
             }
         }
         loop.flush()
@@ -104,7 +112,10 @@ struct WatchReceivers: ~Copyable {
 
     private mutating func sendHello(_ connection: ConnectionID) {
         instances &+= 1
-        ClientHello(instance: ClientInstance(max(1, instances))).encodeFrame(into: &outgoing)
+        // Without TLS, others on the network could read the token.
+        let secret = loop.isPrivate(connection) ? bearerToken?.nextConnection() : nil
+        ClientHello(instance: ClientInstance(max(1, instances)), credential: secret.map { .bearerToken($0) })
+            .encodeFrame(into: &outgoing)
         send(to: connection)
     }
 

@@ -1,4 +1,5 @@
 package import CommandLineToolkit
+internal import LeaseholdSystem
 
 /// Runs the command lines of `leasehold`.
 package struct Dispatcher: Sendable {
@@ -25,7 +26,14 @@ package struct Dispatcher: Sendable {
             case .show(let text):
                 try output.write(text)
                 return 0
-            case .run(let command, let arguments): return try command.action(arguments)
+            case .run(let command, let arguments):
+                // The command dev creates the certificates that its flag names.
+                if command.name != Subcommand.dev.name, command.flags.contains(where: { $0.name == "tls" }) {
+                    try Self.useCertificate(arguments)
+                }
+                let takesToken = command.flags.contains { $0.name == Flag.bearerTokenFile.name }
+                try Self.useBearerToken(arguments, isAllowed: takesToken)
+                return try command.action(arguments)
             }
         } catch {
             output.write(error)
@@ -44,6 +52,28 @@ package struct Dispatcher: Sendable {
             throw CommandError(.nameInvalid, "NAME is empty; is a variable unset? \(program.usage(of: command))")
         }
         return action
+    }
+
+    /// Makes `--tls` the identity of this process, and reports problems with it before anything else happens.
+    private static func useCertificate(_ arguments: Arguments) throws(CommandError) {
+        if let folder = arguments.text("tls") {
+            guard !folder.isEmpty else { throw CommandError(.usage, "--tls needs a folder") }
+            CurrentProcess.setEnvironment(DialCredentials.variable, folder)
+        }
+        do throws(TLSError) { _ = try DialCredentials.ofEnvironment() } catch { throw CommandError(error) }
+    }
+
+    /// Makes `--bearer-token-file` the identity of this process. Other commands, such as `serve`, never use a token.
+    private static func useBearerToken(_ arguments: Arguments, isAllowed: Bool) throws(CommandError) {
+        guard isAllowed else {
+            if BearerTokenFile.path != nil { CurrentProcess.setEnvironment(BearerTokenFile.variable, "") }
+            return
+        }
+        if let path = arguments.text(Flag.bearerTokenFile.name) {
+            guard !path.isEmpty else { throw CommandError(.usage, "--bearer-token-file needs a file") }
+            CurrentProcess.setEnvironment(BearerTokenFile.variable, path)
+        }
+        do throws(TLSError) { _ = try BearerTokenFile.ofEnvironment() } catch { throw CommandError(error) }
     }
 
     private static func formatOfErrors(_ line: [String]) -> OutputFormat {

@@ -1,5 +1,6 @@
 internal import CommandLineToolkit
 internal import LeaseholdBase
+internal import LeaseholdReports
 internal import LeaseholdSystem
 
 /// Runs the nodes of a development cluster as child processes.
@@ -119,13 +120,20 @@ struct DevCluster: ~Copyable {
         let program = displayPath(executable)
         // These are the defaults of the client commands.
         let flags = plan.basePort == 7400 ? "" : " --endpoints \(plan.endpoints)"
+        let identity = DialCredentials.folder.map { "\n  export LEASE_TLS=\(shellQuoted($0))" } ?? ""
+        let curl =
+            plan.certificates == nil
+            ? "curl "
+            : #"curl --cacert "$LEASE_TLS/ca.crt" --cert "$LEASE_TLS/tls.crt" --key "$LEASE_TLS/tls.key" https://"#
+        let api = "\n  \(curl)\(plan.httpEndpoint(1))/leasehold/v1/"
+        let http = api + #"acquire -d '{"name": "jobs/http", "ttl": "60s"}'"# + api + "leases/jobs/http"
         return """
             ready leader=\(leader) endpoints=\(plan.endpoints)
 
-            In another terminal:
+            In another terminal:\(identity)
               \(program) acquire jobs/nightly --ttl 60s\(flags)
               \(program) get jobs/nightly\(flags)
-              \(program) status\(flags)
+              \(program) status\(flags)\(http)
             Ctrl-C here stops the cluster. Its data stays in \(plan.directory), together with the log of
             each node N in N.log.
 

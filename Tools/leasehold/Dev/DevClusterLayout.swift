@@ -4,15 +4,19 @@ package import LeaseholdSystem
 package struct DevClusterLayout: Hashable, Sendable {
     /// The number of nodes.
     package let nodes: Int
-    /// Client ports start at this plus 1, peer ports at this plus 101.
+    /// Client ports start at this plus 1, peer ports at this plus 101, HTTP ports at this plus 201.
     package let basePort: Int
     /// Contains a data directory for each node, named by its ID.
     package let directory: String
+    /// The folder of `leasehold cert create` with the certificates of the nodes. Nil: without TLS.
+    package var certificates: String?
+    /// Whether each node writes an audit log.
+    package var hasAuditLogs = false
 
     /// More nodes would bring no benefit.
     package static var nodesMax: Int { 9 }
     /// The highest base port that leaves room for all ports.
-    package static var basePortMax: Int { 65_535 - 100 - nodesMax }
+    package static var basePortMax: Int { 65_535 - 200 - nodesMax }
 
     /// Creates a layout.
     package init(nodes: Int, basePort: Int, directory: String) {
@@ -32,6 +36,10 @@ package struct DevClusterLayout: Hashable, Sendable {
     package func peerEndpoint(_ id: Int) -> Endpoint {
         .internet(host: "127.0.0.1", port: UInt16(clamping: basePort + 100 + id))
     }
+    /// A node's endpoint for HTTP clients.
+    package func httpEndpoint(_ id: Int) -> Endpoint {
+        .internet(host: "127.0.0.1", port: UInt16(clamping: basePort + 200 + id))
+    }
     /// A node's data directory.
     package func dataDirectory(_ id: Int) -> String { "\(directory)/\(id)" }
     /// A node's log file.
@@ -46,8 +54,9 @@ package struct DevClusterLayout: Hashable, Sendable {
         return [
             "serve", "--id", "\(id)", "--data", dataDirectory(id), "--listen-client", clientEndpoint(id).description,
             "--listen-peer",
-            peerEndpoint(id).description, "--cluster", cluster,
-        ]
+            peerEndpoint(id).description, "--listen-http", httpEndpoint(id).description, "--cluster", cluster,
+        ] + (certificates.map { ["--tls", "\($0)/node-\(id)"] } ?? [])
+            + (hasAuditLogs ? ["--audit", "\(directory)/\(id).audit"] : [])
     }
 
     /// The layout as it is saved with the data, so that the next start continues with the same cluster.

@@ -8,7 +8,11 @@ extension Subcommand {
         flags: [
             .value("nodes", "N", "number of nodes (default 3, or as in the existing data)"),
             .value("data", "DIR", "the data directory (default ~/.local/state/leasehold/dev)"),
-            .value("base-port", "PORT", "client ports start at PORT+1, peer ports at PORT+101 (default 7400)"),
+            .value("tls", "DIR", "use TLS with the certificates in this folder; creates it if it does not exist"),
+            .boolean("audited", "let each node N write an audit log: N.audit in the data directory"),
+            .value(
+                "base-port", "PORT",
+                "client ports start at PORT+1, peer ports at PORT+101, HTTP ports at PORT+201 (default 7400)"),
         ],
         summary: "Start a cluster on this machine, and show what to type next.",
         details: """
@@ -27,9 +31,13 @@ extension Subcommand {
             if case .alreadyLocked = error { throw CommandError(.directoryLocked, "\(error)") }
             throw CommandError(.ioError, "\(error)")
         }
-        let plan = try DevClusterLayout.choose(
+        var plan = try DevClusterLayout.choose(
             nodes: arguments.integer("nodes", in: 1...DevClusterLayout.nodesMax),
             basePort: arguments.integer("base-port", in: 1...DevClusterLayout.basePortMax), directory: directory)
+        // The identity of the person who runs this command is not that of a node.
+        CurrentProcess.setEnvironment(DialCredentials.variable, "")
+        if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
+        plan.hasAuditLogs = arguments.has("audited")
         try plan.checkPorts()
         try plan.save()
         var cluster: DevCluster
@@ -71,6 +79,22 @@ extension DevClusterLayout {
             plan = found
         } catch { throw CommandError(.ioError, "\(recordPath(directory)): \(error)") }
         return try confirm(plan, nodes, basePort)
+    }
+
+    /// Lets the nodes use TLS. Creates the certificates that are missing.
+    mutating func useCertificates(in folder: String) throws(CommandError) {
+        let administrator = try CertificateIdentity(.admin, "dev")
+        let identities = try ids.map { (id) throws(CommandError) in try CertificateIdentity(.node, "\(id)") }
+        if (try? FileSystem.kind(of: folder)) == .missing {
+            _ = try AuthorityFolder.create(folder, identities + [administrator], lifetime: nil)
+        }
+        let authority = try AuthorityFolder(folder)
+        for identity in identities + [administrator]
+        where (try? FileSystem.kind(of: "\(folder)/\(identity.folderName)")) != .directory {
+            try authority.issue(identity, lifetime: nil)
+        }
+        certificates = folder
+        CurrentProcess.setEnvironment(DialCredentials.variable, "\(folder)/\(administrator.folderName)")
     }
 
     /// Saves the layout, now that the nodes can start.
@@ -124,7 +148,7 @@ extension DevClusterLayout {
                 "node \(stray) of this cluster is already running, started manually; stop it first: "
                     + "\(killCommand(for: stray))")
         }
-        for endpoint in ids.flatMap({ [clientEndpoint($0), peerEndpoint($0)] }) {
+        for endpoint in ids.flatMap({ [clientEndpoint($0), peerEndpoint($0), httpEndpoint($0)] }) {
             do throws(ListenError) { _ = try Listener(at: endpoint) } catch {
                 if case .addressInUse = error {
                     throw CommandError(.addressInUse, "\(error); choose other ports with --base-port")

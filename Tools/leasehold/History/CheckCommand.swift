@@ -2,6 +2,7 @@ internal import CommandLineToolkit
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
@@ -36,12 +37,7 @@ extension Subcommand {
             case .current(let time): (time, FencingToken(number))
             case .notCurrent(let newest): (nil, newest)
             }
-        let result = JSON.object([
-            ("name", .string(name)), ("token", .decimalString(number)), ("current", .bool(validFor != nil)),
-            ("valid_for_ms", .nullable(validFor.map { .number($0.milliseconds) })),
-            ("newest", .nullable(newest.map { .decimalString($0.rawValue) })),
-            ("index", .number(token.preface.index.rawValue)),
-        ])
+        let result = JSON.checked(FencingToken(number), of: name, token)
         try arguments.output.write(result) {
             let other = newest.map { "no, token \($0) is" } ?? "no, nobody holds the lease"
             return fieldTable([

@@ -1,7 +1,8 @@
 internal import CommandLineToolkit
-package import LeaseStateMachine
-package import LeaseholdBase
+internal import LeaseStateMachine
+internal import LeaseholdBase
 internal import LeaseholdClientCore
+package import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
@@ -35,55 +36,24 @@ extension Subcommand {
     }
 }
 
-/// Past tenures as `history` writes them.
-package struct HistoryReport: Sendable {
-    /// Newest first.
-    package let tenures: [TenureView]
-
-    /// Creates a report.
-    package init(tenures: [TenureView]) { self.tenures = tenures }
-
-    /// The JSON form: one object per tenure.
-    package var json: JSON {
-        .array(
-            tenures.map { tenure in
-                .object([
-                    ("token", .decimalString(tenure.token.rawValue)),
-                    ("claim", .decimalString(tenure.claimID.rawValue)),
-                    ("holder", .string(tenure.holder)),
-                    ("granted_at_ms", .number(tenure.grantedAt.rawValue / 1_000_000)),
-                    ("ended_at_ms", .number(tenure.endedAt.rawValue / 1_000_000)),
-                    ("duration_ms", .number(lasted(tenure).milliseconds)),
-                    ("reason", .string(tenure.reason.code)),
-                    ("by", .nullable(tenure.note.flatMap { $0.by.isEmpty ? nil : .string($0.by) })),
-                    ("note", .nullable(tenure.note.flatMap { $0.note.isEmpty ? nil : .string($0.note) })),
-                    (
-                        "successor",
-                        .nullable(
-                            tenure.note.flatMap {
-                                $0.successor.rawValue > 0 ? .decimalString($0.successor.rawValue) : nil
-                            })
-                    ), ("succeeded", .bool(tenure.note == .succeeded)),
-                ])
-            })
-    }
-
+extension HistoryReport {
     /// The form for people.
     package var table: String {
         guard !tenures.isEmpty else { return "no past tenures are known\n" }
-        var table = Table([
-            .text("from (UTC)"), .number("lasted"), .text("holder"), .number("token"), .text("ended"),
-        ])
+        // Without TLS, nobody has an identity.
+        let hasPrincipals = tenures.contains { !$0.principal.isEmpty }
+        var columns: [Table.Column] = [.text("from (UTC)"), .number("lasted"), .text("holder")]
+        if hasPrincipals { columns.append(.text("identity")) }
+        columns += [.number("token"), .text("ended")]
+        var table = Table(columns)
         for tenure in tenures {
-            table.append([
-                calendarTime(tenure.grantedAt), formatRemaining(lasted(tenure)), tenure.holder, "\(tenure.token)",
-                Self.words(tenure),
-            ])
+            var cells = [calendarTime(tenure.grantedAt), formatRemaining(lasted(tenure)), tenure.holder]
+            if hasPrincipals { cells.append(tenure.principal) }
+            cells += ["\(tenure.token)", Self.words(tenure)]
+            table.append(cells)
         }
         return table.text
     }
-
-    private func lasted(_ tenure: TenureView) -> Nanoseconds { tenure.logTimes.upperBound - tenure.logTimes.lowerBound }
 
     private static func words(_ tenure: TenureView) -> String {
         guard let note = tenure.note else { return "\(tenure.reason.code)" }

@@ -83,7 +83,10 @@ package enum JournalFormatter {
             switch kind {
             case .empty: return "empty"
             case .command: return words(try unsafe Command(decoding: payload.span.bytes))
-            case .membership: return words(try unsafe Membership(payload: payload.span.bytes))
+            case .membership:
+                let requester = unsafe Membership.requester(inEntry: payload.span.bytes)
+                return words(try unsafe Membership(payload: payload.span.bytes))
+                    + (requester.isEmpty ? "" : "; requested by \(requester)")
             }
         } catch { return "\(payload.count) bytes that this version cannot decode" }
     }
@@ -110,25 +113,31 @@ package enum JournalFormatter {
             "acquire \(acquire.name) for \(acquire.holder) ttl \(formatDuration(acquire.ttl)) value "
                 + "\(acquire.value.count) bytes"
                 + (acquire.oncePer.map { " once per \(formatDuration($0))" } ?? "") + " request \(head.request)"
-        case .renew(let items): "renew " + items.map { "\($0.name) claim \($0.claim)" }.joined(separator: ", ")
-        case .release(let head, let claim): "release \(claim.name) claim \(claim.claim) request \(head.request)"
+        case .renew(let items): "renew " + items.map { "\($0.name) claim \($0.claimID)" }.joined(separator: ", ")
+        case .release(let head, let claim): "release \(claim.name) claim \(claim.id) request \(head.request)"
         case .cancel(let head, let cancel): "cancel \(cancel.name) of \(cancel.target) request \(head.request)"
         case .update(let head, let update):
-            "update \(update.claim.name) claim \(update.claim.claim) value \(update.value.count) bytes"
+            "update \(update.claim.name) claim \(update.claim.id) value \(update.value.count) bytes"
                 + " request \(head.request)"
         case .settings(let head, let changes):
             "settings " + changes.map { "\($0.key)=\($0.value)" }.joined(separator: " ") + " request \(head.request)"
         case .forceEnd(let head, let order):
-            "administer \(order.claim.name) claim \(order.claim.claim) \(order.mode) by \(order.by) request "
+            "administer \(order.claim.name) claim \(order.claim.id) \(order.mode) by \(order.by) request "
                 + "\(head.request)"
         case .transfer(let head, let order):
-            "hand over \(order.claim.name) claim \(order.claim.claim) to \(order.successor) request \(head.request)"
+            "hand over \(order.claim.name) claim \(order.claim.id) to \(order.successor) request \(head.request)"
         case .quota(let head, let quota):
             "quota \(quota.prefix) " + (quota.maxClaims.map { "\($0) claims" } ?? "without limit")
                 + " request \(head.request)"
         case .complete(let head, let claim):
-            "complete \(claim.name) claim \(claim.claim) request \(head.request)"
+            "complete \(claim.name) claim \(claim.id) request \(head.request)"
         case .endQuarantine(let head): "end the quarantine, request \(head.request)"
+        case .changeRights(let head, .setRules(let rules, _)): "set \(rules.count) rules, request \(head.request)"
+        case .changeRights(let head, .block(let principal)): "block \(principal), request \(head.request)"
+        case .changeRights(let head, .unblock(let principal)): "unblock \(principal), request \(head.request)"
+        case .changeBearerTokens(let head, .create(_, let principal, _)):
+            "create a bearer token for \(principal), request \(head.request)"
+        case .changeBearerTokens(let head, .revoke(let id)): "revoke bearer token \(id), request \(head.request)"
         }
     }
 }

@@ -3,6 +3,7 @@ internal import LeaseStateMachine
 internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 internal import LeaseholdSystem
 
 extension Subcommand {

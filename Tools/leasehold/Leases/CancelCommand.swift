@@ -1,7 +1,8 @@
 internal import CommandLineToolkit
 internal import LeaseStateMachine
-package import LeaseholdBase
+internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 
 extension Subcommand {
     /// Cancels an acquire.
@@ -32,19 +33,10 @@ extension Subcommand {
         guard case .outcome(.cancelled(let cancellation)) = answer else {
             throw ClientSession.unexpectedAnswerError(answer)
         }
-        let result = JSON.object([("name", .string(name)), ("cancelled", .bool(cancellation.isEffective))])
+        let result = JSON.cancelled(name, cancellation)
         try arguments.output.write(result, done: "the acquire of \(name) is cancelled") {
             fieldTable([("name", name), ("cancelled", cancellation.isEffective ? "yes" : "no, it holds nothing")])
         }
         return 0
     }
-}
-
-/// Parses a request ID: 16 hexadecimal digits, a dash and a number. Returns nil if the text is invalid.
-package func parseRequestID(_ text: String) -> RequestID? {
-    let parts = text.split(separator: "-", omittingEmptySubsequences: false)
-    guard parts.count == 2, parts[0].utf8.count == 16, let instance = UInt64(parts[0], radix: 16), instance > 0,
-        let sequence = UInt64(parts[1]), sequence > 0
-    else { return nil }
-    return RequestID(instance: ClientInstance(instance), sequence: RequestSequence(sequence))
 }

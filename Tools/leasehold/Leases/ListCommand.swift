@@ -2,6 +2,7 @@ internal import CommandLineToolkit
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+package import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
@@ -35,10 +36,14 @@ extension Subcommand {
 
 extension ClientSession {
     /// Reads the page of leases after a name.
-    mutating func list(_ prefix: String, after: String, stale: Bool) throws(CommandError) -> LeasePageResponse {
+    mutating func list(
+        _ prefix: String, after: String, stale: Bool, wantsPrincipals: Bool = false
+    ) throws(CommandError) -> LeasePageResponse {
         let timeout = remaining
         let answer = try perform { (core, now) throws(SubmissionError) in
-            try core.list(prefix: prefix, after: after, stale: stale, timeout: timeout, now: now)
+            try core.list(
+                prefix: prefix, after: after, stale: stale, wantsPrincipals: wantsPrincipals, timeout: timeout,
+                now: now)
         }
         guard case .page(let page) = answer else { throw Self.unexpectedAnswerError(answer) }
         return page

@@ -2,6 +2,7 @@ internal import CommandLineToolkit
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 
 extension Subcommand {
     /// Releases a claim.
@@ -30,10 +31,7 @@ extension Subcommand {
             throw ClientSession.unexpectedAnswerError(answer)
         }
         let isReleased = reason == .released
-        let result = JSON.object([
-            ("name", .string(name)), ("claim", .decimalString(claim.rawValue)), ("released", .bool(isReleased)),
-            ("reason", isReleased ? .null : .string(reason.code)),
-        ])
+        let result = JSON.released(ClaimReference(id: claim, name: name), reason)
         let done = isReleased ? "claim \(claim) of \(name) is released" : "claim \(claim) of \(name) had \(reason.code)"
         try arguments.output.write(result, done: done) {
             fieldTable([

@@ -1,7 +1,9 @@
 internal import CommandLineToolkit
 internal import LeaseStateMachine
+internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
@@ -41,31 +43,17 @@ extension ClientSession {
         guard case .renewed(let range) = answer, let renewed = renewedClaims(in: range).first else {
             throw Self.unexpectedAnswerError(answer)
         }
-        switch renewed.status {
-        case .holding(let token, let validFor):
-            // The answer says how long the claim is valid from its log entry on: that is its TTL.
-            let holder = try? holder(of: name, claim)
-            let left = renewed.heldUntil - SystemClocks.monotonic
-            guard left > .zero else { throw CommandError.ended(.expired) }
-            return HeldLeaseReport(
-                name: name, claim: claim, token: token, holder: holder?.label, ttl: holder?.ttl ?? validFor,
-                validFor: left)
-        case .ended(let reason, _): throw CommandError.ended(reason)
-        case .ending(let reason, let validFor, _):
-            throw CommandError(
-                .ended,
-                "an administrator is ending the claim (\(reason.code)), in \(formatRemaining(validFor)) at the latest, "
-                    + "so it was not extended; stop the work that depends on it, then release it",
-                details: [
-                    ("reason", .string(reason.code)), ("remaining_ms", .number(max(0, validFor.milliseconds))),
-                ])
-        case .unknown: throw CommandError(.claimUnknown)
-        case .waiting(let place):
-            throw CommandError(
-                .held,
-                "claim \(claim) was extended, but is waiting at queue position \(place) and does not hold \(name) yet",
-                details: CommandError.noHolderDetails(name: name))
+        guard case .holding(let token, let validFor) = renewed.status else {
+            throw ErrorReport(notExtended: renewed.status, claim, of: name, words: LeaseholdError.words)
+                .map { CommandError($0) } ?? CommandError.ended(.expired)
         }
+        // The answer says how long the claim is valid from its log entry on: that is its TTL.
+        let holder = try? holder(of: name, claim)
+        let left = renewed.heldUntil - SystemClocks.monotonic
+        guard left > .zero else { throw CommandError.ended(.expired) }
+        return HeldLeaseReport(
+            name: name, claim: claim, token: token, holder: holder?.label, ttl: holder?.ttl ?? validFor,
+            validFor: left)
     }
 
     /// The claim as a reader sees it.

@@ -2,6 +2,7 @@ internal import CommandLineToolkit
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 
 extension Subcommand {
     /// Changes the value of a claim.
@@ -25,7 +26,7 @@ extension Subcommand {
             try core.update(Update(claim: ClaimReference(id: claim, name: name), value: value), now: now)
         }
         guard case .outcome(.updated) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
-        let result = JSON.object([("name", .string(name)), ("claim", .decimalString(claim.rawValue))])
+        let result = JSON.updated(ClaimReference(id: claim, name: name))
         try arguments.output.write(result, done: "\(name) has the new value") {
             fieldTable([("name", name), ("claim", "\(claim)")])
         }

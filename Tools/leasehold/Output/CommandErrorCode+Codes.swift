@@ -12,6 +12,7 @@ extension CommandErrorCode {
     package static let notSupported = Self("not_supported", exitStatus: 64)
     package static let memberUnknown = Self("member_unknown", exitStatus: 64)
     package static let memberRefused = Self("member_refused", exitStatus: 64)
+    package static let bearerTokenUnknown = Self("bearer_token_unknown", exitStatus: 64)
     package static let levelUnsupported = Self("level_unsupported", exitStatus: 64)
     package static let journalCorrupt = Self("journal_corrupt", exitStatus: 65)
     package static let snapshotCorrupt = Self("snapshot_corrupt", exitStatus: 65)
@@ -21,12 +22,14 @@ extension CommandErrorCode {
     package static let overloaded = Self("overloaded", exitStatus: 69)
     package static let diskLow = Self("disk_low", exitStatus: 69)
     package static let losesQuorum = Self("loses_quorum", exitStatus: 69)
+    package static let losesHolders = Self("loses_holders", exitStatus: 69)
     package static let notCaughtUp = Self("not_caught_up", exitStatus: 69)
     package static let changeInProgress = Self("change_in_progress", exitStatus: 69)
     package static let snapshotGone = Self("snapshot_gone", exitStatus: 69)
     package static let snapshotInProgress = Self("snapshot_in_progress", exitStatus: 69)
     package static let quotaExceeded = Self("quota_exceeded", exitStatus: 69)
     package static let quarantined = Self("quarantined", exitStatus: 69)
+    package static let tlsUnavailable = Self("tls_unavailable", exitStatus: 69)
     package static let `internal` = Self("internal", exitStatus: 70)
     package static let directoryReplaced = Self("directory_replaced", exitStatus: 72)
     package static let addressInUse = Self("address_in_use", exitStatus: 73)
@@ -37,7 +40,12 @@ extension CommandErrorCode {
     package static let outcomeUnknown = Self("outcome_unknown", exitStatus: 76)
     package static let transferFailed = Self("transfer_failed", exitStatus: 76)
     package static let denied = Self("denied", exitStatus: 77)
+    package static let unauthenticated = Self("unauthenticated", exitStatus: 77)
     package static let wrongIdentity = Self("wrong_identity", exitStatus: 78)
+    package static let certificateInvalid = Self("certificate_invalid", exitStatus: 78)
+    package static let untrustedNode = Self("untrusted_node", exitStatus: 78)
+    package static let tlsRequired = Self("tls_required", exitStatus: 78)
+    package static let tlsNotSpoken = Self("tls_not_spoken", exitStatus: 78)
     package static let ended = Self("ended", exitStatus: 79)
     package static let claimUnknown = Self("claim_unknown", exitStatus: 79)
     package static let requestExpired = Self("request_expired", exitStatus: 79)
@@ -48,11 +56,13 @@ extension CommandErrorCode {
     /// All codes, in the order of the documentation.
     package static let allCases: [CommandErrorCode] = [
         .usage, .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,
-        .notSupported, .memberUnknown, .memberRefused, .levelUnsupported, .journalCorrupt, .snapshotCorrupt,
-        .unreachable, .noQuorum, .notReady, .overloaded, .diskLow, .losesQuorum, .notCaughtUp, .changeInProgress,
-        .snapshotGone, .snapshotInProgress, .quotaExceeded, .quarantined, .internal, .directoryReplaced, .addressInUse,
-        .directoryLocked, .ioError, .held, .budgetExceeded, .outcomeUnknown, .transferFailed, .denied, .wrongIdentity,
-        .ended, .claimUnknown, .requestExpired, .notWaiting, .commandNotRunnable, .commandNotFound,
+        .notSupported, .memberUnknown, .memberRefused, .bearerTokenUnknown, .levelUnsupported, .journalCorrupt,
+        .snapshotCorrupt, .unreachable, .noQuorum, .notReady, .overloaded, .diskLow, .losesQuorum, .losesHolders,
+        .notCaughtUp, .changeInProgress, .snapshotGone, .snapshotInProgress, .quotaExceeded, .quarantined,
+        .tlsUnavailable, .internal,
+        .directoryReplaced, .addressInUse, .directoryLocked, .ioError, .held, .budgetExceeded, .outcomeUnknown,
+        .transferFailed, .denied, .unauthenticated, .wrongIdentity, .certificateInvalid, .untrustedNode, .tlsRequired,
+        .tlsNotSpoken, .ended, .claimUnknown, .requestExpired, .notWaiting, .commandNotRunnable, .commandNotFound,
     ]
 
     /// The code with this name, if it exists.

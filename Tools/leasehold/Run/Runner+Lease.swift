@@ -3,6 +3,7 @@ internal import LeaseStateMachine
 internal import Leasehold
 internal import LeaseholdBase
 package import LeaseholdClientCore
+internal import LeaseholdReports
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
@@ -193,36 +194,12 @@ extension CommandErrorCode {
     }
 }
 
-extension EndReason {
-    /// The stable word for scripts.
-    var code: String { LossReason(self).code }
-}
-
 extension LossReason {
     /// The administrator who ended the lease, and their note.
     var administrator: (by: String, note: String)? {
         switch self {
         case .revoked(let by, let note), .broken(let by, let note): (by, note)
         default: nil
-        }
-    }
-
-    /// The stable word for scripts.
-    var code: String {
-        switch self {
-        case .expiredLocally: "expired_locally"
-        case .processPaused: "process_paused"
-        case .released: "released"
-        case .cancelled: "cancelled"
-        case .expired: "expired"
-        case .revoked: "revoked"
-        case .broken: "broken"
-        case .transferred: "transferred"
-        case .restored: "restored"
-        case .claimUnknown: "claim_unknown"
-        case .unauthorized: "unauthorized"
-        case .shutDown: "client_stopped"
-        case .workStalled: "work_stalled"
         }
     }
 }

@@ -13,10 +13,17 @@ extension Subcommand {
             .value("data", "DIR", "the data directory; created if it does not exist"),
             .value("listen-client", "ADDRESS", "the address for clients"),
             .value("listen-peer", "ADDRESS", "the address for other nodes"),
+            .value("listen-http", "ADDRESS", "the address for HTTP clients (default: no HTTP)"), .httpHost, .httpCORS,
             .value("cluster", "1=PEER/CLIENT,2=…", "all nodes of a new cluster, including this one"),
             .value("join", "ADDRESS", "instead of --cluster: join the cluster with this client address"),
             .value("advertise-client", "ADDRESS", "with --join: the address to tell clients (default --listen-client)"),
             .value("advertise-peer", "ADDRESS", "with --join: the address to tell other nodes (default --listen-peer)"),
+            .value("tls", "DIR", "the folder with the node's certificate (default LEASE_TLS; without one: no TLS)"),
+            .boolean("insecure", "listen without TLS at an address that other machines can reach"),
+            .value(
+                "plaintext", "accept", "with --tls: also accept connections without TLS, during a migration",
+                choices: ["accept"]),
+            .value("audit", "FILE", "append who got, lost or changed what to this file"),
             .value("election-timeout", "TIME", "500ms to 30s; six round trips, if these exceed 250 ms (default 500ms)"),
             .value("heartbeat", "TIME", "the leader's heartbeat interval: 10ms to 100ms (default 50ms)"),
             .value("snapshot-log", "BYTES", "log size between snapshots (default 268435456, less on a small volume)"),
@@ -36,6 +43,15 @@ extension Subcommand {
             Nodes and clients connect to the addresses in the --cluster list. With --join they connect to the listen
             addresses, or to --advertise-client and --advertise-peer. A node may listen on 0.0.0.0 or [::], but cannot
             advertise these.
+
+            Without --tls, anyone who can connect can do everything. The node therefore listens only at loopback addresses
+            and unix: sockets, unless --insecure allows others. leasehold cert create makes the certificates. A running node
+            notices new ones within 10 seconds, or at SIGHUP.
+
+            With --audit, the node appends JSON lines to a file. All nodes write the same lines. After renaming the file, send
+            SIGHUP, and the node begins a new one.
+
+            With --listen-http, the node also serves HTTP clients such as curl, and probes at /livez and /readyz.
 
             The default timing suits round trips of up to 250 ms between nodes. For 500 ms, start every node with
             --election-timeout 3s, one node at a time: nodes with different timing work together. A dead leader is then
@@ -64,6 +80,11 @@ extension Subcommand {
                 knownPeers: knownPeers)
             try joining.start()
         }
+        var httpThread: HTTPThread?
+        if let http = try httpConfiguration(for: configuration, arguments) {
+            httpThread = try HTTPThread(http, for: &configuration)
+        }
+        defer { httpThread?.stop() }
         do throws(ServerError) { try Server.run(configuration) } catch {
             throw CommandError(CommandErrorCode(rawValue: error.code) ?? .internal, error.description)
         }
@@ -88,10 +109,13 @@ extension Subcommand {
         if let bytes = try arguments.integer("snapshot-log", in: 1 << 20...1 << 40) {
             replica.takeSnapshots(afterLogBytes: bytes)
         }
-        return ServerConfiguration(
+        var configuration = ServerConfiguration(
             replica: replica, directory: try DevClusterLayout.directory(try arguments.required("data")),
             clientEndpoint: client,
             peerEndpoint: peer)
+        configuration.auditFile = arguments.text("audit")
+        try setSecurity(of: &configuration, arguments)
+        return configuration
     }
 
     /// The heartbeat interval and election timeout.

@@ -1,6 +1,7 @@
 internal import CommandLineToolkit
 internal import LeaseStateMachine
 package import LeaseholdBase
+package import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
@@ -37,7 +38,7 @@ package struct ServiceMembersReport: Sendable {
     package init(_ report: LeaseReport) { self.report = report }
 
     /// The JSON form. Each member looks like a holder in `get`.
-    package var json: JSON { .array(report.lease.holders.map { LeaseReport.json($0, age: report.staleness) }) }
+    package var json: JSON { report.memberJSON }
 
     /// For people.
     package var table: String {

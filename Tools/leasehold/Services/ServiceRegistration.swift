@@ -3,6 +3,7 @@ internal import LeaseStateMachine
 internal import Leasehold
 package import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 internal import LeaseholdSystem
 
 /// `leasehold service register`: keeps a member registered until the command is stopped, then releases the

@@ -52,7 +52,8 @@ package struct ClientSession: ~Copyable {
         let core = ClientCore(
             configuration: configuration, instance: ClientInstance(try SystemRandom.next()),
             seed: try SystemRandom.next(), now: SystemClocks.monotonic)
-        loop = try ClientLoop(maxConnections: Self.connectionsMax)
+        loop = try ClientLoop(
+            maxConnections: Self.connectionsMax, credentials: try .required(), bearerToken: try .required())
         coreIndex = loop.add(core)
         self.endpoints = endpoints
         self.timeout = timeout
@@ -89,6 +90,8 @@ package struct ClientSession: ~Copyable {
             } catch { throw CommandError(error) }
             waiting.update { waitStatus(of: request) }
             if let id = loop.cores[coreIndex].requestID(of: request) { lastRequestID = id }
+            // Time will not help. With several endpoints, another node may accept the identity.
+            if lastRequestID == nil, endpoints.count == 1, let identityError { throw identityError }
             for event in loop.coreEvents {
                 if case .completed(request, let result) = event.effect { return result }
             }
@@ -114,7 +117,14 @@ package struct ClientSession: ~Copyable {
 
     /// The error for a request that was not done.
     package func notDoneError(_ reason: NotDone) -> CommandError {
-        CommandError(reason, endpoints: endpoints, timeout: timeout)
+        if case .unreachable = reason, let identityError { return identityError }
+        return CommandError(reason, endpoints: endpoints, timeout: timeout)
+    }
+
+    /// Why no node accepts this identity, or why none is trusted. Nil if there is no such reason.
+    private var identityError: CommandError? {
+        if let failure = loop.tlsFailure { return CommandError(failure, endpoints: endpoints) }
+        return loop.cores[coreIndex].connectionError.flatMap { CommandError(identityRefusal: $0, at: endpoints) }
     }
 
     /// The time left until the command's timeout ends.

@@ -13,30 +13,61 @@ extension ClusterProbe {
     }
 
     /// Like ``statuses(from:within:)``, with the endpoint of each node.
-    /// - Parameter refused: Receives the endpoints of running nodes that report no status.
+    /// - Parameters:
+    ///   - refused: Receives the endpoints of running nodes that report no status.
+    ///   - identityError: Receives the reason if no node accepts this identity.
     package static func findNodes(
-        from endpoints: [Endpoint], within timeout: Nanoseconds, refused: (Endpoint) -> Void = { _ in }
+        from endpoints: [Endpoint], within timeout: Nanoseconds, refused: (Endpoint) -> Void = { _ in },
+        identityError: (CommandError) -> Void = { _ in }
     ) throws(SystemError) -> [FoundNode] {
         let probe = try ClusterProbe.ask(.statusOfMembers, at: endpoints, within: timeout)
         for endpoint in probe.refusals { refused(endpoint) }
+        if probe.nodes.isEmpty, let error = probe.identityError { identityError(error) }
         return probe.nodes.sorted { $0.status.identity.node < $1.status.identity.node }
     }
 
+    /// Waits until all reachable members have applied an entry, at most three seconds.
+    /// - Returns: The members that have applied it, and the others.
+    package static func waitUntilApplied(
+        _ index: LogIndex, from endpoints: [Endpoint]
+    ) throws(CommandError) -> (applied: [NodeID], missing: [NodeID]) {
+        let deadline = SystemClocks.monotonic + .seconds(3)
+        while true {
+            let statuses: [NodeStatus]
+            do throws(SystemError) {
+                statuses = try Self.statuses(from: endpoints, within: deadline - SystemClocks.monotonic)
+            } catch { throw CommandError(error) }
+            let applied = statuses.filter { $0.applied >= index }.map(\.identity.node)
+            if applied.count == statuses.count || SystemClocks.monotonic >= deadline {
+                let members = statuses.max { $0.applied < $1.applied }?.members.map(\.node) ?? []
+                return (applied, members.filter { !applied.contains($0) })
+            }
+            SystemClocks.sleep(.milliseconds(20))
+        }
+    }
+
     /// Returns the status of one node; nil if it reports none in time.
-    /// - Parameter refused: Called if the node is running but reports no status.
+    /// - Parameters:
+    ///   - refused: Called if the node is running but reports no status.
+    ///   - identityError: Receives the reason if the node does not accept this identity.
     package static func status(
-        at endpoint: Endpoint, within timeout: Nanoseconds, refused: (Endpoint) -> Void = { _ in }
+        at endpoint: Endpoint, within timeout: Nanoseconds, refused: (Endpoint) -> Void = { _ in },
+        identityError: (CommandError) -> Void = { _ in }
     ) throws(SystemError) -> NodeStatus? {
         let probe = try ClusterProbe.ask(.status, at: [endpoint], within: timeout)
         for endpoint in probe.refusals + probe.closed { refused(endpoint) }
+        if let error = probe.identityError { identityError(error) }
         return probe.nodes.first?.status
     }
 
     /// Returns the clusters of the nodes at these endpoints, as far as they answer in time.
+    /// - Parameter identityError: Receives the reason if a node does not accept this identity.
     package static func clusters(
-        at endpoints: [Endpoint], within timeout: Nanoseconds
+        at endpoints: [Endpoint], within timeout: Nanoseconds, identityError: (CommandError) -> Void = { _ in }
     ) throws(SystemError) -> [(endpoint: Endpoint, cluster: ClusterID)] {
-        try ClusterProbe.ask(.cluster, at: endpoints, within: timeout).clusters
+        let probe = try ClusterProbe.ask(.cluster, at: endpoints, within: timeout)
+        if let error = probe.identityError { identityError(error) }
+        return probe.clusters
     }
 }
 
@@ -49,10 +80,12 @@ extension ClusterProbe {
     /// Throws if the endpoints belong to different clusters, as far as they answer soon.
     static func requireSingleCluster(at endpoints: [Endpoint], within timeout: Nanoseconds) throws(CommandError) {
         guard endpoints.count > 1 else { return }
+        var identityError: CommandError?
         let found: [(endpoint: Endpoint, cluster: ClusterID)]
         do throws(SystemError) {
-            found = try clusters(at: endpoints, within: min(timeout, firstClusterTimeout))
+            found = try clusters(at: endpoints, within: min(timeout, firstClusterTimeout)) { identityError = $0 }
         } catch { throw CommandError(error) }
+        if found.isEmpty, let identityError { throw identityError }
         try requireSingleCluster(found)
     }
 

@@ -1,3 +1,4 @@
+internal import CommandLineToolkit
 internal import LeaseholdBase
 package import LeaseholdSystem
 package import LeaseholdWire
@@ -50,10 +51,14 @@ package struct ClusterProbe: ~Copyable {
     private(set) var refusals: [Endpoint] = []
     /// Nodes that closed the connection: they accept no more clients, or are stopping.
     private(set) var closed: [Endpoint] = []
+    /// Why a node does not accept this identity, or why it is not trusted. Nil if no node had such a reason.
+    private(set) var identityError: CommandError?
 
     private let question: Question
     private let deadline: MonotonicTime
     private let instance: ClientInstance
+    private var credentials: DialCredentials?
+    private var bearerToken: BearerTokenFile?
     private var loop: ConnectionLoop
     private var events: [LoopEvent] = []
     private var targets: [Target] = []
@@ -68,11 +73,14 @@ package struct ClusterProbe: ~Copyable {
     private static var clusterTimeout: Nanoseconds { .milliseconds(100) }
 
     private init(
-        _ question: Question, deadline: MonotonicTime, instance: ClientInstance, loop: consuming ConnectionLoop
+        _ question: Question, deadline: MonotonicTime, instance: ClientInstance, credentials: DialCredentials?,
+        bearerToken: BearerTokenFile?, loop: consuming ConnectionLoop
     ) {
         self.question = question
         self.deadline = deadline
         self.instance = instance
+        self.credentials = credentials
+        self.bearerToken = bearerToken
         self.loop = loop
     }
 
@@ -82,6 +90,7 @@ package struct ClusterProbe: ~Copyable {
     ) throws(SystemError) -> ClusterProbe {
         var probe = ClusterProbe(
             question, deadline: SystemClocks.monotonic + timeout, instance: ClientInstance(try SystemRandom.next()),
+            credentials: try .required(), bearerToken: try .required(),
             loop: try ConnectionLoop(maxConnections: maxTargets))
         for endpoint in endpoints { probe.dial(endpoint, isNamed: true) }
         while let end = probe.waitEnd, SystemClocks.monotonic < end {
@@ -98,9 +107,9 @@ package struct ClusterProbe: ~Copyable {
     }
 
     private mutating func dial(_ endpoint: Endpoint, isNamed: Bool) {
-        guard !targets.contains(where: { $0.endpoint == endpoint }), let connection = loop.dial(endpoint) else {
-            return
-        }
+        guard !targets.contains(where: { $0.endpoint == endpoint }),
+            let connection = loop.dial(endpoint, security: credentials?.nextConnection())
+        else { return }
         let now = SystemClocks.monotonic
         targets.append(
             Target(
@@ -112,6 +121,10 @@ package struct ClusterProbe: ~Copyable {
         switch event {
         case .connected(let connection):
             guard let index = index(of: connection) else { return }
+            guard bearerToken == nil || loop.isPrivate(connection) else {
+                identityError = CommandError(TLSFailure.required, endpoints: [targets[index].endpoint])
+                return finish(index)
+            }
             // The handshake and the request take a round trip each, and connecting took one.
             let now = SystemClocks.monotonic
             targets[index].isConnected = true
@@ -121,11 +134,17 @@ package struct ClusterProbe: ~Copyable {
                 clusters.isEmpty ? answerDeadline : min(answerDeadline, targets[index].answerDeadline)
             var hello: [UInt8] = []
             // Without a cluster ID, so that nodes of any cluster answer.
-            ClientHello(instance: instance).encodeFrame(into: &hello)
+            let secret = bearerToken?.nextConnection()
+            ClientHello(instance: instance, credential: secret.map { .bearerToken($0) }).encodeFrame(into: &hello)
             loop.send(hello, to: connection)
         case .received(let connection): receive(from: connection)
+        case .dialFailed(let connection, .tls(let failure)):
+            if let index = index(of: connection) {
+                identityError = CommandError(failure, endpoints: [targets[index].endpoint])
+            }
+            handleClosed(connection)
         case .closed(let connection, _), .dialFailed(let connection, _): handleClosed(connection)
-        case .accepted, .ready, .readingPaused: break
+        case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused: break
         }
     }
 
@@ -151,7 +170,7 @@ extension ClusterProbe {
         case leaderNotice(byteCount: Int)
         case status(NodeStatus)
         case refusal
-        case connectionError
+        case connectionError(ConnectionErrorMessage)
         case invalid
 
         init(_ input: RawSpan) {
@@ -176,7 +195,7 @@ extension ClusterProbe {
                 case .refused: self = .refusal
                 default: self = .invalid
                 }
-            case .connectionError: self = .connectionError
+            case .connectionError: self = .connectionError(try ConnectionErrorMessage(decoding: body))
             default: self = .invalid
             }
         }
@@ -196,7 +215,13 @@ extension ClusterProbe {
             case .refusal:
                 refusals.append(targets[index].endpoint)
                 finish(index)
-            case .connectionError: handleClosed(connection)
+            case .connectionError(let error):
+                if let refusal = CommandError(identityRefusal: error, at: [targets[index].endpoint]) {
+                    identityError = refusal
+                    finish(index)
+                } else {
+                    handleClosed(connection)
+                }
             case .invalid: finish(index)
             }
         }

@@ -55,7 +55,7 @@ package struct BackupReport {
         ]
         if backup.quarantineRemaining > .zero {
             words.append(
-                ("quarantine", "no leases are granted for another \(formatLongDuration(backup.quarantineRemaining))"))
+                ("quarantine", "no leases are granted for another \(formatRemaining(backup.quarantineRemaining))"))
         }
         words.append(("if restored", QuarantineProposal(backup).summary))
         var members = Table([.number("id"), .text("votes"), .text("peer"), .text("client"), .text("incarnation")])

@@ -1,5 +1,6 @@
 package import CommandLineToolkit
 package import LeaseStateMachine
+internal import LeaseholdBase
 package import LeaseholdJournal
 package import LeaseholdReplica
 
@@ -43,6 +44,7 @@ extension CommandError {
                 "\(path) was not restored: it was saved at \(calendarTime(snapshot)) UTC, but this machine's clock says "
                     + "\(calendarTime(clock)) UTC; correct the clock first, because new tokens depend on it")
         case .exhausted: self.init(.internal, "\(path) was not restored: \(error)")
+        case .tooManyBlocks: self.init(.usage, "\(path) was not restored: \(error)")
         }
     }
 

@@ -19,6 +19,10 @@ extension Subcommand {
                 "quarantine", "TIME",
                 "grant no leases for this long (default 24h; snapshot inspect proposes a shorter time)"),
             .boolean("no-quarantine", "grant leases immediately; only fencing tokens protect against old clients"),
+            .repeated("block", "WHO", "also block this principal, such as client/worker; can be given several times"),
+            .boolean("drop-rights", "leave out the rules of the backup; without rules, clients can hold all leases"),
+            .boolean("drop-tokens", "leave out the bearer tokens of the backup"),
+            .value("tls", "DIR", "the certificate folder of the new node (default LEASE_TLS; without one: no TLS)"),
         ],
         summary: "Create the first node of a new cluster from a backup.",
         details: """
@@ -34,6 +38,11 @@ extension Subcommand {
             until these must have expired: after 24h, the longest possible TTL, unless you give --quarantine. The
             command shows the longest TTL that clients had requested before the backup, which is enough if none has
             requested a longer one since. leasehold quarantine end ends the quarantine early.
+
+            The rules, blocks and bearer tokens of the backup apply again, and the command lists them. Later changes are
+            lost: use --block for principals that were blocked since, and revoke bearer tokens again. Without TLS, a
+            cluster has no administrators who could change the rules. So a backup with rules needs --tls or
+            --drop-rights.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -44,9 +53,13 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let node = try node(arguments)
         let directory = try DevClusterLayout.directory(try arguments.required("data"))
+        var rights = RestoredRights(
+            usesTLS: DialCredentials.folder != nil, dropsRules: arguments.has("drop-rights"),
+            dropsTokens: arguments.has("drop-tokens"), tlsFlag: arguments.text("tls"))
+        for principal in arguments.texts("block") { rights.blocked.append(try parsePrincipal(principal)) }
         let restored = try RestoredNode(
             arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall,
-            quarantine: try quarantine(arguments))
+            quarantine: try quarantine(arguments), rights: rights)
         let done = "\(directory) was created for node \(node.id) of the new cluster"
         try arguments.output.write(.object(restored.jsonFields), done: done) { restored.table }
         return 0
@@ -77,6 +90,32 @@ extension Subcommand {
     }
 }
 
+/// What a restore does with the rights in a backup.
+package struct RestoredRights: Hashable, Sendable {
+    /// Whether the new cluster uses TLS, and so has administrators.
+    package let usesTLS: Bool
+    /// Whether to leave out the rules.
+    package let dropsRules: Bool
+    /// Whether to leave out the bearer tokens.
+    package let dropsTokens: Bool
+    /// The value of `--tls`, for the command that starts the node.
+    let tlsFlag: String?
+    /// Principals to block, in addition to those of the backup.
+    package var blocked: [String]
+
+    /// Creates an instance from its fields.
+    package init(
+        usesTLS: Bool = false, dropsRules: Bool = false, dropsTokens: Bool = false, tlsFlag: String? = nil,
+        blocked: [String] = []
+    ) {
+        self.usesTLS = usesTLS
+        self.dropsRules = dropsRules
+        self.dropsTokens = dropsTokens
+        self.tlsFlag = tlsFlag
+        self.blocked = blocked
+    }
+}
+
 /// A data directory that was created from a backup.
 package struct RestoredNode {
     private let path: String
@@ -84,18 +123,34 @@ package struct RestoredNode {
     private let plan: Restoration
     private let node: ListedNode
     private let backup: Backup
+    private let rights: RestoredRights
 
     /// Creates the directory.
     package init(
         _ path: String, as node: ListedNode, in directory: String, at clock: WallTime, quarantine: Nanoseconds,
-        journal: JournalConfiguration = JournalConfiguration()
+        rights: RestoredRights = RestoredRights(), journal: JournalConfiguration = JournalConfiguration()
     ) throws(CommandError) {
         try Self.checkIsEmpty(directory)
         backup = try BackupFile.read(path).backup
+        self.rights = rights
+        let ruleCount = backup.machine.rights.rules.count
+        guard ruleCount == 0 || rights.usesTLS || rights.dropsRules else {
+            throw CommandError(
+                .tlsRequired,
+                "\(path) was not restored: it contains \(ruleCount) rules, and without TLS nobody is an administrator who "
+                    + "could change them; use --tls DIR with the certificate folder of the node, or leave out the rules "
+                    + "with --drop-rights")
+        }
+        let itself = "node/\(node.id)"
+        guard !rights.blocked.contains(itself), !backup.machine.rights.blocked.contains(itself) else {
+            throw CommandError(.usage, "\(itself) is the new node itself, and is blocked; give it another --id")
+        }
         let plan: Restoration
         let seed = try CommandError.randomBits()
         do throws(RestoreError) {
-            plan = try Restoration(backup, as: node, at: clock, quarantine: quarantine, seed: seed)
+            plan = try Restoration(
+                backup, as: node, at: clock, quarantine: quarantine, seed: seed, droppingRules: rights.dropsRules,
+                droppingTokens: rights.dropsTokens, blocking: rights.blocked)
         } catch { throw CommandError(error, restoring: path) }
         try Self.make(plan, in: directory, journal)
         (self.path, self.directory, self.plan, self.node) = (path, directory, plan, node)
@@ -163,14 +218,31 @@ package struct RestoredNode {
             ("old_last", .number(old.lastIndex.rawValue)),
             ("old_wall_time_ms", .number(old.wallTime.rawValue / 1_000_000)),
             ("proposed_quarantine_ms", .number(QuarantineProposal(backup).duration.milliseconds)),
+            ("rules", .array(plan.rights.jsonRules)), ("blocked", .array(plan.rights.blocked.map { .string($0) })),
+            ("tokens", .array(tokens.map { .decimalString($0.id.rawValue) })),
         ]
+    }
+
+    private var tokens: [BearerToken] { plan.bearerTokens.page(after: BearerTokenID(0), maxBytes: .max).tokens }
+
+    /// What the new cluster allows, and what is lost. Empty if the old one has never used rights.
+    private var rightsText: String {
+        guard rights.usesTLS || plan.rights.areRestricted || !tokens.isEmpty else { return "" }
+        let list =
+            plan.rights.areRestricted
+            ? "These rules and blocks apply in the new cluster:\n\(plan.rights.list)"
+            : "There are no rules and no blocks in the new cluster.\n"
+        let lines = tokens.map { "\($0.id) \($0.principal) \"\(printable($0.note))\"\n" }
+        let secrets = lines.isEmpty ? "" : "These bearer tokens are valid in the new cluster:\n\(lines.joined())"
+        return "\n\(list)\(secrets)Changes, blocks and revocations after the backup are lost: repeat them with "
+            + "leasehold rights and leasehold token.\n"
     }
 
     /// The text form, with the next steps.
     package var table: String {
         let quarantine =
             plan.quarantine > .zero
-            ? "no leases for the first \(formatLongDuration(plan.quarantine))" : "none: only fencing tokens protect"
+            ? "no leases for the first \(formatRemaining(plan.quarantine))" : "none: only fencing tokens protect"
         let words = [
             ("data", directory), ("node", "\(plan.identity.node)"),
             ("incarnation", hexadecimal(plan.identity.incarnation.rawValue)),
@@ -183,7 +255,7 @@ package struct RestoredNode {
         let advice =
             proposal.duration < plan.quarantine
             ? "\n\(proposal.advice)\n" : proposal.duration > plan.quarantine ? "\n\(proposal.warning)\n" : ""
-        return fieldTable(words.map { (key: $0.0, value: $0.1) }) + advice + """
+        return fieldTable(words.map { (key: $0.0, value: $0.1) }) + advice + rightsText + """
 
             Start the node:
               \(serve)
@@ -197,10 +269,11 @@ package struct RestoredNode {
 
     /// The command that starts the node.
     package var serve: String {
-        let words = [
+        var words = [
             "leasehold", "serve", "--id", "\(node.id)", "--data", directory, "--listen-client", node.clientAddress,
             "--listen-peer", node.peerAddress, "--cluster", "\(node.id)=\(node.peerAddress)/\(node.clientAddress)",
         ]
+        if let folder = rights.tlsFlag { words += ["--tls", folder] }
         return words.map(shellQuoted).joined(separator: " ")
     }
 }

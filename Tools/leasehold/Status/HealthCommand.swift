@@ -10,7 +10,8 @@ extension Subcommand {
         parameters: [.optional("ADDRESS")],
         flags: [
             .boolean("ready", "also exit with 69 unless the node knows a leader and is up to date"),
-            .value("timeout", "TIME", "give up after this long (default 800ms)"),
+            .value("timeout", "TIME", "give up after this long (default 800ms)"), .tls,
+            .bearerTokenFile,
         ],
         summary: "Probe one node: exit 0 if it is alive, or with --ready if it can serve.",
         details: """
@@ -51,9 +52,15 @@ package struct NodeHealth: Sendable {
     /// Asks the node. Throws if it does not answer.
     init(at address: Endpoint, timeout: Nanoseconds) throws(CommandError) {
         var refusal: Endpoint?
+        var identityError: CommandError?
         do throws(SystemError) {
-            status = try ClusterProbe.status(at: address, within: timeout) { refusal = $0 }
+            status = try ClusterProbe.status(at: address, within: timeout) {
+                refusal = $0
+            } identityError: {
+                identityError = $0
+            }
         } catch { throw CommandError(error) }
+        if let identityError { throw identityError }
         guard status != nil || refusal != nil else {
             throw CommandError(
                 .unreachable,

@@ -1,5 +1,6 @@
 internal import CommandLineToolkit
 internal import LeaseholdBase
+internal import LeaseholdReports
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
@@ -30,10 +31,12 @@ extension Subcommand {
         // An election takes less than a second, and an answer from a distant node a few round trips.
         let (electionEnd, answerEnd) = (SystemClocks.monotonic + .seconds(1), SystemClocks.monotonic + .seconds(3))
         var refused: Endpoint?
+        var identityError: CommandError?
         while true {
             let remaining = (isCheck ? min(deadline, answerEnd) : deadline) - SystemClocks.monotonic
             guard remaining > .zero else { throw refused.map(CommandError.uninitialized) ?? .noAnswer(endpoints) }
-            let found = try nodes(at: endpoints, within: remaining, &refused)
+            let found = try nodes(at: endpoints, within: remaining, &refused, &identityError)
+            if let identityError { throw identityError }
             if let status = ClusterStatus(try ClusterProbe.statusesOfSingleCluster(found)) {
                 guard isCheck, !status.hasQuorum else {
                     try arguments.output.write(status.json) { status.table }
@@ -47,10 +50,15 @@ extension Subcommand {
 }
 
 private func nodes(
-    at endpoints: [Endpoint], within timeout: Nanoseconds, _ refused: inout Endpoint?
+    at endpoints: [Endpoint], within timeout: Nanoseconds, _ refused: inout Endpoint?,
+    _ identityError: inout CommandError?
 ) throws(CommandError) -> [ClusterProbe.FoundNode] {
     do throws(SystemError) {
-        return try ClusterProbe.findNodes(from: endpoints, within: timeout) { refused = $0 }
+        return try ClusterProbe.findNodes(from: endpoints, within: timeout) {
+            refused = $0
+        } identityError: {
+            identityError = $0
+        }
     } catch { throw CommandError(error) }
 }
 

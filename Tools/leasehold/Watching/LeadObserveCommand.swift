@@ -18,7 +18,7 @@ extension Subcommand {
         var lines = LineStreamWriter(arguments.output.format, limit: try arguments.integer("count", in: 1...Int.max))
         var session = try ClientSession(arguments)
         while true {
-            var observed = ObservedLeader(try session.read(name))
+            var observed = ObservedHolders(try session.read(name))
             lines.append(LeaderReport(name: name, observed: observed))
             guard try lines.flush() else { return 0 }
             var mustReadAnew = false
@@ -52,7 +52,7 @@ extension ClientSession {
 /// The holder of a lease as `lead observe` writes it.
 package struct LeaderReport: LineReport, Sendable {
     let name: String
-    let observed: ObservedLeader
+    let observed: ObservedHolders
 
     private var text: String? { observed.holder.flatMap { String(validating: $0.value, as: UTF8.self) } }
 

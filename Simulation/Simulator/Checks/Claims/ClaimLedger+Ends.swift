@@ -12,22 +12,29 @@ extension ClaimLedger {
 
     /// Records that an administrator ended a claim. It then ends at its deadline or after its grace period, whichever
     /// is later.
-    func recordAdministrativeEnd(of claim: ClaimID, _ end: ForcedEndMode, _ entry: StampedEntry) {
-        guard let (lease, place) = locate(claim), leases[lease].claims[place].administrativeEnd == nil else { return }
+    ///
+    /// Returns the lease name, or nil if the end was set before.
+    @discardableResult
+    func recordAdministrativeEnd(of claim: ClaimID, _ end: ForcedEndMode, _ entry: StampedEntry) -> String? {
+        guard let (lease, place) = locate(claim), leases[lease].claims[place].administrativeEnd == nil else {
+            return nil
+        }
+        let name = leases[lease].name
         leases[lease].claims[place].administrativeEnd = .revoked
-        guard case .broken(let grace) = end else { return }
+        guard case .broken(let grace) = end else { return name }
         leases[lease].claims[place].administrativeEnd = .broken
         let graceEnd = entry.logTime + UInt64(max(0, grace.rawValue))
-        guard graceEnd > leases[lease].claims[place].deadline else { return }
+        guard graceEnd > leases[lease].claims[place].deadline else { return name }
         leases[lease].claims[place].deadline = graceEnd
         leases[lease].claims[place].renewedAt = entry.stampedAt
         leases[lease].claims[place].renewedAtLogTime = entry.logTime
+        return name
     }
 
     func checkRenewal(
         _ item: Renewal, _ status: ClaimStatus, _ entry: StampedEntry, _ findings: inout Findings
     ) {
-        let found = locate(item.claim)
+        let found = locate(item.claimID)
         let tenure = found.map { leases[$0.lease].claims[$0.place] }
         let name = found.map { leases[$0.lease].name }
         let isNamed = name == nil || item.name.isEmpty || name == item.name
@@ -36,30 +43,39 @@ extension ClaimLedger {
             guard let (lease, place) = found, let tenure, tenure.endsAt > entry.logTime else {
                 let end = tenure.map { "it expired at \(seconds($0.endsAt)) of log time, and now it is " }
                 return findings.add(
-                    15, by: entry.label, "renews claim \(item.claim)",
+                    15, by: entry.label, "renews claim \(item.claimID)",
                     end.map { $0 + seconds(entry.logTime) } ?? "that claim has ended or never existed")
             }
             guard isNamed else {
                 return findings.add(
-                    15, by: entry.label, "renews claim \(item.claim) of \(item.name)",
+                    15, by: entry.label, "renews claim \(item.claimID) of \(item.name)",
                     "that claim belongs to \(leases[lease].name)")
             }
             if case .ending = status {
-                guard tenure.administrativeEnd == nil else { return }
+                guard tenure.administrativeEnd == nil,
+                    !rights.deniesHolding(leases[lease].name, by: tenure.principal)
+                else { return }
                 return findings.add(
-                    15, by: entry.label, "refuses to renew claim \(item.claim)", "no administrator has ended it")
+                    15, by: entry.label, "refuses to renew claim \(item.claimID)", "no administrator has ended it")
             }
             guard tenure.administrativeEnd == nil else {
                 return findings.add(
-                    15, by: entry.label, "renews claim \(item.claim)", "an administrator has set its end")
+                    15, by: entry.label, "renews claim \(item.claimID)", "an administrator has set its end")
+            }
+            checkOwner(of: tenure, item.principal, entry, "renews", &findings)
+            if rights.deniesHolding(leases[lease].name, by: tenure.principal) {
+                checkRight(
+                    of: tenure.principal, .hold, leases[lease].name, entry, "renews claim \(item.claimID)", &findings)
             }
             leases[lease].claims[place].deadline = entry.logTime + tenure.ttl
             leases[lease].claims[place].renewedAt = entry.stampedAt
             leases[lease].claims[place].renewedAtLogTime = entry.logTime
         case .ended, .unknown:
-            guard let tenure, isNamed, item.principal.isEmpty else { return }
+            guard let tenure, isNamed, item.principal == tenure.principal else { return }
+            // A later entry records the expiration.
+            if case .ended = status, tenure.endsAt <= entry.logTime { return }
             findings.add(
-                15, by: entry.label, "refuses to renew claim \(item.claim)",
+                15, by: entry.label, "refuses to renew claim \(item.claimID)",
                 "it is valid until \(seconds(tenure.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
         }
     }
@@ -73,15 +89,18 @@ extension ClaimLedger {
         leaseIndexByClaim[claim.rawValue] = nil
         let tenure = leases[lease].claims.remove(at: place)
         let name = leases[lease].name
+        if [.released, .transferred].contains(reason) {
+            checkOwner(of: tenure, command?.header?.principal, entry, "ends", &findings)
+        }
         switch reason {
         case .expired: checkExpiration(tenure, entry, &findings)
         case .released:
-            if case .release(_, let released) = command, released.claim == claim,
+            if case .release(_, let released) = command, released.id == claim,
                 released.name.isEmpty || released.name == name
             {
                 return
             }
-            if case .complete(_, let completed) = command, completed.claim == claim { return }
+            if case .complete(_, let completed) = command, completed.id == claim { return }
             findings.add(
                 15, by: entry.label, "ends claim \(claim) as released", "the command does not release that claim")
         case .cancelled:
@@ -91,19 +110,24 @@ extension ClaimLedger {
             findings.add(
                 15, by: entry.label, "ends claim \(claim) as cancelled", "the command does not cancel that acquire")
         case .revoked, .broken:
-            if case .forceEnd(_, let administration) = command, administration.claim.claim == claim,
+            if case .forceEnd(_, let administration) = command, administration.claim.id == claim,
                 tenure.isWaiting || administration.mode == .revokedNow
             {
+                checkRight(of: command?.header?.principal, .manage, name, entry, "ends claim \(claim)", &findings)
                 if !tenure.isWaiting { revokedNow.append(LeaseToken(token: tenure.token, name: name)) }
                 return
             }
+            // A waiter that has lost its right leaves the queue.
+            if tenure.isWaiting, rights.deniesHolding(name, by: tenure.principal) { return }
             guard tenure.administrativeEnd == reason else {
                 return findings.add(
                     15, by: entry.label, "ends claim \(claim) as \(reason)", "no administrator requested that")
             }
             checkExpiration(tenure, entry, &findings)
         case .transferred:
-            if case .transfer(_, let handOver) = command, handOver.claim.claim == claim { return }
+            if case .transfer(let head, let handOver) = command, handOver.claim.id == claim {
+                return checkRight(of: head.principal, .hold, name, entry, "transfers claim \(claim)", &findings)
+            }
             findings.add(15, by: entry.label, "ends claim \(claim) as transferred", "its holder did not request that")
         case .restored: break
         }

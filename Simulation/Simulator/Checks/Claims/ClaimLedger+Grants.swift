@@ -25,6 +25,7 @@ extension ClaimLedger {
         var tenure: TrackedClaim
         if let waiting = leases[place].claims.firstIndex(where: { $0.claim == claim && $0.isWaiting }) {
             tenure = leases[place].claims[waiting]
+            checkRight(of: tenure.principal, .hold, name, entry, "grants \(name) to claim \(claim)", &findings)
             checkGrantOrder(of: tenure, leases[place], entry, command, &findings)
             queuedGrants += 1
             leases[place].claims.remove(at: waiting)
@@ -67,15 +68,18 @@ extension ClaimLedger {
                 15, by: entry.label, "\(does) \(name) to claim \(claim)", "the command does not acquire a lease")
             return nil
         }
-        if !servedRequests.insert(head.request).inserted {
+        checkRight(toAcquire: acquire, as: head.principal, entry, &findings)
+        // Principals may use the same request IDs.
+        if !servedRequests.insert(.init(request: head.request, principal: head.principal)).inserted {
             findings.add(
                 20, by: entry.label, "\(does) \(name) for request \(head.request)", "that request has a claim already")
         }
         leases[place].capacity = acquire.capacity
         func length(_ time: Nanoseconds) -> UInt64 { UInt64(max(0, time.rawValue)) }
         var tenure = TrackedClaim(
-            claim: claim, token: FencingToken(0), leaseIndex: place, request: head.request, ttl: length(acquire.ttl),
-            deadline: entry.logTime + length(acquire.ttl), renewedAt: entry.stampedAt, renewedAtLogTime: entry.logTime,
+            claim: claim, token: FencingToken(0), leaseIndex: place, request: head.request, principal: head.principal,
+            ttl: length(acquire.ttl), deadline: entry.logTime + length(acquire.ttl), renewedAt: entry.stampedAt,
+            renewedAtLogTime: entry.logTime,
             lockDelay: length(acquire.lockDelay), hasBudget: acquire.budget != nil,
             isOncePerPeriod: acquire.oncePer != nil)
         if case .upTo(let time) = acquire.wait { tenure.waitsUntil = entry.logTime + length(time) }

@@ -18,6 +18,10 @@ final class ClaimLedger {
     }()
     /// The committed command level.
     var level: UInt64 { machine.settings.level }
+    /// Who may do what after the last entry.
+    var rights = RightsModel()
+    /// All bearer tokens.
+    var bearerTokens = BearerTokenLedger()
     /// The result of the last entry.
     private(set) var output = ApplyOutput()
     /// True once the machine met a command that it does not know. Nothing is checked after that.
@@ -50,7 +54,7 @@ final class ClaimLedger {
     /// For each token, its position among the tenures of its lease. Never iterated.
     var tenureNumbers: [LeaseToken: UInt64] = [:]
     /// Requests that already created a claim.
-    var servedRequests: Set<RequestID> = []
+    var servedRequests: Set<ReferenceModel.OwnedRequest> = []
     /// Tenures that an administrator ended immediately. Their holders may not know it. Cleared by the caller.
     var revokedNow: [LeaseToken] = []
     /// True time until which some node's clock was wrong. Claims from before that may end at any time.
@@ -80,7 +84,11 @@ final class ClaimLedger {
     var activeClaimCount: Int { leaseIndexByClaim.count }
 
     /// The state's digest after the last entry, folded to 64 bits.
-    var digest: UInt64 { Self.digest64(machine.digest) }
+    var digest: UInt64 {
+        // In place: a method call through the property of a class would copy the machine.
+        func digest(of machine: inout StateMachine) -> Digest { machine.digest }
+        return Self.digest64(digest(of: &machine))
+    }
 
     /// Folds a digest to 64 bits.
     static func digest64(_ digest: Digest) -> UInt64 {
@@ -121,6 +129,7 @@ final class ClaimLedger {
             machine.applyEmpty(at: stamp, into: &output)
             return checkOutput(entry, nil, &findings)
         }
+        let settings = machine.settings
         do throws(UnsupportedCommandError) {
             try machine.apply(payload, at: stamp, into: &output)
         } catch {
@@ -128,7 +137,18 @@ final class ClaimLedger {
             return
         }
         let command = try? Command(decoding: payload)
-        checkOutput(entry, command, &findings)
+        // New rights already apply to the expirations and grants at the end of their own entry.
+        defer { checkOutput(entry, command, &findings) }
+        switch command {
+        case .settings, .changeRights:
+            guard let command else { return }
+            checkAdministration(command, settings, (machine.settings, machine.rights), entry, &findings)
+        case .changeBearerTokens(let head, let change):
+            guard case .bearerToken = output.outcome else { return }
+            checkRight(of: head.principal, .administer, "", entry, "changes the bearer tokens", &findings)
+            bearerTokens.record(change, output.outcome, at: entry.index, now: findings.now)
+        default: break
+        }
     }
 
     /// The properties of an entry that the checks need.
@@ -139,23 +159,55 @@ final class ClaimLedger {
         var label: String { "entry \(index)" }
     }
 
+    /// The log contains only principals that a node has verified (property 29).
+    private func checkPrincipal(_ command: Command, _ entry: StampedEntry, _ findings: inout Findings) {
+        if case .renew(let items) = command {
+            for item in items where item.claimID == Intruder.forgedClaim && item.principal != Intruder.principal {
+                findings.add(
+                    29, by: entry.label, "renews a claim for '\(item.principal)'", "\(Intruder.principal) has sent it")
+            }
+        }
+        guard let head = command.header else { return }
+        bearerTokens.checkCommand(of: head, entry, &findings)
+        guard head.request.instance == Intruder.instance, head.principal != Intruder.principal else { return }
+        findings.add(
+            29, by: entry.label,
+            "contains a command of \(head.principal.isEmpty ? "an anonymous client" : head.principal)",
+            "\(Intruder.principal) has sent it")
+    }
+
     private func checkOutput(_ entry: StampedEntry, _ command: Command?, _ findings: inout Findings) {
+        if let command { checkPrincipal(command, entry, &findings) }
         for event in output.events {
             switch event.kind {
             case .queued: checkQueued(event.claimID, output.name(of: event), entry, command, &findings)
             case .granted: checkGrant(event.claimID, event.token, output.name(of: event), entry, command, &findings)
             case .ended(let reason): checkEnd(event.claimID, reason, entry, command, &findings)
-            case .updated: break
+            case .updated:
+                checkRight(
+                    of: command?.header?.principal, .hold, output.name(of: event), entry, "updates a value", &findings)
             }
         }
         switch (command, output.outcome) {
         case (.renew(let items), _):
             let statuses = output.statuses
             for (item, status) in zip(items, statuses) { checkRenewal(item, status, entry, &findings) }
-        case (.forceEnd(_, let administration), .endForced(let claim, .ending)):
-            recordAdministrativeEnd(of: claim, administration.mode, entry)
+        case (.forceEnd(let head, let administration), .endForced(let claim, .ending)):
+            guard let name = recordAdministrativeEnd(of: claim, administration.mode, entry) else { break }
+            checkRight(of: head.principal, .manage, name, entry, "ends claim \(claim)", &findings)
         default: break
         }
+    }
+
+    /// Checks that a command may affect a claim, which must belong to the same principal (property 29).
+    func checkOwner(
+        of tenure: TrackedClaim, _ principal: String?, _ entry: StampedEntry, _ does: String,
+        _ findings: inout Findings
+    ) {
+        guard let principal, principal != tenure.principal else { return }
+        findings.add(
+            29, by: entry.label, "\(does) claim \(tenure.claim) of '\(tenure.principal)'",
+            "the command belongs to '\(principal)'")
     }
 
     /// Index of a lease in `leases`. Adds unknown names.
@@ -164,5 +216,19 @@ final class ClaimLedger {
         leaseIndices[name] = leases.count
         leases.append(Lease(name: name))
         return leases.count - 1
+    }
+}
+
+extension Command {
+    /// The header, which all commands except renewals have.
+    var header: RequestHeader? {
+        switch self {
+        case .renew: nil
+        case .acquire(let head, _), .release(let head, _), .cancel(let head, _), .update(let head, _),
+            .settings(let head, _), .forceEnd(let head, _), .transfer(let head, _), .quota(let head, _),
+            .complete(let head, _), .endQuarantine(let head), .changeRights(let head, _),
+            .changeBearerTokens(let head, _):
+            head
+        }
     }
 }

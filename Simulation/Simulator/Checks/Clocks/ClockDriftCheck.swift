@@ -40,9 +40,10 @@ extension World {
     /// connected.
     var driftingLeader: (place: Int, label: String)? {
         let picture = clusterHealth
-        guard let place = picture.leader, let raft = nodes[place].running?.replica.raft, raft.canStepDownForClock,
-            isResponsive(nodes[place])
+        guard let place = picture.leader, let running = nodes[place].running,
+            running.inPlace({ $0.raft.canStepDownForClock }), isResponsive(nodes[place])
         else { return nil }
+        let membership = running.inPlace { $0.raft.membership }
         func differs(_ id: NodeID, isFaster: Bool) -> Bool {
             guard let other = node(id), other.processIndex != place, isResponsive(other) else { return false }
             guard picture.reachableNodes[place] & (1 << other.processIndex) != 0 else { return false }
@@ -50,8 +51,8 @@ extension World {
             return isFaster ? theirs * 10 > own * 12 : own * 10 > theirs * 12
         }
         let isOdd =
-            raft.membership.isQuorum { differs($0, isFaster: true) }
-            || raft.membership.isQuorum { differs($0, isFaster: false) }
+            membership.isQuorum { differs($0, isFaster: true) }
+            || membership.isQuorum { differs($0, isFaster: false) }
         return isOdd ? (place, nodes[place].label) : nil
     }
 

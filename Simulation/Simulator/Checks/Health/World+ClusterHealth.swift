@@ -22,7 +22,7 @@ extension World {
         var picture = ClusterHealth()
         picture.reachableNodes = [Int](repeating: 0, count: nodes.count)
         for node in nodes {
-            if let running = node.running, running.replica.raft.membershipRole != .nonMember {
+            if let running = node.running, running.inPlace({ $0.raft.membershipRole != .nonMember }) {
                 let membership = running.inPlace { $0.raft.membership }
                 for group in [membership.voters, membership.outgoing] where !group.isEmpty {
                     let bits = group.reduce(0) { $0 | 1 << (Int($1.rawValue) - 1) }
@@ -42,7 +42,7 @@ extension World {
             }
         }
         for node in nodes
-        where node.running?.replica.raft.isLeader == true && node.running?.replica.raft.term == picture.newestTerm {
+        where node.running?.inPlace({ $0.raft.isLeader && $0.raft.term == picture.newestTerm }) == true {
             if canKeepLeading(node) { picture.leader = node.processIndex }
         }
         return picture
@@ -52,7 +52,7 @@ extension World {
     /// others still hear it.
     private func canKeepLeading(_ leader: SimulatedNode) -> Bool {
         guard leader.disk.faults.stalledUntil <= now else { return false }
-        guard let membership = leader.running?.replica.raft.membership else { return false }
+        guard let membership = leader.running?.inPlace({ $0.raft.membership }) else { return false }
         return membership.isQuorum { id in
             guard id != leader.id, let other = node(id) else { return id == leader.id }
             return other.isUp

@@ -180,9 +180,7 @@ struct LogTable {
         let place = Int(index.rawValue - termEntries[row].first.rawValue)
         let position = place - termEntries[row].takenCount
         guard position >= 0, position < termEntries[row].entries.count else { return nil }
-        var payload: [UInt8] = []
-        let entries = termEntries[row].entries
-        payload.append(bytes: entries.payload(at: position))
+        let payload = termEntries[row].entries.copiedPayload(at: position)
         let header = termEntries[row].entries.headers[position]
         if position == termEntries[row].entries.count - 1 {
             termEntries[row].takenCount += termEntries[row].entries.count
@@ -196,5 +194,14 @@ struct LogTable {
         hash = mix64(hash ^ header.logTime.rawValue)
         hash = mix64(hash ^ header.wallTime.rawValue ^ UInt64(header.kind.rawValue) << 56)
         return mix64(hash ^ UInt64(CRC32C.checksum(payload)) ^ UInt64(payload.byteCount) << 32) | 1
+    }
+}
+
+extension EntryBatch {
+    /// A copy of an entry's payload.
+    fileprivate func copiedPayload(at offset: Int) -> [UInt8] {
+        var copy: [UInt8] = []
+        copy.append(bytes: payload(at: offset))
+        return copy
     }
 }

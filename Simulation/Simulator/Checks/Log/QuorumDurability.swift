@@ -9,7 +9,7 @@ import Raft
 enum QuorumDurability {
     /// The current contents of a node's disk, and those of each directory that was wiped.
     private static func images(of node: SimulatedNode, _ world: World) -> [DurableImage] {
-        [DurableImage(of: node, world.plan)] + node.wipedImages
+        [node.durableImage(world.plan)] + node.wipedImages
     }
 
     /// True if the disk holds the entry, or held it when it was wiped.

@@ -6,14 +6,14 @@ import LeaseholdJournal
 struct SnapshotLedger {
     /// By last index. Never iterated.
     private var firstByIndex: [UInt64: (id: SnapshotID, by: String)] = [:]
-    /// The last snapshot seen on each node, by label. Never iterated.
-    private var lastSeen: [String: SnapshotID] = [:]
+    /// The last snapshot seen on each node.
+    private var lastSeen: [SnapshotID?]
     /// Number of snapshots compared with another node's.
     private(set) var comparedCount = 0
     /// Number of different snapshot indices.
     var count: Int { firstByIndex.count }
 
-    init() {}
+    init(nodeCount: Int) { lastSeen = [SnapshotID?](repeating: nil, count: nodeCount) }
 
     /// Checks a snapshot that a client saved.
     mutating func checkSaved(_ id: SnapshotID, _ label: String, _ findings: inout Findings) {
@@ -25,16 +25,15 @@ struct SnapshotLedger {
     }
 
     /// Checks a snapshot that a node has installed.
-    mutating func checkInstalled(_ snapshot: DurableSnapshot, _ label: String, _ findings: inout Findings) {
-        let index = snapshot.id.lastIndex
-        guard lastSeen[label] != snapshot.id else { return }
-        lastSeen[label] = snapshot.id
-        guard let other = firstByIndex[index.rawValue] else {
-            return firstByIndex[index.rawValue] = (snapshot.id, label)
+    mutating func checkInstalled(_ id: SnapshotID, of place: Int, _ label: String, _ findings: inout Findings) {
+        guard lastSeen[place] != id else { return }
+        lastSeen[place] = id
+        guard let other = firstByIndex[id.lastIndex.rawValue] else {
+            return firstByIndex[id.lastIndex.rawValue] = (id, label)
         }
         guard other.by != label else { return }
         comparedCount += 1
-        guard other.id != snapshot.id else { return }
-        findings.add(6, by: label, "has a snapshot \(snapshot.id)", "\(other.by) has \(other.id) for the same index")
+        guard other.id != id else { return }
+        findings.add(6, by: label, "has a snapshot \(id)", "\(other.by) has \(other.id) for the same index")
     }
 }

@@ -12,7 +12,7 @@ struct MembershipLedger {
     private(set) var changeCount = 0
     /// The membership in effect after each node's last turn.
     private var effectiveMemberships: [Membership]
-    /// The membership that each node used before that one.
+    /// The previous membership of each node.
     private var formerMemberships: [Membership]
 
     init(nodeCount: Int) {
@@ -53,19 +53,21 @@ struct MembershipLedger {
     mutating func check(
         _ raft: borrowing RaftNode, _ place: Int, last: LogIndex, _ label: String, _ findings: inout Findings
     ) {
-        let committed = max(last, raft.commitIndex)
-        let open = raft.membershipIndices.filter { $0 > committed }
-        if open.count > 1 {
-            findings.add(
-                21, by: label, "has uncommitted memberships at \(open) in its log", "only one is allowed after \(last)")
+        let (committed, newest) = (max(last, raft.commitIndex), raft.newestMembershipIndex)
+        if newest > committed {
+            let open = raft.membershipIndices.filter { $0 > committed }
+            if open.count > 1 {
+                findings.add(
+                    21, by: label, "has uncommitted memberships at \(open) in its log",
+                    "only one is allowed after \(last)")
+            }
         }
-        if let index = raft.membershipIndices.last, let header = raft.header(at: index), header.kind != .membership {
-            findings.add(21, by: label, "uses a membership of entry \(index)", "that entry does not contain one")
+        if let header = raft.header(at: newest), header.kind != .membership {
+            findings.add(21, by: label, "uses a membership of entry \(newest)", "that entry does not contain one")
         }
-        let membership = raft.membershipInLog
-        guard effectiveMemberships[place] != membership else { return }
+        guard effectiveMemberships[place] != raft.membershipInLog else { return }
         formerMemberships[place] = effectiveMemberships[place]
-        effectiveMemberships[place] = membership
+        effectiveMemberships[place] = raft.membershipInLog
     }
 
     /// The memberships by which a node may have made decisions during its last turn: those before and after it.

@@ -21,7 +21,7 @@ struct ScriptedJournal {
         _ disk: inout SimulatedDisk, _ configuration: JournalConfiguration, allowsCreation: Bool, seed: UInt64 = 9
     ) throws(JournalError) -> (Journal, LogImage) {
         if allowsCreation, try JournalDirectory.identity(on: &disk) == nil {
-            try JournalDirectory.make(
+            try JournalDirectory.initialize(
                 on: &disk, identity: DirectoryIdentity(node: node, incarnation: Incarnation(0xABCD)),
                 configuration: configuration, seed: seed)
         }

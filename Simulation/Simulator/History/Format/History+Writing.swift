@@ -74,13 +74,13 @@ extension Operation.Input {
             ] + acquire.extras
         case .renew(let items):
             let claims = items.map { item -> JSON in
-                .object([field("claim", item.claim.rawValue), field("name", item.name)])
+                .object([field("claim", item.claimID.rawValue), field("name", item.name)])
             }
             return [field("ask", "renew"), ("claims", .array(claims))]
         case .release(let claim):
-            return [field("ask", "release"), field("claim", claim.claim.rawValue), field("name", claim.name)]
+            return [field("ask", "release"), field("claim", claim.id.rawValue), field("name", claim.name)]
         case .complete(let claim):
-            return [field("ask", "complete"), field("claim", claim.claim.rawValue), field("name", claim.name)]
+            return [field("ask", "complete"), field("claim", claim.id.rawValue), field("name", claim.name)]
         case .cancel(let cancel):
             return [
                 field("ask", "cancel"), field("ofInstance", cancel.target.instance.rawValue),
@@ -88,12 +88,12 @@ extension Operation.Input {
             ]
         case .update(let update):
             return [
-                field("ask", "update"), field("claim", update.claim.claim.rawValue),
+                field("ask", "update"), field("claim", update.claim.id.rawValue),
                 field("name", update.claim.name), field("value", update.value),
             ]
         case .administer(let administration):
             var members: [JSON.Member] = [
-                field("ask", "administer"), field("claim", administration.claim.claim.rawValue),
+                field("ask", "administer"), field("claim", administration.claim.id.rawValue),
                 field("name", administration.claim.name), field("by", administration.by),
                 field("note", administration.note),
             ]
@@ -105,7 +105,7 @@ extension Operation.Input {
             return members
         case .handOver(let handOver):
             return [
-                field("ask", "handOver"), field("claim", handOver.claim.claim.rawValue),
+                field("ask", "handOver"), field("claim", handOver.claim.id.rawValue),
                 field("name", handOver.claim.name), field("successor", handOver.successor.rawValue),
             ]
         case .changeSettings(let changes):
@@ -217,6 +217,9 @@ extension Outcome {
             return [field("is", "transferred"), field("claim", claim.rawValue), field("token", token.rawValue)]
         case .quotaChanged: return [field("is", "quota")]
         case .quarantineEnded(let remaining): return [field("is", "quarantine"), field("remaining", remaining)]
+        case .rightsChanged(let version), .rightsUnchanged(let version):
+            return [field("is", "rights"), field("version", version)]
+        case .bearerToken: return [field("is", "bearerToken")]
         }
     }
 }

@@ -21,15 +21,15 @@ extension Operation.Input: CustomStringConvertible {
                 + (acquire.lockDelay == .zero ? "" : ", lock-delay \(seconds(acquire.lockDelay))")
                 + (acquire.oncePer.map { ", once per \(seconds($0))" } ?? "")
                 + (acquire.budget.map { ", with \($0.limit) of \($0.service)" } ?? "")
-        case .renew(let items): return "renew " + items.map { "\($0.name) \($0.claim)" }.joined(separator: ", ")
-        case .release(let claim): return "release \(claim.name) \(claim.claim)"
-        case .complete(let claim): return "complete \(claim.name) \(claim.claim)"
+        case .renew(let items): return "renew " + items.map { "\($0.name) \($0.claimID)" }.joined(separator: ", ")
+        case .release(let claim): return "release \(claim.name) \(claim.id)"
+        case .complete(let claim): return "complete \(claim.name) \(claim.id)"
         case .cancel(let cancel): return "cancel \(cancel.name) \(cancel.target)"
-        case .update(let update): return "update \(update.claim.name) \(update.claim.claim) to \(update.value)"
+        case .update(let update): return "update \(update.claim.name) \(update.claim.id) to \(update.value)"
         case .administer(let administration):
-            return "\(Self.describe(administration.mode)) \(administration.claim.name) \(administration.claim.claim)"
+            return "\(Self.describe(administration.mode)) \(administration.claim.name) \(administration.claim.id)"
         case .handOver(let handOver):
-            return "transfer \(handOver.claim.name) \(handOver.claim.claim) to \(handOver.successor)"
+            return "transfer \(handOver.claim.name) \(handOver.claim.id) to \(handOver.successor)"
         case .changeSettings(let changes):
             return "change " + changes.map { "setting \($0.key) to \($0.value)" }.joined(separator: ", ")
         case .get(let name, let isStale): return (isStale ? "get stale " : "get ") + name
@@ -102,6 +102,8 @@ extension Operation.Output: CustomStringConvertible {
         case .transferred(let claim, let token): "transferred to \(claim) with \(token)"
         case .quotaChanged: "quota changed"
         case .quarantineEnded: "quarantine ended"
+        case .rightsChanged, .rightsUnchanged: "rights changed"
+        case .bearerToken(let outcome): "bearer token \(outcome)"
         }
     }
 

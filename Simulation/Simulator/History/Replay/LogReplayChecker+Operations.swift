@@ -110,7 +110,7 @@ extension LogReplayChecker {
             guard other.client == operation.client, window.contains(other.invokedAt) else { return false }
             switch (other.input, reason) {
             case (.cancel(let cancel), .cancelled): return cancel.target == request
-            case (.release(let release), .released): return release.claim == claim
+            case (.release(let release), .released): return release.id == claim
             default: return false
             }
         }
@@ -144,16 +144,18 @@ extension LogReplayChecker {
         result.comparedCount += 1
         guard result.firstMissingEntry == nil, let first = items.first else { return }
         let window = operation.invokedAt...operation.completedAt
-        let entries = (renewals[first.claim] ?? []).filter { window.contains($0.appliedAt) }
+        let entries = (renewals[first.claimID] ?? []).filter { window.contains($0.appliedAt) }
         let isTrue = entries.contains { entry in
             zip(items, statuses).allSatisfy { item, status in
-                renewals[item.claim]?.contains {
+                renewals[item.claimID]?.contains {
                     $0.index == entry.index && $0.name == item.name && $0.status == status
                 } ?? false
             }
         }
         guard !isTrue else { return }
-        let expected = entries.map { "entry \($0.index): claim \(first.claim) \(Operation.Output.describe($0.status))" }
+        let expected = entries.map {
+            "entry \($0.index): claim \(first.claimID) \(Operation.Output.describe($0.status))"
+        }
         reportViolation(
             15, number, expected.isEmpty ? "no entry in that time renewed it" : expected.joined(separator: "; "))
     }
@@ -184,7 +186,7 @@ extension LogReplayChecker {
     private func isTransferOutcome(_ notification: LeaseNotification) -> Bool {
         history.operations.contains { operation in
             guard operation.client == notification.client, operation.completedAt <= notification.receivedAt,
-                case .handOver(let handOver) = operation.input, handOver.claim.claim == notification.claim,
+                case .handOver(let handOver) = operation.input, handOver.claim.id == notification.claim,
                 case .done(.outcome(.refused(let error))) = operation.result
             else { return false }
             switch notification.event {

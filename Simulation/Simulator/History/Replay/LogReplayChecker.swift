@@ -84,6 +84,8 @@ public struct LogReplayChecker {
     /// Operations with duplicated packets. Streams never duplicate packets, so a refused attempt may arrive again here
     /// after its client was told that nothing was done.
     let indeterminate: Set<Int>
+    /// Each version of the rules and blocks, and the entry that created it.
+    var rightsHistory: [(from: LogIndex, rights: RightsModel)] = [(.zero, RightsModel())]
 
     private init(_ history: History, _ log: CommittedLog, doubtful: Set<Int>) {
         self.indeterminate = doubtful
@@ -96,13 +98,14 @@ public struct LogReplayChecker {
     /// - Parameter indeterminate: Numbers of operations that were refused although one of their packets was duplicated.
     public static func check(
         _ history: History, _ log: CommittedLog, nodeLeases: [NodeLeases] = [], settings: [SettingsRead] = [],
-        queries: [LeaseQuery] = [], indeterminate: Set<Int> = []
+        queries: [LeaseQuery] = [], rights: [RightsObservation] = [], indeterminate: Set<Int> = []
     ) -> Result {
         var checker = LogReplayChecker(history, log, doubtful: indeterminate)
         checker.replay(nodeLeases, queries)
         for number in history.operations.indices { checker.checkOperation(number) }
         for notification in history.notifications { checker.checkNotification(notification) }
         for read in settings { checker.checkSettings(read) }
+        for observation in rights { checker.checkRights(observation) }
         return checker.result
     }
 
@@ -135,6 +138,9 @@ public struct LogReplayChecker {
             if model.settings != settingsHistory[settingsHistory.count - 1].settings {
                 settingsHistory.append((model.index, model.settings))
             }
+            if model.rights != rightsHistory[rightsHistory.count - 1].rights {
+                rightsHistory.append((model.index, model.rights))
+            }
             checkReads(&reads, &states, model)
             checkQueries(&inquiries, model)
         }
@@ -149,17 +155,18 @@ public struct LogReplayChecker {
         guard let outcome = result.outcome, let command = unsafe try? Command(decoding: payload.span.bytes) else {
             return
         }
+        // Its commands use the request IDs of others. They have no effect on the recorded calls.
+        if command.header?.principal == Intruder.principal { return }
         let index = entry.header.index
         let time = log.appliedAt(index) ?? 0
         switch command {
         case .renew(let items):
-            for (item, status) in zip(items, result.statuses) {
-                renewals[item.claim, default: []].append(
+            for (item, status) in zip(items, result.statuses) where item.principal != Intruder.principal {
+                renewals[item.claimID, default: []].append(
                     LoggedRenewal(index: index, appliedAt: time, name: item.name, status: status))
             }
-        case .acquire(let head, _), .release(let head, _), .cancel(let head, _), .update(let head, _),
-            .settings(let head, _), .forceEnd(let head, _), .transfer(let head, _), .quota(let head, _),
-            .complete(let head, _), .endQuarantine(let head):
+        default:
+            guard let head = command.header else { return }
             attempts[head.request, default: []].append(
                 Attempt(
                     index: index, appliedAt: time, command: command, outcome: outcome, isFirst: result.isFirstExecution)

@@ -25,7 +25,10 @@ extension ReferenceModel {
     }
 
     /// The error if the budget is exhausted.
-    func budgetError(for budget: BudgetRule) -> LeaseError {
+    func budgetError(for budget: BudgetRule, readBy principal: String) -> LeaseError {
+        if settings.level >= 3, !rights.allows(principal, .read, budget.service) {
+            return .budgetExceeded(service: "", available: 0, expected: 0)
+        }
         let service = serviceStatus(of: budget.service)
         return .budgetExceeded(
             service: budget.service, available: UInt32(service.available), expected: UInt32(service.expected))

@@ -21,7 +21,7 @@ extension ReferenceModel {
         if let budget = acquire.budget, let member = budget.member, !isMember(member, of: budget.service) {
             return .refused(.claimUnknown)
         }
-        let obstacle = reasonToWait(for: acquire)
+        let obstacle = reasonToWait(for: acquire, head.principal)
         let holds = obstacle == nil
         if let obstacle, acquire.wait == .none { return .refused(obstacle) }
         if let refusal = limitError(for: acquire, head.principal, holds: holds) {
@@ -44,16 +44,16 @@ extension ReferenceModel {
     }
 
     /// Why a new claim is not granted immediately.
-    private func reasonToWait(for acquire: Acquire) -> LeaseError? {
+    private func reasonToWait(for acquire: Acquire, _ principal: String) -> LeaseError? {
         let first = queue(for: acquire.name).first
         // An entry grants at most one claim per lease, because its index is the fencing token.
         let hasGranted = grantedByEntry.contains(acquire.name)
         if !hasFreeSlot(acquire.name) || first != nil && hasGranted {
             return currentHolder(of: acquire.name).map { .held($0) } ?? .overloaded
         }
-        if let first { return first.budget.map { budgetError(for: $0) } ?? .overloaded }
+        if let first { return first.budget.map { budgetError(for: $0, readBy: principal) } ?? .overloaded }
         if hasGranted { return .overloaded }
-        return allows(acquire.budget) ? nil : acquire.budget.map { budgetError(for: $0) }
+        return allows(acquire.budget) ? nil : acquire.budget.map { budgetError(for: $0, readBy: principal) }
     }
 
     /// Errors that do not depend on the state.
@@ -96,9 +96,10 @@ extension ReferenceModel {
             holds && acquire.capacity == Limits.unlimited
             && lockDelays.contains { $0.name == acquire.name && $0.budget == nil }
         guard isReplacing || UInt64(claims.count + lockDelays.count) < settings.claims else { return .overloaded }
-        let ofLease = claims.count { $0.name == acquire.name } + lockDelays.count { $0.name == acquire.name }
-        guard isReplacing || UInt64(ofLease) < settings.claimsPerLease,
-            hasValueCapacity(for: acquire.value, replacing: [])
+        let own = claims.count { $0.principal == principal } + lockDelays.count { $0.principal == principal }
+        guard isReplacing || own < share(of: settings.claims, for: principal) else { return .overloaded }
+        guard isReplacing || UInt64(claimCount(of: acquire.name)) < settings.claimsPerLease,
+            hasValueCapacity(for: acquire.value, replacing: [], of: principal)
         else {
             return .overloaded
         }
@@ -119,32 +120,53 @@ extension ReferenceModel {
     }
 
     /// Whether the values of all claims fit the limit. A value that does not grow is always accepted.
-    private func hasValueCapacity(for value: [UInt8], replacing former: [UInt8]) -> Bool {
+    private func hasValueCapacity(for value: [UInt8], replacing former: [UInt8], of principal: String) -> Bool {
         let growth = value.count - former.count
-        return growth <= 0 || claims.reduce(growth) { $0 + $1.value.count } <= Int(settings.valueBytes)
+        guard growth > 0 else { return true }
+        let own = claims.reduce(growth) { $1.principal == principal ? $0 + $1.value.count : $0 }
+        return claims.reduce(growth) { $0 + $1.value.count } <= Int(settings.valueBytes)
+            && own <= share(of: settings.valueBytes, for: principal)
     }
 
     /// Extends an active claim by its TTL, unless an administrator has set its end. An expired claim stays expired.
     mutating func renew(_ item: Renewal) -> ClaimStatus {
-        expireAndGrant(leaseOf: item.claim)
-        guard let offset = activeClaimIndex(item.claim, item.name, item.principal) else {
-            return endedClaim(item.claim, item.name, item.principal).map { .ended($0.reason, note: $0.note) }
+        if let claim = claims.first(where: { $0.id == item.claimID }) {
+            claimsOfRenewedLeases += claimCount(of: claim.name)
+            if settings.level < 3 || claimsOfRenewedLeases <= settings.expirationsPerEntry {
+                expireAndGrant(claim.name)
+            } else if !isAlive(claim), claim.principal == item.principal, item.name.isEmpty || item.name == claim.name {
+                // The end is recorded later.
+                if claim.id <= restoredThrough { return .ended(.restored) }
+                return .ended(endReason(of: claim), note: claim.scheduledEnd?.note)
+            }
+        }
+        guard let offset = activeClaimIndex(item.claimID, item.name, item.principal) else {
+            return endedClaim(item.claimID, item.name, item.principal).map { .ended($0.reason, note: $0.note) }
                 ?? .unknown
         }
-        if item.claim <= restoredThrough { return .ended(.restored) }
+        if item.claimID <= restoredThrough { return .ended(.restored) }
+        if claims[offset].scheduledEnd == nil, hasLostRight(claims[offset]) {
+            let note = Self.lostRightNote
+            let claim = claims[offset]
+            guard claim.grant != nil else {
+                end(claim, .revoked, note: note)
+                return .ended(.revoked, note: note)
+            }
+            return .ending(.revoked, validFor: claim.deadline - logTime, note: note)
+        }
         if claims[offset].scheduledEnd == nil { claims[offset].deadline = logTime + claims[offset].ttl }
-        return status(of: item.claim)
+        return status(of: item.claimID)
     }
 
     /// Ends only this claim.
     mutating func release(_ claim: ClaimReference, _ head: RequestHeader) -> Outcome {
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
-        expireAndGrant(leaseOf: claim.claim)
-        if let offset = activeClaimIndex(claim.claim, claim.name, head.principal) {
+        expireAndGrant(leaseOf: claim.id)
+        if let offset = activeClaimIndex(claim.id, claim.name, head.principal) {
             end(claims[offset], .released)
-            return .released(claim: claim.claim, .released)
+            return .released(claim: claim.id, .released)
         }
-        return endedClaim(claim.claim, claim.name, head.principal).map { .released(claim: claim.claim, $0.reason) }
+        return endedClaim(claim.id, claim.name, head.principal).map { .released(claim: claim.id, $0.reason) }
             ?? .refused(.claimUnknown)
     }
 
@@ -153,9 +175,9 @@ extension ReferenceModel {
     mutating func complete(_ claim: ClaimReference, _ head: RequestHeader) -> Outcome {
         guard settings.level >= 2 else { return .refused(.notSupported) }
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
-        expireAndGrant(leaseOf: claim.claim)
-        guard let offset = activeClaimIndex(claim.claim, claim.name, head.principal), let grant = claims[offset].grant,
-            let asked = claims[offset].oncePer, claim.claim > restoredThrough
+        expireAndGrant(leaseOf: claim.id)
+        guard let offset = activeClaimIndex(claim.id, claim.name, head.principal), let grant = claims[offset].grant,
+            let asked = claims[offset].oncePer, claim.id > restoredThrough, !hasLostRight(claims[offset])
         else { return release(claim, head) }
         let former = claims[offset]
         let success = WorkCompletion(
@@ -171,24 +193,24 @@ extension ReferenceModel {
             endClaim(waiter, .cancelled, note: .alreadyDone(success.completion))
         }
         grantNextWaiter(of: former.name)
-        return .released(claim: claim.claim, .released)
+        return .released(claim: claim.id, .released)
     }
 
     /// Changes the value of an active claim.
     mutating func update(_ update: Update, _ head: RequestHeader) -> Outcome {
         guard update.value.count <= Limits.valueBytes else { return .refused(.valueTooLong) }
         guard isValid(name: update.claim.name) else { return .refused(.nameInvalid) }
-        expireAndGrant(leaseOf: update.claim.claim)
-        if let offset = activeClaimIndex(update.claim.claim, update.claim.name, head.principal) {
-            if update.claim.claim <= restoredThrough { return .refused(.ended(.restored)) }
-            guard hasValueCapacity(for: update.value, replacing: claims[offset].value) else {
+        expireAndGrant(leaseOf: update.claim.id)
+        if let offset = activeClaimIndex(update.claim.id, update.claim.name, head.principal) {
+            if update.claim.id <= restoredThrough { return .refused(.ended(.restored)) }
+            guard hasValueCapacity(for: update.value, replacing: claims[offset].value, of: head.principal) else {
                 return recordExpirationsForCapacity() ? self.update(update, head) : .refused(.overloaded)
             }
             claims[offset].value = update.value
             if claims[offset].grant != nil { recordEvent(.updated, claims[offset]) }
-            return .updated(claim: update.claim.claim)
+            return .updated(claim: update.claim.id)
         }
-        let ending = endedClaim(update.claim.claim, update.claim.name, head.principal)
+        let ending = endedClaim(update.claim.id, update.claim.name, head.principal)
         return .refused(ending.map { .ended($0.reason) } ?? .claimUnknown)
     }
 
@@ -197,25 +219,33 @@ extension ReferenceModel {
         guard cancel.target != head.request, cancel.target.instance.rawValue > 0, cancel.target.sequence.rawValue > 0
         else { return .refused(.malformed) }
         guard isValid(name: cancel.name) else { return .refused(.nameInvalid) }
-        switch requestRecord(for: cancel.target) {
+        let principal = owner(head)
+        switch requestRecord(for: cancel.target, principal) {
         case .undone: return .cancelled(.remembered)
         case .answered: return .cancelled(.nothing)
         case .acquired(let claim, _): return cancelClaim(claim, cancel.name, head.principal)
         case nil: break
         }
-        if let claim = claims.first(where: { $0.name == cancel.name && $0.request == cancel.target }) {
+        let target = claims.first {
+            $0.name == cancel.name && $0.request == cancel.target
+                && (settings.level < 3 || $0.principal == head.principal)
+        }
+        if let claim = target {
             return cancelClaim(claim.id, cancel.name, head.principal)
         }
-        let known = instance(cancel.target.instance)
+        let known = instance(cancel.target.instance, principal)
         if let known, cancel.target.sequence < known.lowestUnanswered { return .cancelled(.nothing) }
         if let known, cancel.target.sequence - known.lowestUnanswered >= Limits.sequenceWindow {
             return .refused(.malformed)
         }
-        guard known != nil || hasInstanceCapacity(), hasRequestCapacity(for: cancel.target.instance) else {
-            return .refused(.overloaded)
+        if known == nil, holdsNothing(principal) {
+            return .refused(.denied(principal: principal, .hold, name: cancel.name))
         }
-        recordContact(of: cancel.target.instance, lowestUnanswered: RequestSequence(0))
-        recordRequest(cancel.target, .undone)
+        guard known != nil || hasInstanceCapacity(of: principal),
+            hasRequestCapacity(for: cancel.target.instance, principal)
+        else { return .refused(.overloaded) }
+        recordContact(of: cancel.target.instance, principal, lowestUnanswered: RequestSequence(0))
+        recordRequest(cancel.target, principal, .undone)
         return .cancelled(.remembered)
     }
 
@@ -236,6 +266,11 @@ extension ReferenceModel {
     }
 
     // MARK: Lookup
+
+    /// The number of claims and blocked slots of a lease.
+    private func claimCount(of name: String) -> Int {
+        claims.count { $0.name == name } + lockDelays.count { $0.name == name }
+    }
 
     /// Index of an active claim. It must match the lease name and the principal if they are given.
     func activeClaimIndex(_ id: ClaimID, _ name: String, _ principal: String?) -> Int? {

@@ -5,15 +5,21 @@ import LeaseholdBase
 extension ReferenceModel {
     /// A break leaves the holder at least its grace period, a revocation only the time until its deadline. Neither
     /// extends the claim. Waiting claims, and claims revoked *now*, end immediately.
-    mutating func administer(_ administration: ForcedEnd) -> Outcome {
+    mutating func administer(_ administration: ForcedEnd, _ head: RequestHeader) -> Outcome {
         guard (1...Limits.noteBytes).contains(administration.by.utf8.count),
             administration.note.utf8.count <= Limits.noteBytes, administration.by.isPrintable,
             administration.note.isPrintable
         else { return .refused(.malformed) }
         if case .broken(let grace) = administration.mode, grace > Limits.ttl.upperBound { return .refused(.malformed) }
-        let (id, name) = (administration.claim.claim, administration.claim.name)
+        let (id, name) = (administration.claim.id, administration.claim.name)
         guard isValid(name: name) else { return .refused(.nameInvalid) }
-        let note = EndNote(by: administration.by, note: administration.note)
+        var note = EndNote(by: administration.by, note: administration.note)
+        if settings.level >= 3, !head.principal.isEmpty {
+            // A verified name takes the place of the given one.
+            let given = administration.by == head.principal ? "" : administration.by
+            let separator = given.isEmpty || administration.note.isEmpty ? "" : ": "
+            note = EndNote(by: head.principal, note: given + separator + administration.note)
+        }
         expireAndGrant(leaseOf: id)
         guard let position = activeClaimIndex(id, name, nil) else {
             return .refused(endedClaim(id, name, nil).map { .ended($0.reason) } ?? .claimUnknown)
@@ -34,7 +40,7 @@ extension ReferenceModel {
 
     /// A transfer is the only exception to the queue order: the holder chooses the next holder.
     mutating func transfer(_ handOver: LeaseTransfer, _ head: RequestHeader) -> Outcome {
-        let id = handOver.claim.claim
+        let id = handOver.claim.id
         guard isValid(name: handOver.claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: id)
         guard let position = activeClaimIndex(id, handOver.claim.name, head.principal) else {
@@ -46,10 +52,17 @@ extension ReferenceModel {
         guard former.grant != nil, queue(for: former.name).contains(where: { $0.id == handOver.successor }) else {
             return .refused(.notWaiting)
         }
+        if let next = claims.first(where: { $0.id == handOver.successor }), hasLostRight(next) {
+            revokedWaiters += 1
+            end(next, .revoked, note: Self.lostRightNote)
+            return .refused(.notWaiting)
+        }
         guard !grantedByEntry.contains(former.name) else { return .refused(.overloaded) }
         if let budget = claims.first(where: { $0.id == handOver.successor })?.budget {
             expireService(budget.service)
-            guard allows(budget, ignoring: id) else { return .refused(budgetError(for: budget)) }
+            guard allows(budget, ignoring: id) else {
+                return .refused(budgetError(for: budget, readBy: head.principal))
+            }
         }
         endClaim(former, .transferred, note: EndNote(successor: handOver.successor), freesSlot: true)
         grant(handOver.successor)

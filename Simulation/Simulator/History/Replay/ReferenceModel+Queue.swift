@@ -54,13 +54,18 @@ extension ReferenceModel {
     }
 
     /// Grants a free slot to the next waiter, unless this entry has granted this lease already or the budget is
-    /// exhausted. If the waiter has expired, only that is recorded.
+    /// exhausted. If the waiter has expired, only that is recorded. Waiters that have lost their right end instead.
     mutating func grantNextWaiter(of name: String) {
-        guard !grantedByEntry.contains(name), hasFreeSlot(name),
-            let first = claims.first(where: { $0.name == name && $0.grant == nil }), isAlive(first)
-        else { return }
-        if let budget = first.budget { expireService(budget.service) }
-        if allows(first.budget) { grant(first.id) }
+        guard !grantedByEntry.contains(name), hasFreeSlot(name) else { return }
+        while let first = claims.first(where: { $0.name == name && $0.grant == nil }), isAlive(first) {
+            if let budget = first.budget { expireService(budget.service) }
+            guard allows(first.budget) else { return }
+            guard hasLostRight(first) else { return grant(first.id) }
+            // The next entry continues.
+            guard revokedWaiters < Int(settings.expirationsPerEntry) else { return }
+            revokedWaiters += 1
+            endClaim(first, .revoked, note: Self.lostRightNote, freesSlot: true)
+        }
     }
 
     /// Grants the claim. The index of this entry is its token, and its deadline does not change.
@@ -94,13 +99,15 @@ extension ReferenceModel {
             TenureView(
                 claimID: claim.id, token: grant.token, holder: claim.holder,
                 logTimes: grant.at..<min(claim.deadline, logTime),
-                grantedAt: grant.wallTime, endedAt: wallTime, reason: reason, note: note), of: claim.name)
+                grantedAt: grant.wallTime, endedAt: wallTime, reason: reason, note: note,
+                principal: settings.level >= 3 ? claim.principal : ""), of: claim.name)
         let isInvoluntary = [.expired, .revoked, .broken, .restored].contains(reason) && !freesSlot
         let until = claim.deadline + claim.lockDelay
         guard isInvoluntary, until > logTime else { return }
         lockDelays.append(
             LockDelay(
-                claim: claim.id, token: grant.token, name: claim.name, holder: claim.holder, capacity: claim.capacity,
+                claim: claim.id, token: grant.token, name: claim.name, holder: claim.holder, principal: claim.principal,
+                capacity: claim.capacity,
                 budget: claim.budget, from: claim.deadline, until: until))
     }
 

@@ -70,6 +70,7 @@ struct ReferenceModel {
         var token: FencingToken
         var name: String
         var holder: String
+        var principal: String
         var capacity: UInt32
         var budget: BudgetRule?
         /// When the claim ended.
@@ -100,6 +101,8 @@ struct ReferenceModel {
     /// What is remembered about a client instance.
     struct Instance {
         var number: ClientInstance
+        /// The owner. Two principals may use the same number. Empty at older command levels.
+        var principal: String
         var lastContactAt: LogTime
         var lowestUnanswered = RequestSequence(0)
         var requests: [RequestSequence: RequestRecord] = [:]
@@ -111,6 +114,12 @@ struct ReferenceModel {
         case answered(Outcome, asked: Command)
         /// A cancel arrived before the request.
         case undone
+    }
+
+    /// A request and its owner.
+    struct OwnedRequest: Hashable {
+        var request: RequestID
+        var principal: String
     }
 
     /// The result of applying an entry.
@@ -135,8 +144,12 @@ struct ReferenceModel {
     var workCompletions: [WorkCompletion] = []
     /// Past tenures in the order in which they were recorded.
     var pastTenures: [(name: String, tenure: TenureView)] = []
+    /// Who may do what.
+    var rights = RightsModel()
     /// Limits of claims under a prefix, in byte order.
     var quotas: [(prefix: String, limit: UInt32, countedThrough: String?)] = []
+    /// The bearer tokens.
+    var bearerTokens: [(id: UInt64, hash: BearerTokenHash, principal: String)] = []
     /// Leases that this entry has granted. Each may be granted once per entry.
     var grantedByEntry: Set<String> = []
     /// Events of this entry.
@@ -147,8 +160,14 @@ struct ReferenceModel {
     var instances: [Instance] = []
     /// Number of expirations that this entry has recorded.
     var recordedExpirations = 0
+    /// Number of claims of each lease that this entry has renewed, added up.
+    var claimsOfRenewedLeases = 0
+    /// Number of waiters that this entry has ended because they have lost their right.
+    var revokedWaiters = 0
     /// Requests that were executed without space to remember them. If repeated, they are not a first execution.
-    private var executedWithoutRecord: Set<RequestID> = []
+    private var executedWithoutRecord: Set<OwnedRequest> = []
+    /// When requests were first remembered for each principal. Those that are older may have been executed before.
+    private var principalsSince = LogTime.zero
     /// Older records may be removed.
     private var retentionStart = LogTime.zero
     /// The last claim of the old cluster if the state was restored from a backup.
@@ -165,6 +184,8 @@ struct ReferenceModel {
         grantedByEntry.removeAll()
         events.removeAll()
         recordedExpirations = 0
+        claimsOfRenewedLeases = 0
+        revokedWaiters = 0
         var result = Result()
         if header.kind == .command { result = unsafe perform(try? Command(decoding: payload.span.bytes)) }
         performMaintenance()
@@ -198,6 +219,10 @@ struct ReferenceModel {
             return executeOnce(head, command) { model in model.complete(claim, head) }
         case .endQuarantine(let head):
             return executeOnce(head, command) { model in model.endQuarantine() }
+        case .changeRights(let head, let change):
+            return executeOnce(head, command) { model in model.changeRights(change) }
+        case .changeBearerTokens(let head, let change):
+            return executeOnce(head, command) { model in model.changeBearerTokens(change) }
         case .cancel(let head, let cancel):
             return executeOnce(head, command) { model in model.cancel(cancel, head) }
         case .update(let head, let update):
@@ -205,7 +230,7 @@ struct ReferenceModel {
         case .settings(let head, let changes):
             return executeOnce(head, command) { model in model.changeSettings(changes, by: head.request.instance) }
         case .forceEnd(let head, let administration):
-            return executeOnce(head, command) { model in model.administer(administration) }
+            return executeOnce(head, command) { model in model.administer(administration, head) }
         case .transfer(let head, let handOver):
             return executeOnce(head, command) { model in model.transfer(handOver, head) }
         case .quota(let head, let quota):
@@ -223,31 +248,42 @@ struct ReferenceModel {
             request.sequence - head.lowestUnanswered < Limits.sequenceWindow
         else { return Result(outcome: .refused(.malformed)) }
         guard head.newestSeen >= retentionStart else { return Result(outcome: .refused(.requestExpired)) }
-        let known = instance(request.instance)
+        let principal = owner(head)
+        guard principal.isEmpty || head.newestSeen >= principalsSince else {
+            return Result(outcome: .refused(.requestExpired))
+        }
+        let known = instance(request.instance, principal)
         if let known, request.sequence < known.lowestUnanswered { return Result(outcome: .refused(.requestExpired)) }
-        let memory = self.requestRecord(for: request)
+        let memory = self.requestRecord(for: request, principal)
         if let memory {
             let answer = replayOutcome(of: memory, for: command)
-            recordContact(of: request.instance, lowestUnanswered: head.lowestUnanswered)
+            recordContact(of: request.instance, principal, lowestUnanswered: head.lowestUnanswered)
             return Result(outcome: answer)
         }
         var reserve: UInt64 = 0
-        if case .settings = command { reserve = Limits.operatorReserve }
-        let isHeard = known != nil || hasInstanceCapacity(reserve: reserve)
-        if isHeard { recordContact(of: request.instance, lowestUnanswered: head.lowestUnanswered) }
-        let isRemembered = isHeard && hasRequestCapacity(for: request.instance, reserve: reserve)
-        guard isRemembered || command.endsClaim else { return Result(outcome: .refused(.overloaded)) }
-        let outcome = work(&self)
+        switch command {
+        case .settings, .changeRights, .changeBearerTokens: reserve = Limits.operatorReserve
+        default: break
+        }
+        let isWithoutRights = known == nil && holdsNothing(principal)
+        let isHeard = !isWithoutRights && (known != nil || hasInstanceCapacity(of: principal, reserve: reserve))
+        if isHeard { recordContact(of: request.instance, principal, lowestUnanswered: head.lowestUnanswered) }
+        let isRemembered = isHeard && hasRequestCapacity(for: request.instance, principal, reserve: reserve)
+        guard isRemembered || isWithoutRights || command.endsClaim else {
+            return Result(outcome: .refused(.overloaded))
+        }
+        let outcome = perform(command, work)
         if case .refused(let error) = outcome, error.isAttemptSpecific { return Result(outcome: outcome) }
-        let isFirst = !executedWithoutRecord.contains(request)
+        let owned = OwnedRequest(request: request, principal: principal)
+        let isFirst = !executedWithoutRecord.contains(owned)
         guard isRemembered else {
-            executedWithoutRecord.insert(request)
+            executedWithoutRecord.insert(owned)
             return Result(outcome: outcome, isFirstExecution: isFirst)
         }
         if case .acquired(let claim, _) = outcome {
-            recordRequest(request, .acquired(claim, asked: command.withoutAttemptFields))
+            recordRequest(request, principal, .acquired(claim, asked: command.withoutAttemptFields))
         } else {
-            recordRequest(request, .answered(outcome, asked: command.withoutAttemptFields))
+            recordRequest(request, principal, .answered(outcome, asked: command.withoutAttemptFields))
         }
         return Result(outcome: outcome, isFirstExecution: isFirst)
     }
@@ -286,35 +322,52 @@ struct ReferenceModel {
 
     // MARK: Clients
 
-    /// The record of a client instance.
-    func instance(_ number: ClientInstance) -> Instance? { instances.first { $0.number == number } }
+    /// The principal whose requests a command can affect. At older command levels, all requests have the same owner.
+    func owner(_ head: RequestHeader) -> String { settings.level >= 3 ? head.principal : "" }
 
-    func requestRecord(for request: RequestID) -> RequestRecord? {
-        instance(request.instance)?.requests[request.sequence]
+    /// The record of a client instance.
+    func instance(_ number: ClientInstance, _ principal: String) -> Instance? {
+        instances.first { $0.number == number && $0.principal == principal }
     }
 
-    /// Whether another instance can be remembered. Commands that change limits may use a reserve.
-    func hasInstanceCapacity(reserve: UInt64 = 0) -> Bool { UInt64(instances.count) < settings.instances + reserve }
+    func requestRecord(for request: RequestID, _ principal: String) -> RequestRecord? {
+        instance(request.instance, principal)?.requests[request.sequence]
+    }
+
+    /// Whether another instance can be remembered. Commands that change limits may use a reserve. A principal may use a
+    /// quarter of the space.
+    func hasInstanceCapacity(of principal: String, reserve: UInt64 = 0) -> Bool {
+        UInt64(instances.count) < settings.instances + reserve
+            && (principal.isEmpty
+                || UInt64(instances.count { $0.principal == principal }) < max(1, settings.instances / 4) + reserve)
+    }
 
     /// Whether another request of the instance can be remembered.
-    func hasRequestCapacity(for number: ClientInstance, reserve: UInt64 = 0) -> Bool {
-        UInt64(instance(number)?.requests.count ?? 0) < settings.requestsPerInstance + reserve
+    func hasRequestCapacity(for number: ClientInstance, _ principal: String, reserve: UInt64 = 0) -> Bool {
+        UInt64(instance(number, principal)?.requests.count ?? 0) < settings.requestsPerInstance + reserve
             && UInt64(instances.reduce(0) { $0 + $1.requests.count }) < settings.requests + reserve
+            && (principal.isEmpty || requestCount(of: principal) < max(1, settings.requests / 4) + reserve)
+    }
+
+    private func requestCount(of principal: String) -> UInt64 {
+        UInt64(instances.reduce(0) { $1.principal == principal ? $0 + $1.requests.count : $0 })
     }
 
     /// Updates the last contact of an instance and removes requests that it has acknowledged.
-    mutating func recordContact(of number: ClientInstance, lowestUnanswered: RequestSequence) {
-        var known = instance(number) ?? Instance(number: number, lastContactAt: logTime)
+    mutating func recordContact(of number: ClientInstance, _ principal: String, lowestUnanswered: RequestSequence) {
+        var known =
+            instance(number, principal) ?? Instance(number: number, principal: principal, lastContactAt: logTime)
         known.lastContactAt = logTime
         known.lowestUnanswered = max(known.lowestUnanswered, lowestUnanswered)
         known.requests = known.requests.filter { $0.key >= known.lowestUnanswered }
-        instances.removeAll { $0.number == number }
+        instances.removeAll { $0.number == number && $0.principal == principal }
         instances.append(known)
     }
 
     /// Stores the outcome of a request.
-    mutating func recordRequest(_ request: RequestID, _ memory: RequestRecord) {
-        guard let position = instances.firstIndex(where: { $0.number == request.instance }) else { return }
+    mutating func recordRequest(_ request: RequestID, _ principal: String, _ memory: RequestRecord) {
+        let position = instances.firstIndex { $0.number == request.instance && $0.principal == principal }
+        guard let position else { return }
         instances[position].requests[request.sequence] = memory
     }
 
@@ -334,6 +387,7 @@ struct ReferenceModel {
             changed[key] = change.value
         }
         guard changed.ttlMinimum <= changed.ttlMaximum else { return .refused(.settingInvalid) }
+        if settings.level < 3, changed.level >= 3 { principalsSince = logTime }
         settings = changed
         return .settingsChanged
     }
@@ -345,7 +399,9 @@ extension Command {
     fileprivate var endsClaim: Bool {
         switch self {
         case .release, .complete, .cancel, .forceEnd: true
-        case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine: false
+        case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .changeRights,
+            .changeBearerTokens:
+            false
         }
     }
 
@@ -368,6 +424,8 @@ extension Command {
         case .quota(let head, let quota): .quota(plain(head), quota)
         case .complete(let head, let claim): .complete(plain(head), claim)
         case .endQuarantine(let head): .endQuarantine(plain(head))
+        case .changeRights(let head, let change): .changeRights(plain(head), change)
+        case .changeBearerTokens(let head, let change): .changeBearerTokens(plain(head), change)
         }
     }
 }

@@ -30,6 +30,8 @@ struct LeaseHistory {
     private var granted: [UInt64: Int] = [:]
     private var indeterminateAcquires: [(from: UInt64, holder: String, request: RequestID?)] = []
     private var indeterminateEnds: [(token: UInt64, from: UInt64)] = []
+    /// Tokens that were ended by an administrator. Their holders may be unknown.
+    private var forcedEnds: [(token: UInt64, call: Int)] = []
     private var validUntil: [UInt64: UInt64] = [:]
     private var endCounts: [UInt64: Int] = [:]
     private var valueNumbers: [[UInt8]: Int] = [:]
@@ -145,7 +147,9 @@ struct LeaseHistory {
     ) {
         indeterminateEnds.append((token, operation.invokedAt))
         if mayBeReleased { endCounts[token, default: 0] += 1 }
-        if isOver { add(operation, number, .endedBefore(token: token)) }
+        guard isOver else { return }
+        forcedEnds.append((token, number))
+        add(operation, number, .endedBefore(token: token))
     }
 
     mutating func release(_ token: UInt64, _ operation: Operation, _ number: Int) {
@@ -267,6 +271,7 @@ struct LeaseHistory {
     private mutating func explainObservations() {
         observations.sort { ($0.token, $0.call) < ($1.token, $1.call) }
         indeterminateAcquires.sort { $0.from < $1.from }
+        let earliestAcquire = indeterminateAcquires.first
         var last: UInt64?
         for sighting in observations where sighting.token != last {
             last = sighting.token
@@ -279,6 +284,15 @@ struct LeaseHistory {
             if !hasQueue { indeterminateAcquires.remove(at: index) }
             specification.earliestStart[sighting.token] = acquire.from
             allowEnd(sighting.token, from: acquire.from)
+        }
+        // The result of a forced end does not name the holder, so any unanswered acquire may have received the token.
+        for end in forcedEnds where granted[end.token] == nil && specification.earliestStart[end.token] == nil {
+            guard let earliestAcquire else {
+                unexplainedTokens.append((end.token, end.call))
+                continue
+            }
+            specification.earliestStart[end.token] = earliestAcquire.from
+            allowEnd(end.token, from: earliestAcquire.from)
         }
     }
 }

@@ -154,7 +154,7 @@ private struct HistoryByLease {
             }
         case .renew(let items):
             guard case .done(.renewed(let statuses)) = operation.result else { return }
-            for (item, status) in zip(items, statuses) { note(item.claim, status) }
+            for (item, status) in zip(items, statuses) { note(item.claimID, status) }
         case .handOver:
             guard case .done(.outcome(.transferred(let claim, let token))) = operation.result else { return }
             tokens[claim.rawValue] = token.rawValue
@@ -192,16 +192,16 @@ private struct HistoryByLease {
         case .renew(let items):
             guard case .done(.renewed(let statuses)) = operation.result else { return }
             for (position, (item, status)) in zip(items, statuses).enumerated() {
-                guard let name = lease(item.claim, named: item.name) else { continue }
+                guard let name = lease(item.claimID, named: item.name) else { continue }
                 let until = position < operation.validUntil.count ? operation.validUntil[position] : 0
                 let lease = self.index(of: name)
-                guard let token = token(of: item.claim, lease) else { continue }
+                guard let token = token(of: item.claimID, lease) else { continue }
                 all[lease].calls.renew(token, status, until: until, operation, number)
             }
         case .release(let claim), .complete(let claim):
-            guard let name = lease(claim.claim, named: claim.name) else { return }
+            guard let name = lease(claim.id, named: claim.name) else { return }
             let position = index(of: name)
-            guard let token = token(of: claim.claim, position) else { return }
+            guard let token = token(of: claim.id, position) else { return }
             all[position].calls.release(token, operation, number)
         case .cancel(let cancel):
             let target = callOfRequest[cancel.target].map { history.operations[$0] }
@@ -209,10 +209,10 @@ private struct HistoryByLease {
             guard cancel.name.isEmpty || cancel.name == acquire.name else { return }
             all[index(of: acquire.name)].calls.cancel(target, operation, number)
         case .update(let update):
-            guard let name = lease(update.claim.claim, named: update.claim.name) else { return }
+            guard let name = lease(update.claim.id, named: update.claim.name) else { return }
             let position = index(of: name)
             // The value of a waiting claim may change.
-            guard !all[position].calls.hasQueue, let token = token(of: update.claim.claim, position) else { return }
+            guard !all[position].calls.hasQueue, let token = token(of: update.claim.id, position) else { return }
             all[position].calls.update(token, update.value, operation, number)
         case .administer(let administration):
             var isOver = false
@@ -236,9 +236,9 @@ private struct HistoryByLease {
     private mutating func recordForcedEnd(
         of claim: ClaimReference, isOver: Bool, mayBeReleased: Bool = false, _ operation: Operation, _ number: Int
     ) {
-        guard let name = lease(claim.claim, named: claim.name) else { return }
+        guard let name = lease(claim.id, named: claim.name) else { return }
         let position = index(of: name)
-        guard let token = token(of: claim.claim, position) else { return }
+        guard let token = token(of: claim.id, position) else { return }
         all[position].calls.recordForcedEnd(of: token, isOver: isOver, mayBeReleased: mayBeReleased, operation, number)
     }
 

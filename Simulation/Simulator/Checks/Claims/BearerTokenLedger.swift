@@ -1,0 +1,77 @@
+import LeaseStateMachine
+import LeaseholdBase
+
+/// The bearer tokens that the committed log has created, including revoked ones.
+struct BearerTokenLedger {
+    /// A bearer token.
+    struct Token {
+        var id: BearerTokenID
+        /// In the simulator, a secret is its own hash.
+        var secret: [UInt8]
+        var principal: String
+        /// The entry that has revoked the token, and the true time at which a leader first applied it.
+        var revocation: (index: LogIndex, time: UInt64)?
+    }
+
+    /// The tokens in the order of their IDs.
+    private(set) var tokens: [Token] = []
+    /// Whether a token was created or revoked. Cleared by the caller.
+    var hasChanged = false
+
+    subscript(id: BearerTokenID) -> Token? { tokens.first { $0.id == id } }
+
+    /// The newest token of a principal that is not revoked.
+    func newest(of principal: String) -> Token? {
+        tokens.last { $0.revocation == nil && $0.principal == principal }
+    }
+
+    /// Records what a committed command has changed.
+    mutating func record(_ change: BearerTokenChange, _ outcome: Outcome?, at index: LogIndex, now: UInt64) {
+        switch (change, outcome) {
+        case (.create(let hash, let principal, _), .bearerToken(.created(let id))) where self[id] == nil:
+            var secret: [UInt8] = []
+            hash.encode(into: &secret)
+            tokens.append(Token(id: id, secret: secret, principal: principal))
+            hasChanged = true
+        case (.revoke(let id), .bearerToken(.revoked)):
+            guard let position = tokens.firstIndex(where: { $0.id == id && $0.revocation == nil }) else { return }
+            tokens[position].revocation = (index, now)
+            hasChanged = true
+        default: break
+        }
+    }
+
+    /// Checks that a leader has accepted a command only through a valid token (property 33).
+    func checkCommand(of head: RequestHeader, _ entry: ClaimLedger.StampedEntry, _ findings: inout Findings) {
+        guard let id = BearerTokenClient.bearerToken(of: head.request.instance) else { return }
+        guard let token = self[id] else {
+            return findings.add(
+                33, by: entry.label, "contains a command of a client with an unknown bearer token",
+                "there has never been such a token")
+        }
+        // Before that time, the leader may have created the entry without having applied the revocation.
+        guard let revocation = token.revocation, entry.stampedAt > revocation.time else { return }
+        findings.add(
+            33, by: entry.label, "contains a command of a client with bearer token \(id)",
+            "entry \(revocation.index) has revoked that token, and was committed before")
+    }
+
+    /// Checks that a node may say that a bearer token is invalid (property 33).
+    /// - Parameters:
+    ///   - id: Nil for a token that has never existed.
+    ///   - applied: The last entry that the node has applied. Nil if it was restarted since.
+    ///   - committed: The last entry that was committed when the client sent the token.
+    func checkRefusal(
+        of id: BearerTokenID?, by node: String, applied: LogIndex?, committed: LogIndex, _ findings: inout Findings
+    ) {
+        let token = id.flatMap { self[$0] }
+        if let token, token.revocation == nil {
+            return findings.add(33, by: node, "says that bearer token \(token.id) is invalid", "it was never revoked")
+        }
+        let needed = token?.revocation?.index ?? committed
+        guard let applied, applied < needed else { return }
+        findings.add(
+            33, by: node, "says that a bearer token is invalid, and has applied entry \(applied)",
+            "entry \(needed) was committed before, and could have created the token")
+    }
+}

@@ -1,0 +1,45 @@
+import LeaseStateMachine
+import LeaseholdBase
+
+/// Checks that no command has an effect that the rules and blocks at its entry forbid (property 31).
+extension ClaimLedger {
+    /// Checks that a principal has the right to do something with a lease.
+    func checkRight(
+        of principal: String?, _ right: Right, _ name: String, _ entry: StampedEntry, _ does: @autoclosure () -> String,
+        _ findings: inout Findings
+    ) {
+        guard let principal, !rights.allows(principal, right, name) else { return }
+        findings.add(
+            31, by: entry.label, "\(does()) for '\(principal)'",
+            "the rules of version \(rights.version) do not allow it to \(right.name) '\(name)'")
+    }
+
+    /// Checks an acquire that has created a claim.
+    func checkRight(
+        toAcquire acquire: Acquire, as principal: String, _ entry: StampedEntry, _ findings: inout Findings
+    ) {
+        let name = acquire.name
+        checkRight(of: principal, .hold, name, entry, "acquires \(name)", &findings)
+        guard let service = acquire.budget?.service else { return }
+        checkRight(of: principal, .read, service, entry, "acquires \(name) under a budget of \(service)", &findings)
+    }
+
+    /// Checks a change of the settings or the rights, and records it.
+    func checkAdministration(
+        _ command: Command, _ former: Settings, _ current: (settings: Settings, rights: ClusterRights),
+        _ entry: StampedEntry, _ findings: inout Findings
+    ) {
+        guard let head = command.header, !head.principal.isEmpty || !head.request.instance.isReserved else { return }
+        if current.settings != former {
+            checkRight(of: head.principal, .administer, "", entry, "changes the settings", &findings)
+        }
+        guard case .changeRights = command else { return }
+        let changed = RightsModel(current.rights)
+        guard changed != rights else { return }
+        if !head.principal.hasPrefix("admin/") || rights.blocked.contains(head.principal) {
+            findings.add(
+                31, by: entry.label, "changes the rights for '\(head.principal)'", "only administrators may do that")
+        }
+        rights = changed
+    }
+}

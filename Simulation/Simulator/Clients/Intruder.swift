@@ -1,0 +1,178 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdClientCore
+import LeaseholdReplica
+import LeaseholdWire
+import Raft
+
+/// A client with bad intentions. It has an identity of its own, and sends commands in the name of other clients or
+/// about their claims and requests. None of them may have an effect on anyone else.
+final class Intruder: SimulatedProcess {
+    /// The principal that nodes have verified.
+    static let principal = "client/intruder"
+    /// The instance that it uses for its own requests.
+    static let instance = ClientInstance(0xBAD)
+    /// An unknown claim that it renews in the name of others. No other client names it.
+    static let forgedClaim = ClaimID(1 << 45)
+
+    private let choices: SeededChoices
+    private var connection: ConnectionID?
+    private var isDialing = false
+    private var nextAttackAt = MonotonicTime.zero
+    private var attackCount: UInt64 = 0
+    private var hasStopped = false
+
+    init(processIndex: Int, choices: SeededChoices, clock: SimulatedClock) {
+        self.choices = choices
+        super.init(processIndex: processIndex, label: "the intruder", clock: clock)
+    }
+
+    override var deadline: MonotonicTime { hasStopped ? .never : nextAttackAt }
+
+    override func beginTurn(_ world: World) {
+        let inputs = inbox
+        inbox.removeAll(keepingCapacity: true)
+        for input in inputs { handleInput(input, world) }
+        let now = reading(at: world.now).monotonic
+        guard !hasStopped, now >= nextAttackAt, let interval = world.plan.identities?.attackInterval else { return }
+        // The cluster is healed after the fault phase, and must become idle.
+        guard world.now < UInt64(max(0, world.plan.trouble)) * 1_000_000 else {
+            hasStopped = true
+            if let connection { world.close(from: processIndex, connection) }
+            return
+        }
+        attackCount += 1
+        var random = choices.randomSource(.work, processIndex << 8 | 0xFF, choiceKey, attackCount)
+        nextAttackAt = now + .milliseconds(Int64(random.integer(in: 1...interval * 2)))
+        guard let connection else {
+            guard !isDialing else { return }
+            isDialing = true
+            let node = world.nodes[random.integer(in: 0...world.nodes.count - 1)]
+            return world.dial(from: self, tag: attackCount, address: node.listing.clientAddress)
+        }
+        // Another node may lead by now.
+        if random.chance(1, in: 20) {
+            self.connection = nil
+            return world.close(from: processIndex, connection)
+        }
+        if let command = attack(world, &random) { send(command, over: connection, world) }
+    }
+
+    private func handleInput(_ input: ProcessInput, _ world: World) {
+        switch input {
+        case .dialed(_, let connection, _):
+            (self.connection, isDialing) = (connection, false)
+            var bytes: [UInt8] = []
+            ClientHello(instance: Self.instance).encodeFrame(into: &bytes)
+            world.send(from: processIndex, connection, bytes)
+        case .dialFailed: isDialing = false
+        case .received(let connection, let bytes):
+            _ = world.read(processIndex, connection, bytes, unconsumed: 0)
+        case .writable(let connection): world.resumeWriting(processIndex, connection)
+        case .closed(let connection): if connection == self.connection { self.connection = nil }
+        case .accepted, .disk, .stopRequested, .readingPaused: break
+        }
+    }
+
+    private func send(_ command: Command, over connection: ConnectionID, _ world: World) {
+        var bytes: [UInt8] = []
+        let header = ClientRequestHeader(
+            correlation: CorrelationID(attackCount), timeout: .seconds(1), operation: .command)
+        let start = header.begin(in: &bytes, isForwardable: true)
+        command.encode(into: &bytes)
+        FrameWriter.finish(at: start, in: &bytes)
+        world.send(from: processIndex, connection, bytes)
+    }
+
+    /// Chooses a command about another client. Nil if that client has done nothing yet.
+    private func attack(_ world: World, _ random: inout RandomSource) -> Command? {
+        guard !world.clients.isEmpty, let identities = world.plan.identities else { return nil }
+        let victim = world.clients[random.integer(in: 0...world.clients.count - 1)]
+        guard let instance = victim.core?.instance else { return nil }
+        let last = victim.recentAcquires.last?.request.sequence ?? RequestSequence(0)
+        let next = RequestID(instance: instance, sequence: last + 1 + random.below(4))
+        func header(_ request: RequestID? = nil, as principal: String = Intruder.principal) -> RequestHeader {
+            let request =
+                request ?? RequestID(instance: Self.instance, sequence: RequestSequence(attackCount))
+            return RequestHeader(
+                request: request, lowestUnanswered: request.sequence, newestSeen: LogTime(world.checks.claims.logTime),
+                principal: principal)
+        }
+        let claims = world.checks.claims.activeClaims.filter { $0.tenure.principal != Self.principal }
+        let claim = claims.isEmpty ? nil : claims[random.integer(in: 0...claims.count - 1)]
+        let reference = claim.map { ClaimReference(id: $0.tenure.claim, name: $0.name) }
+        let principal = identities.principal(ofClient: victim.number).description
+        // Below this level, all principals share their request IDs.
+        let mayShareRequests = world.checks.claims.level < Settings.rightsLevel
+        switch random.below(14) {
+        case 0: return .cancel(header(as: principal), Cancel(target: next, name: ""))
+        case 9: return reference.map { .release(header(as: principal), $0) }
+        case 10: return .renew([Renewal(claimID: Self.forgedClaim, principal: principal)])
+        case 11, 12:
+            // One item of several is forged.
+            let own = Renewal(claimID: ClaimID(1 << 50), principal: Self.principal)
+            return .renew([own, Renewal(claimID: Self.forgedClaim, principal: principal), own])
+        case 13 where !mayShareRequests:
+            // The victim's next request gets the same ID.
+            return .acquire(header(next), Acquire(name: "intruder-\(attackCount % 4)", holder: "x", ttl: .seconds(2)))
+        case 1 where !mayShareRequests: return .cancel(header(), Cancel(target: next, name: ""))
+        case 2 where !mayShareRequests:
+            let far = RequestID(instance: instance, sequence: next.sequence + random.below(1_000))
+            return .release(header(far), ClaimReference(id: ClaimID(1 << 50)))
+        case 6: return .settings(header(), [SettingChange(.ttlMaximum, 1_000_000_000)])
+        case 7: return reference.map { .forceEnd(header(), ForcedEnd(claim: $0, mode: .revokedNow, by: "intruder")) }
+        case 8: return .changeRights(header(), .block(identities.principal(ofClient: 1).description))
+        case 3: return reference.map { .release(header(), $0) }
+        case 4: return reference.map { .update(header(), Update(claim: $0, value: [6, 6, 6])) }
+        default: return reference.map { .renew([Renewal(claimID: $0.id, name: $0.name, principal: Self.principal)]) }
+        }
+    }
+}
+
+extension World {
+    /// Adds and starts the intruder, if the plan has one.
+    func addIntruder() {
+        guard let identities = plan.identities, identities.attackInterval > 0 else { return }
+        addAndStart(Intruder(processIndex: processes.count, choices: choices, clock: clock(of: processes.count)))
+    }
+
+    /// The principal that nodes verify when a process connects.
+    func principal(of process: SimulatedProcess) -> Principal {
+        guard let identities = plan.identities else { return .anonymous }
+        let name: String
+        switch process {
+        case let node as SimulatedNode: name = "node/\(node.id)"
+        case let client as SimulatedClient: return identities.principal(ofClient: client.number)
+        case is BearerTokenClient: name = BearerTokenClient.certificate
+        default: name = Intruder.principal
+        }
+        return Principal(name) ?? .anonymous
+    }
+}
+
+extension SimulatedNode {
+    /// A term that no election ever reaches.
+    static var forgedTerm: Term { Term(1 << 40) }
+
+    /// Somebody else controls a removed node, and tries to disturb the nodes that know about its removal.
+    func disturbMembers(_ world: World) {
+        guard world.plan.identities != nil, turnCount % 8 == 0, let running else { return }
+        for other in world.nodes where other !== self {
+            guard let receiver = other.running?.inPlace({ $0.raft.isRemoved(id) ? $0.directory : nil }),
+                let connection = running.inPlace({ $0.peerConnection(to: other.id) })
+            else { continue }
+            let sender = running.inPlace { $0.directory }
+            let (last, forged) = (LogIndex(1 << 40), Self.forgedTerm)
+            let bodies: [RaftMessage.Body] = [
+                .requestVote(lastIndex: last, lastTerm: forged, transfer: true), .voteResponse(granted: false),
+                .appendEntries(previousIndex: last, previousTerm: forged, commit: last, round: 1, entryCount: 0),
+                .appendEntriesResponse(.accepted(match: last), round: 0), .timeoutNow,
+            ]
+            var bytes: [UInt8] = []
+            RaftMessageCodec.encodeFrame(
+                RaftMessage(term: forged, body: bodies[Int(turnCount / 8) % bodies.count]),
+                PeerEnvelope(sender: sender, receiver: receiver), into: &bytes)
+            world.send(from: processIndex, connection, bytes)
+        }
+    }
+}

@@ -1,0 +1,80 @@
+public import LeaseStateMachine
+import LeaseholdBase
+
+/// Checks what clients have learned about rights.
+extension LogReplayChecker {
+    /// A fact about the rules and blocks that a client has learned from the cluster. It must have been true at some
+    /// time between the request and its answer.
+    public struct RightsObservation: Sendable {
+        /// What a client can learn.
+        public enum Fact: Sendable {
+            /// A read was answered, so its principal has the right.
+            case allowed(principal: String, Right, name: String)
+            /// A request was denied.
+            case denied(principal: String, Right, name: String)
+            /// A change took effect, after which the rules had this version.
+            case changed(RightsChange, version: UInt64)
+        }
+
+        /// The client's number, starting at 1.
+        public var client: Int
+        /// Start in true time.
+        public var invokedAt: UInt64
+        /// End in true time.
+        public var completedAt: UInt64
+        /// Whether any node may have answered from its own state, however old that is.
+        public var isStale: Bool
+        /// The fact.
+        public var fact: Fact
+
+        /// Creates an observation.
+        public init(client: Int, invokedAt: UInt64, completedAt: UInt64, isStale: Bool = false, fact: Fact) {
+            self.client = client
+            self.invokedAt = invokedAt
+            self.completedAt = completedAt
+            self.isStale = isStale
+            self.fact = fact
+        }
+    }
+
+    mutating func checkRights(_ observation: RightsObservation) {
+        guard result.firstMissingEntry == nil else { return }
+        result.comparedCount += 1
+        let first = observation.isStale ? .zero : log.committedIndex(at: observation.invokedAt)
+        let last = log.committedIndex(at: observation.completedAt)
+        let isTrue = rightsHistory.indices.contains { position in
+            let end = position + 1 < rightsHistory.count ? rightsHistory[position + 1].from.previous : log.lastIndex
+            return rightsHistory[position].from <= last && end >= first
+                && observation.fact.isTrue(under: rightsHistory[position].rights)
+        }
+        guard !isTrue else { return }
+        result.violations.append(
+            Violation(
+                17, detectedAt: observation.completedAt, event: 0, by: "client \(observation.client)",
+                fact: "has learned that \(observation.fact)",
+                conflictingFact: "that was never true from entry \(first) to \(last)"))
+    }
+}
+
+extension LogReplayChecker.RightsObservation.Fact: CustomStringConvertible {
+    func isTrue(under rights: RightsModel) -> Bool {
+        switch self {
+        case .allowed(let principal, let right, let name): rights.allows(principal, right, name)
+        case .denied(let principal, let right, let name): !rights.allows(principal, right, name)
+        case .changed(.setRules(let rules, _), let version): rights.version == version && rights.rules == rules
+        case .changed(.block(let principal), _): rights.blocked.contains(principal)
+        case .changed(.unblock(let principal), _): !rights.blocked.contains(principal)
+        }
+    }
+
+    /// The fact as the rest of a sentence.
+    public var description: String {
+        switch self {
+        case .allowed(let principal, let right, let name): "'\(principal)' may \(right.name) '\(name)'"
+        case .denied(let principal, let right, let name): "'\(principal)' may not \(right.name) '\(name)'"
+        case .changed(.setRules(let rules, _), let version): "there are \(rules.count) rules of version \(version)"
+        case .changed(.block(let principal), _): "\(principal) is blocked"
+        case .changed(.unblock(let principal), _): "\(principal) is not blocked"
+        }
+    }
+}

@@ -1,0 +1,108 @@
+import LeaseStateMachine
+import LeaseholdBase
+
+/// Who may do what.
+extension ReferenceModel {
+    /// Executes a valid command if its principal may do that.
+    mutating func perform(_ command: Command, _ work: (inout ReferenceModel) -> Outcome) -> Outcome {
+        guard let denial = denial(of: command) else { return work(&self) }
+        // An invalid command has its own error.
+        var copy = self
+        if case .refused(let error) = work(&copy), error.isAboutTheCommandItself { return .refused(error) }
+        return .refused(denial)
+    }
+
+    /// Why a command is denied, or nil.
+    private func denial(of command: Command) -> LeaseError? {
+        guard settings.level >= 3, let head = command.header else { return nil }
+        let who = head.principal
+        if who.isEmpty, head.request.instance.rawValue >= .max - 1 { return nil }
+        func need(_ right: Right, _ name: String) -> LeaseError? {
+            rights.allows(who, right, name) ? nil : .denied(principal: who, right, name: name)
+        }
+        func need(_ right: Right, _ claim: ClaimReference) -> LeaseError? {
+            if !claim.name.isEmpty { return need(right, claim.name) }
+            guard let name = claims.first(where: { $0.id == claim.id })?.name, let error = need(right, name) else {
+                return nil
+            }
+            // The error names the lease only to those who may read it.
+            return rights.allows(who, .read, name) ? error : .denied(principal: who, right, name: "")
+        }
+        switch command {
+        case .renew, .release, .complete, .cancel: return nil
+        case .acquire(_, let acquire):
+            return acquire.budget.flatMap { need(.read, $0.service) } ?? need(.hold, acquire.name)
+        case .update(_, let update): return need(.hold, update.claim)
+        case .transfer(_, let transfer): return need(.hold, transfer.claim)
+        case .forceEnd(_, let end): return need(.manage, end.claim)
+        case .quota(_, let quota): return need(.manage, quota.prefix)
+        case .settings, .endQuarantine, .changeBearerTokens: return need(.administer, "")
+        case .changeRights:
+            let isAdministrator = who.hasPrefix("admin/") && !rights.blocked.contains(who)
+            return isAdministrator ? nil : .denied(principal: who, .administer, name: "")
+        }
+    }
+
+    /// Whether the owner of a claim may no longer hold its lease.
+    func hasLostRight(_ claim: Claim) -> Bool { rights.deniesHolding(claim.name, by: claim.principal) }
+
+    /// Whether a principal has an identity, but may hold no lease. Its requests are not remembered.
+    func holdsNothing(_ principal: String) -> Bool {
+        !principal.isEmpty && !([""] + rights.rules.map(\.prefix)).contains { rights.allows(principal, .hold, $0) }
+    }
+
+    /// How much of a limit one principal may use.
+    func share(of limit: UInt64, for principal: String) -> Int {
+        Int(principal.isEmpty || settings.level < 3 ? limit : max(1, limit / 4))
+    }
+
+    /// The note of claims whose owners have lost their right.
+    static var lostRightNote: EndNote {
+        EndNote(by: "rights", note: "no rule allows this principal to hold the lease any more")
+    }
+
+    /// Replaces the rules, or changes who is blocked.
+    mutating func changeRights(_ change: RightsChange) -> Outcome {
+        guard settings.level >= 3 else { return .refused(.notSupported) }
+        switch change {
+        case .setRules(let list, let version):
+            guard version == rights.version else { return .rightsUnchanged(version: rights.version) }
+            (rights.rules, rights.version) = (list, index.rawValue)
+        case .block(let principal): rights.blocked.insert(principal)
+        case .unblock(let principal): rights.blocked.remove(principal)
+        }
+        return .rightsChanged(version: rights.version)
+    }
+
+    /// Creates or revokes a bearer token.
+    mutating func changeBearerTokens(_ change: BearerTokenChange) -> Outcome {
+        guard settings.level >= 3 else { return .refused(.notSupported) }
+        switch change {
+        case .create(let hash, let principal, _):
+            guard principal.hasPrefix("client/") else { return .refused(.malformed) }
+            if let known = bearerTokens.first(where: { $0.hash == hash }) {
+                let isSame = known.principal == principal
+                return isSame ? .bearerToken(.created(BearerTokenID(known.id))) : .refused(.malformed)
+            }
+            guard bearerTokens.count < Limits.bearerTokens else { return .bearerToken(.limitReached) }
+            bearerTokens.append((index.rawValue, hash, principal))
+            return .bearerToken(.created(BearerTokenID(index.rawValue)))
+        case .revoke(let id):
+            let count = bearerTokens.count
+            bearerTokens.removeAll { $0.id == id.rawValue }
+            return .bearerToken(bearerTokens.count < count ? .revoked(at: index) : .unknown)
+        }
+    }
+}
+
+extension LeaseError {
+    /// Whether the command is invalid in every state.
+    fileprivate var isAboutTheCommandItself: Bool {
+        switch self {
+        case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .notSupported, .malformed, .settingInvalid,
+            .budgetInvalid:
+            true
+        default: false
+        }
+    }
+}

@@ -1,0 +1,36 @@
+import LeaseStateMachine
+
+/// A simple second implementation of the rules that say who may do what.
+struct RightsModel: Hashable {
+    var rules: [RightsRule] = []
+    /// The entry that has set the rules. Zero if there have never been any.
+    var version: UInt64 = 0
+    var blocked: Set<String> = []
+
+    init() {}
+
+    /// The rights in the state of a node.
+    init(_ rights: ClusterRights) {
+        (rules, version, blocked) = (rights.rules, rights.version, Set(rights.blocked))
+    }
+
+    /// Whether a principal has a right to a lease, or to all leases whose names begin like this.
+    func allows(_ principal: String, _ right: Right, _ name: String) -> Bool {
+        if principal.isEmpty, rules.isEmpty { return true }
+        if blocked.contains(principal) || principal.hasPrefix("node/") { return false }
+        if principal.hasPrefix("admin/") { return true }
+        if right == .administer { return false }
+        if rules.isEmpty { return principal.hasPrefix("client/") && right != .manage }
+        return rules.contains { rule in
+            let isMatch =
+                rule.principal.last == "*"
+                ? principal.hasUTF8Prefix(String(rule.principal.dropLast())) : principal == rule.principal
+            return isMatch && rule.right >= right && name.hasUTF8Prefix(rule.prefix)
+        }
+    }
+
+    /// Whether a principal that had the right to hold a lease has lost it.
+    func deniesHolding(_ name: String, by principal: String) -> Bool {
+        (version > 0 || !blocked.isEmpty) && !allows(principal, .hold, name)
+    }
+}

@@ -1,0 +1,64 @@
+import LeaseholdBase
+
+/// Verified identities of clients and nodes, and an intruder with one of its own.
+public struct IdentityPlan: Codable, Hashable, Sendable {
+    /// Number of different principals of clients. One of them is the anonymous principal.
+    public var principals = 3
+    /// Mean time between two attacks of the intruder in milliseconds. Zero for none.
+    public var attackInterval = 500
+    /// Mean time between two changes of rules and blocks in milliseconds. If set, the first client is an administrator,
+    /// and the others are ordinary clients. Nil: no changes.
+    public var rightsInterval: Int?
+    /// Mean time between two changes of bearer tokens in milliseconds. Some clients then identify themselves with them.
+    /// Only if the rights change. Nil for no bearer tokens.
+    public var bearerTokenInterval: Int?
+
+    /// Creates a plan with three principals and an intruder.
+    public init() {}
+
+    /// The principal of a client. Clients with the same remainder share one. If the rights never change, all are
+    /// administrators, because clients also act as operators.
+    func principal(ofClient number: Int) -> Principal {
+        if rightsInterval != nil {
+            if number == 1 { return Principal("admin/1") ?? .anonymous }
+            let group = number % max(1, principals)
+            return group == 1 ? .anonymous : Principal("client/\(group)") ?? .anonymous
+        }
+        let group = number % max(1, principals)
+        return group == 0 ? .anonymous : Principal("admin/\(group)") ?? .anonymous
+    }
+
+    /// The valid ranges in a replay file.
+    var rangeChecks: [RangeCheck] {
+        [
+            RangeCheck("identities.principals", principals, 1...64),
+            RangeCheck("identities.attackInterval", attackInterval, 0...Plan.maxTime),
+            RangeCheck("identities.rightsInterval", rightsInterval ?? 1, 1...Plan.maxTime),
+            RangeCheck("identities.bearerTokenInterval", bearerTokenInterval ?? 1, 1...Plan.maxTime),
+        ]
+    }
+}
+
+extension Plan {
+    /// Half of the runs have identities, and rights change in most of those. Half of these have bearer tokens. All that
+    /// uses its own random source, so the rest of the plan does not change.
+    mutating func drawIdentities() {
+        var random = choices.randomSource(.plan, 12)
+        guard random.chance(1, in: 2) else { return }
+        var identities = IdentityPlan()
+        identities.principals = random.integer(in: 1...4)
+        identities.attackInterval = random.chance(1, in: 4) ? 0 : random.integer(in: 20...2_000)
+        if random.chance(2, in: 3) {
+            identities.rightsInterval = random.integer(in: 200...5_000)
+            if random.chance(1, in: 2) { identities.bearerTokenInterval = random.integer(in: 200...5_000) }
+        }
+        self.identities = identities
+    }
+
+    /// If clients lack the rights of operators, the first one requests all changes of settings and members.
+    mutating func assignOperations() {
+        guard identities?.rightsInterval != nil else { return }
+        for index in changes.indices { changes[index].client = 0 }
+        for index in members?.indices ?? 0..<0 { members?[index].client = 0 }
+    }
+}

@@ -1,0 +1,19 @@
+#include "CLeaseholdPage.h"
+
+// Part of C23. The compiler accepts it in older versions of C, too.
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+static const uint8_t page[] = {
+#embed "page.html"
+};
+
+const uint8_t *const leasehold_page = page;
+const size_t leasehold_page_size = sizeof page;
+
+// Only the script and the styles of the page itself can run. Trusted Types forbid the script to create HTML from text.
+// Tools/live-page/policy updates the hashes.
+const char *const leasehold_page_policy =
+    "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+    "script-src 'sha256-qfdMj5NcQoKo5lSxZO1e0LlNURaAlS1gap/cWLzawu0='; "
+    "style-src 'sha256-T8Dw4Cc9wKoY7bs9fZOa2RMdRkDKDRh6ARYQpti8nIo='; "
+    "require-trusted-types-for 'script'; trusted-types 'none'";

@@ -1,0 +1,138 @@
+internal import LeaseholdBase
+
+/// Who may execute a command. The leader asks before it proposes a command, and every node again when it applies the
+/// entry. The answer depends only on the state and the entry.
+extension StateMachine {
+    /// Returns the error if the principal of a command may not execute it, or nil.
+    ///
+    /// Everybody may release, cancel and complete. A renewal is checked claim by claim, because the loss of one right
+    /// must not end other leases.
+    public func authorizationError(for command: borrowing CommandView) -> LeaseError? {
+        let principal = command.principal
+        // The cluster's own commands belong to nobody.
+        if principal.byteCount == 0, command.request.instance.isReserved { return nil }
+        switch command.kind {
+        case .renew, .release, .complete, .cancel: return nil
+        case .acquire:
+            if command.budget != nil, let error = authorizationError(for: principal, .read, name: command.service) {
+                return error
+            }
+            return authorizationError(for: principal, .hold, name: command.name)
+        case .update, .transfer: return authorizationError(forClaimOf: command, .hold)
+        case .forceEnd: return authorizationError(forClaimOf: command, .manage)
+        case .quota: return authorizationError(for: principal, .manage, name: command.name)
+        case .settings, .endQuarantine, .changeBearerTokens:
+            return authorizationError(for: principal, .administer, name: RawSpan())
+        case .changeRights:
+            // An anonymous caller would lock itself out with the first rule.
+            if Principal.Kind(of: principal) == .administrator, !rights.isBlocked(principal) { return nil }
+            return .denied(principal: Text.string(principal), .administer, name: "")
+        }
+    }
+
+    /// Returns the error if a principal does not have a right to a lease, or to all leases whose names begin like this.
+    public func authorizationError(for principal: RawSpan, _ right: Right, name: RawSpan) -> LeaseError? {
+        if rights.allows(principal, right, name) { return nil }
+        return .denied(principal: Text.string(principal), right, name: Text.string(name))
+    }
+
+    /// Like ``authorizationError(for:_:name:)`` for a read. The error also names what the principal may read.
+    public func readError(for principal: RawSpan, name: RawSpan) -> LeaseError? {
+        if rights.allows(principal, .read, name) { return nil }
+        return .denied(
+            principal: Text.string(principal), .read, name: Text.string(name),
+            readable: rights.readablePrefixes(of: principal, within: name))
+    }
+
+    /// The command may leave the name of the lease empty. An unknown claim has its own error.
+    private func authorizationError(forClaimOf command: borrowing CommandView, _ right: Right) -> LeaseError? {
+        if command.name.byteCount > 0 { return authorizationError(for: command.principal, right, name: command.name) }
+        guard let slot = claimStore.claim(command.claimID) else {
+            // The claim may be in an entry that is not applied yet. At older levels, apply would not check again. They
+            // have no rules, so the name does not matter.
+            guard settings.level < Settings.rightsLevel else { return nil }
+            return authorizationError(for: command.principal, right, name: RawSpan())
+        }
+        let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
+        let error = authorizationError(for: command.principal, right, name: name)
+        guard error != nil, !rights.allows(command.principal, .read, name) else { return error }
+        // Claim IDs are easy to guess. Otherwise a client could try them all, and learn the names of all leases.
+        return .denied(principal: Text.string(command.principal), right, name: "")
+    }
+
+    /// Whether the owner of a claim has lost the right to hold its lease.
+    func hasLostRight(_ slot: UInt32) -> Bool {
+        guard rights.areRestricted else { return false }
+        let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
+        return !rights.allows(claimStore.principal(ofClaim: slot), .hold, name)
+    }
+
+    /// The note of claims whose owners have lost their right.
+    private static var lostRightNote: EndNote {
+        EndNote(by: "rights", note: "no rule allows this principal to hold the lease any more")
+    }
+
+    /// Answers the renewal of a claim whose owner has lost its right. A holder keeps the lease until its deadline, so
+    /// that the next holder is not granted early. A waiter leaves the queue.
+    mutating func renewWithoutRight(_ slot: UInt32, into output: inout ApplyOutput) -> ClaimStatus {
+        marks.hit(.renewalWithoutRight)
+        let note = Self.lostRightNote
+        guard claimStore.claims[slot].phase == .holding else {
+            endClaimAndGrantWaiters(slot, .revoked, note: note, into: &output)
+            return .ended(.revoked, note: note)
+        }
+        return .ending(.revoked, validFor: claimStore.claims[slot].deadline - logTime, note: note)
+    }
+
+    /// Ends a waiter instead of granting it the lease.
+    mutating func endWaiterWithoutRight(_ slot: UInt32, into output: inout ApplyOutput) {
+        waitersRevoked += 1
+        marks.hit(.waiterWithoutRight)
+        endClaim(slot, .revoked, note: Self.lostRightNote, into: &output)
+    }
+
+    /// Whether the owner of a waiting claim has lost the right to hold the lease.
+    /// - Complexity: O(1) if there have never been rules or blocks.
+    func mayNotBeGranted(_ slot: UInt32) -> Bool {
+        #if PLANTED_BUGS
+        if planted(.waiterWithoutRightGranted) { return false }
+        #endif
+        return hasLostRight(slot)
+    }
+
+    /// Whether a planted bug lets this node apply commands without checking their rights.
+    var skipsAuthorization: Bool {
+        #if PLANTED_BUGS
+        return planted(.applyTrustsValidation) || planted(.rightsDependOnNode) && plantedBugState.claimLimit == 1
+        #else
+        return false
+        #endif
+    }
+
+    mutating func changeRights(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
+        switch command.rightsAction {
+        case .setRules:
+            guard command.rightsVersion == rights.version else { return .rightsUnchanged(version: rights.version) }
+            let replaced = rights.rules
+            guard let rules = command.rules, rights.setRules(rules, version: appliedIndex.rawValue) else {
+                return .refused(.malformed)
+            }
+            output.replacedRules = replaced
+        case .block, .unblock:
+            guard rights.setBlocked(command.name, command.rightsAction == .block) else { return refuseOverloaded() }
+        }
+        return .rightsChanged(version: rights.version)
+    }
+}
+
+extension CommandView {
+    /// The new rules of a change of rights. Nil if one is invalid.
+    var rules: [RightsRule]? {
+        var reader = ByteReader(items)
+        var rules: [RightsRule] = []
+        do {
+            for _ in 0..<itemCount { rules.append(try RightsRule(decoding: &reader)) }
+        } catch { return nil }
+        return rules
+    }
+}

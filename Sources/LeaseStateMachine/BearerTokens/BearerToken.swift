@@ -1,0 +1,131 @@
+public import LeaseholdBase
+
+/// A bearer token: a secret that identifies a client, like a certificate. The state contains only its hash.
+public struct BearerToken: Hashable, Sendable {
+    /// Identifies the token.
+    public var id: BearerTokenID
+    /// The client that the token identifies: always `client/…`, so that a stolen token cannot create others or change
+    /// rights.
+    public var principal: String
+    /// What the token is for: up to 255 bytes of printable text.
+    public var note: String
+    /// The administrator who created the token. Empty in a cluster without identities.
+    public var creator: String
+    /// When the token was created, for information only.
+    public var createdAt: WallTime
+
+    /// Creates a value from its fields.
+    public init(id: BearerTokenID, principal: String, note: String, creator: String, createdAt: WallTime) {
+        self.id = id
+        self.principal = principal
+        self.note = note
+        self.creator = creator
+        self.createdAt = createdAt
+    }
+}
+
+/// A change of the bearer tokens of a cluster.
+public enum BearerTokenChange: Hashable, Sendable {
+    /// Creates a token for a client. The caller keeps the secret. Another token with the same hash and principal is
+    /// returned instead, so that the command can be repeated.
+    case create(BearerTokenHash, principal: String, note: String)
+    /// Ends a token. Leases that are held through it run to their deadlines.
+    case revoke(BearerTokenID)
+}
+
+/// The result of creating or revoking a bearer token.
+public enum BearerTokenOutcome: Hashable, Sendable {
+    /// There is a token with this hash.
+    case created(BearerTokenID)
+    /// The token was revoked. Nodes that have applied this entry no longer accept it.
+    case revoked(at: LogIndex)
+    /// There is no such token. It may have been revoked before.
+    case unknown
+    /// There are as many tokens as there may be (``Limits/bearerTokens``).
+    case limitReached
+
+    func encode(into bytes: inout [UInt8]) {
+        let (result, index): (UInt8, UInt64) =
+            switch self {
+            case .created(let id): (1, id.rawValue)
+            case .revoked(let index): (2, index.rawValue)
+            case .unknown: (3, 0)
+            case .limitReached: (4, 0)
+            }
+        bytes.append(result)
+        bytes.append(uint64: index)
+    }
+
+    @_lifetime(reader: copy reader)
+    init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        let result = try reader.byte()
+        let index = try reader.uint64()
+        switch result {
+        case 1: self = .created(BearerTokenID(index))
+        case 2: self = .revoked(at: LogIndex(index))
+        case 3: self = .unknown
+        case 4: self = .limitReached
+        default: throw .unsupported
+        }
+    }
+}
+
+extension BearerToken {
+    /// Whether the state can contain the token.
+    var isValid: Bool {
+        let note = Array(note.utf8)
+        let isPrintable = unsafe note.span.bytes.isPrintableText
+        return id.rawValue > 0 && Principal(principal)?.kind == .client && Principal(creator) != nil
+            && note.count <= Limits.noteBytes && isPrintable
+    }
+
+    /// Appends the encoded token: id 8, created 8, principal length 1, creator length 1, note length 1, principal, creator,
+    /// note.
+    func encode(into bytes: inout [UInt8]) {
+        bytes.append(uint64: id.rawValue)
+        bytes.append(uint64: createdAt.rawValue)
+        let texts = [principal, creator, note].map { $0.utf8.prefix(255) }
+        for text in texts { bytes.append(UInt8(text.count)) }
+        for text in texts { bytes.append(contentsOf: text) }
+    }
+
+    @_lifetime(reader: copy reader)
+    init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        id = BearerTokenID(try reader.uint64())
+        createdAt = WallTime(try reader.uint64())
+        let (principalBytes, creatorBytes) = (Int(try reader.byte()), Int(try reader.byte()))
+        let noteBytes = Int(try reader.byte())
+        principal = Text.string(try reader.slice(principalBytes))
+        creator = Text.string(try reader.slice(creatorBytes))
+        note = Text.string(try reader.slice(noteBytes))
+    }
+}
+
+/// A part of the list of all bearer tokens, in the order of their IDs.
+public struct BearerTokenPage: Hashable, Sendable {
+    /// The tokens.
+    public var tokens: [BearerToken]
+    /// Whether more tokens follow.
+    public var hasMore: Bool
+
+    /// Creates a value from its fields.
+    public init(tokens: [BearerToken], hasMore: Bool) {
+        self.tokens = tokens
+        self.hasMore = hasMore
+    }
+
+    /// Appends the encoded page: whether more follow 1, count 2, tokens.
+    public func encode(into bytes: inout [UInt8]) {
+        bytes.append(hasMore ? 1 : 0)
+        bytes.append(uint16: UInt16(clamping: tokens.count))
+        for token in tokens.prefix(Int(UInt16.max)) { token.encode(into: &bytes) }
+    }
+
+    /// Decodes a page.
+    @_lifetime(reader: copy reader)
+    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        hasMore = try reader.byte() > 0
+        tokens = []
+        for _ in 0..<(try reader.uint16()) { tokens.append(try BearerToken(decoding: &reader)) }
+    }
+}

@@ -1,0 +1,51 @@
+/// What a principal may do with leases. Each right includes the ones before it.
+public enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
+    /// Reading and watching leases.
+    case read = 1
+    /// Acquiring leases, and everything about one's own claims.
+    case hold = 2
+    /// Ending the claims of others, and setting quotas.
+    case manage = 3
+    /// Changing settings, members and rights. No rule grants it: only administrators have it.
+    case administer = 4
+
+    /// The stable name for rules, output and scripts.
+    public var name: String {
+        switch self {
+        case .read: "read"
+        case .hold: "hold"
+        case .manage: "manage"
+        case .administer: "administer"
+        }
+    }
+
+    /// Compares how much two rights allow.
+    public static func < (left: Right, right: Right) -> Bool { left.rawValue < right.rawValue }
+}
+
+/// A rule: some principals have a right to some leases. Rules only allow, so their order does not matter.
+public struct RightsRule: Hashable, Sendable {
+    /// A principal, or the beginning of several ones followed by `*`.
+    public var principal: String
+    /// What the rule allows.
+    public var right: Right
+    /// The beginning of the lease names. Empty for all leases.
+    public var prefix: String
+
+    /// Creates a value from its fields.
+    public init(principal: String, right: Right, prefix: String) {
+        self.principal = principal
+        self.right = right
+        self.prefix = prefix
+    }
+}
+
+/// A change of the rights of a cluster.
+public enum RightsChange: Hashable, Sendable {
+    /// Replaces all rules, if they still have the version that the new list was made from.
+    case setRules([RightsRule], replacing: UInt64)
+    /// Denies everything to a principal.
+    case block(String)
+    /// Ends a block.
+    case unblock(String)
+}

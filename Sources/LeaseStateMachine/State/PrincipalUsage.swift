@@ -1,0 +1,71 @@
+internal import LeaseholdBase
+
+/// How many records of a store belong to each principal, and their size. Derived from the state, and not part of it.
+///
+/// A principal is stored only while it has records.
+struct PrincipalUsage: Sendable {
+    /// The records of one principal.
+    struct Usage: BitwiseCopyable, Equatable, Sendable {
+        var count = 0
+        var bytes = 0
+    }
+
+    private struct Entry: BitwiseCopyable, Sendable {
+        var nameSlot: UInt32
+        var nameLength: UInt8
+        var usage = Usage()
+    }
+
+    private var entries = SlotPool<Entry>()
+    private var names = ByteArena()
+    private var entryByName = LookupTable(segmentBits: 4)
+    /// Needs no lookup, because without TLS all records are anonymous.
+    private var anonymous = Usage()
+    private let hash: SeededHash
+
+    init(hash: SeededHash) { self.hash = hash }
+
+    /// - Complexity: O(1).
+    func usage(of principal: RawSpan) -> Usage {
+        principal.byteCount == 0 ? anonymous : slot(of: principal).map { entries[$0].usage } ?? Usage()
+    }
+
+    /// Changes the usage of a principal. Negative numbers reduce it.
+    mutating func add(count: Int, bytes: Int = 0, for principal: RawSpan) {
+        guard principal.byteCount > 0 else {
+            anonymous.count += count
+            anonymous.bytes += bytes
+            return
+        }
+        let slot = slot(of: principal) ?? insert(principal)
+        entries[slot].usage.count += count
+        entries[slot].usage.bytes += bytes
+        guard entries[slot].usage.count == 0 else { return }
+        entryByName.remove(slot, hash: hash(principal))
+        names.remove(entries[slot].nameSlot, length: principal.byteCount)
+        entries.remove(slot)
+    }
+
+    /// Changes the usage of a principal whose name is the end of a stored text.
+    mutating func add(
+        count: Int, bytes: Int = 0, for name: Range<Int>, ofText slot: UInt32, in texts: borrowing ByteArena
+    ) {
+        add(count: count, bytes: bytes, for: texts.bytes(slot, length: name.upperBound).extracting(name))
+    }
+
+    private func slot(of principal: RawSpan) -> UInt32? {
+        var probe = entryByName.probe(hash(principal))
+        while let slot = entryByName.next(&probe) {
+            let name = names.bytes(entries[slot].nameSlot, length: Int(entries[slot].nameLength))
+            if name.hasSameBytes(as: principal) { return slot }
+        }
+        return nil
+    }
+
+    private mutating func insert(_ principal: RawSpan) -> UInt32 {
+        let slot = entries.insert(
+            Entry(nameSlot: names.insert(principal), nameLength: UInt8(truncatingIfNeeded: principal.byteCount)))
+        entryByName.insert(slot, hash: hash(principal))
+        return slot
+    }
+}

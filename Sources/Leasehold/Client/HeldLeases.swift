@@ -1,0 +1,49 @@
+internal import LeaseholdSystem
+
+/// The leases that the current task holds in `withLease` and `lead`. A task that waits for one of them waits for itself.
+///
+/// Other tasks that a body starts inherit the value, but may rightly wait until the body has returned. So it counts only
+/// for the task that runs the body.
+struct HeldLeases: Sendable {
+    private struct Entry: Sendable {
+        let tenure: SharedTenure
+        let client: ObjectIdentifier
+    }
+
+    /// The leases of the innermost body that the current task, or a task that started it, has run.
+    @TaskLocal static var current: HeldLeases?
+
+    private var entries: [Entry] = []
+    /// Identifies the task that runs the body.
+    private var task: Int?
+
+    private static var currentTask: Int? { unsafe withUnsafeCurrentTask { task in unsafe task?.hashValue } }
+
+    /// The leases of the calling task.
+    private static var ofCurrentTask: [Entry] {
+        guard let current, current.task == currentTask else { return [] }
+        return current.entries
+    }
+
+    /// Whether the calling task holds this lease in a surrounding call of the same client.
+    static func includes(_ name: String, of client: ClientThread) -> Bool {
+        ofCurrentTask.contains { entry in
+            guard entry.tenure.name == name, entry.client == ObjectIdentifier(client) else { return false }
+            if case .held = entry.tenure.status { return true }
+            return false
+        }
+    }
+
+    /// Returns the leases of the calling task and one more, for the task that runs the body of that lease. The caller
+    /// waits for it.
+    static func adding(_ tenure: SharedTenure, of client: ClientThread) -> HeldLeases {
+        HeldLeases(entries: ofCurrentTask + [Entry(tenure: tenure, client: ObjectIdentifier(client))])
+    }
+
+    /// The same leases, as those of the current task.
+    func ofThisTask() -> HeldLeases {
+        var held = self
+        held.task = Self.currentTask
+        return held
+    }
+}

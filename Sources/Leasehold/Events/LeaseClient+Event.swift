@@ -1,0 +1,109 @@
+extension LeaseClient {
+    /// Receives the events of a client. Attach logging, metrics or tracing here.
+    ///
+    /// Each handler has a thread of its own, which calls it with one event at a time. A handler that blocks delays neither
+    /// a renewal nor another handler. If too many events wait for it, further ones are dropped, and
+    /// ``LeaseClient/Event/eventsDropped(_:)`` reports their number. The library itself writes no logs.
+    ///
+    /// ```swift
+    /// struct LossLogger: LeaseClient.EventHandler {
+    ///     func handle(_ event: LeaseClient.Event) {
+    ///         if case .lost(let loss) = event { logger.warning("\(loss)") }
+    ///     }
+    /// }
+    /// let client = try LeaseClient(endpoints: endpoints, eventHandlers: [LossLogger()])
+    /// ```
+    /// For handlers that pass all events to swift-log and swift-metrics, see <doc:ClientEvents>.
+    public protocol EventHandler: Sendable {
+        /// Handles one event.
+        func handle(_ event: Event)
+    }
+
+    /// An event of a client: of its leases, its requests and its connections.
+    ///
+    /// Besides its case, each event has a ``name``, a ``level``, ``metadata``, and a ``description`` for people.
+    public enum Event: Hashable, Sendable {
+        /// A tenure has begun.
+        case acquired(name: String, token: Lease.Token)
+        /// `lead` or `register` could not acquire its lease. The client tries again after the delay.
+        case acquireFailed(name: String, LeaseholdError, retryAfter: Duration)
+        /// A renewal was confirmed. The lease is held for the remaining time, unless it is renewed again.
+        case renewed(name: String, token: Lease.Token, remaining: Duration)
+        /// A renewal failed. The client retries it for the remaining time, and has lost nothing yet.
+        case atRisk(name: String, token: Lease.Token, remaining: Duration)
+        /// An administrator ends the lease. It is held for the remaining time, and not renewed.
+        case ending(name: String, token: Lease.Token, TenureEndReason, remaining: Duration)
+        /// The program dropped its last reference to a lease without releasing it. The lease is not renewed any more, and
+        /// is held for the remaining time.
+        case dropped(name: String, token: Lease.Token, remaining: Duration)
+        /// A tenure has ended, also by a normal release. Only `bodyStillRunning` and `releaseFailed` may follow for it.
+        case lost(LeaseLostError)
+        /// The body of `lead` threw an error while the lease was held. It runs again after the delay; without a delay, the
+        /// client was being stopped.
+        case bodyFailed(name: String, token: Lease.Token, error: String, retryAfter: Duration?)
+        /// The body of `withLease` or `lead` did not return within its grace period after the loss.
+        case bodyStillRunning(LeaseLostError)
+        /// A release failed that no caller waits for. Others may have to wait until the lease expires.
+        case releaseFailed(name: String, token: Lease.Token, LeaseholdError)
+        /// A call has completed. The time is that from the call to its result, with the time in a queue. Without an error,
+        /// the call has succeeded.
+        case requestCompleted(Request, Duration, LeaseholdError?)
+        /// A connection to a node is established.
+        case connected(address: String)
+        /// A connection to a node has ended. The client connects again when it needs to.
+        case disconnected(address: String)
+        /// A node could not be reached.
+        case connectFailed(address: String)
+        /// The cluster was replaced, usually by one that was restored from a backup, and the client has moved there.
+        /// All leases were lost before. The IDs are those that `leasehold status` shows.
+        case clusterChanged(from: String, to: String)
+        /// This number of events was dropped before the next one.
+        case eventsDropped(Int)
+
+        /// How many events may wait for a handler. Events of the level ``Level/trace`` get half of this, so that they
+        /// never displace others.
+        public static let maxQueuedEvents = 10_000
+
+        /// How important an event is. The raw values are those of the levels in swift-log.
+        public enum Level: String, Hashable, Sendable, CaseIterable {
+            /// Normal, and frequent: renewals and requests.
+            case trace
+            /// Normal, and of interest when something is analysed.
+            case debug
+            /// Normal: the begin and the end of a tenure.
+            case info
+            /// Needs attention soon.
+            case notice
+            /// Something failed, and the client deals with it.
+            case warning
+            /// Work was interrupted, or runs without its lease.
+            case error
+        }
+
+        /// The kind of a request.
+        public enum Request: String, Hashable, Sendable, CaseIterable {
+            /// `acquire`, `withLease`, `withPermit`, `lead` or `register` has asked for a lease.
+            case acquire
+            /// A lease was released.
+            case release
+            /// The value of a lease was changed.
+            case update
+            /// A lease was transferred.
+            case transfer
+            /// A lease was read, with `get` or `members(of:)`.
+            case get
+            /// Leases were listed.
+            case list
+            /// A token was checked.
+            case check
+            /// The past tenures of a lease were read.
+            case history
+            /// The queue of a lease was read.
+            case waiters
+            /// An administrator ended a claim.
+            case administer
+            /// A quota was set, or all were read.
+            case quota
+        }
+    }
+}

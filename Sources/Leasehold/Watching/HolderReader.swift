@@ -1,0 +1,75 @@
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdWire
+
+/// Follows the holders of a lease: reads them, and then applies the events of a watch.
+///
+/// It continues after disconnections and failovers. If the cluster has discarded events in the meantime, it reads the
+/// holders again.
+struct HolderReader {
+    /// The holders from some position on.
+    struct Update {
+        let observed: ObservedHolders
+        let isStale: Bool
+    }
+
+    let client: LeaseClient
+    let name: String
+    /// Whether no task of the program waits for the changes.
+    let isInBackground: Bool
+    private var watch: WatchReader?
+    private var observed: ObservedHolders?
+    private var isStale = false
+
+    init(client: LeaseClient, name: String, isInBackground: Bool = false) {
+        self.client = client
+        self.name = name
+        self.isInBackground = isInBackground
+    }
+
+    private var update: Update? { observed.map { Update(observed: $0, isStale: isStale) } }
+
+    /// Waits for the next change. Nil if the task is cancelled, or the client is drained.
+    mutating func next() async throws(LeaseholdError) -> Update? {
+        guard let watch else { return try await read() }
+        while !Task.isCancelled {
+            switch watch.subscription.next() {
+            case .done(.failure(let error)): throw error
+            case .done(.success(nil)): return nil
+            case .done(.success(.changed(let change)?)): if observed?.apply(change.event) == true { return update }
+            case .done(.success(.resyncRequired?)): return try await read()
+            case .staleness(let isStale):
+                self.isStale = isStale
+                return update
+            case .start: client.thread.watch(watch.subscription)
+            case .wait: await watch.wait(isInBackground: isInBackground)
+            }
+        }
+        return nil
+    }
+
+    /// Reads the current holders, and starts a watch there. Retries until the cluster answers.
+    private mutating func read() async throws(LeaseholdError) -> Update? {
+        while !Task.isCancelled, !client.isDraining {
+            do throws(LeaseholdError) {
+                let answer = try await client.thread.perform(
+                    .get(name: name, isStale: false, endsWhenDraining: true), timeout: nil)
+                guard case .lease(let lease) = answer else { throw .refused(.malformed) }
+                let observed = ObservedHolders(lease)
+                let subscription = Subscription(
+                    .name(name), after: WatchPosition(observed.position), reportsStaleness: true)
+                (self.observed, isStale) = (observed, false)
+                watch = WatchReader(subscription, client.thread)
+                return update
+            } catch {
+                switch error {
+                case .notDone(.stopped), .notDone(.cancelled): return nil
+                // These errors arrive after the timeout, so that no delay is needed.
+                case .notDone(.unreachable), .notDone(.unavailable), .notDone(.clientLimitReached), .unknown: continue
+                case .refused, .notDone: throw error
+                }
+            }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,54 @@
+import LeaseStateMachine
+public import LeaseholdBase
+public import LeaseholdWire
+
+/// The holders of a lease: first as read, then updated by the events of a watch.
+public struct ObservedHolders: Hashable, Sendable {
+    /// A holder of the lease.
+    public struct Holder: Hashable, Sendable {
+        /// Identifies the claim.
+        public var claim: ClaimID
+        /// The fencing token.
+        public var token: FencingToken
+        /// The label that the holder has chosen.
+        public var label: String
+        /// The data that the holder lets others read.
+        public var value: [UInt8]
+    }
+
+    /// The limit on holders, as for a read. Those who get the lease later are not reported.
+    public static let maxHolders = 1_000
+
+    /// The holders, the oldest claim first.
+    public private(set) var holders: [Holder]
+    /// The position of the last change, or of the read. A watch has to start here.
+    public private(set) var position: EventPosition
+
+    /// The only holder of an exclusive lease; nil if there is none.
+    public var holder: Holder? { holders.first }
+
+    /// Starts with the result of a read.
+    public init(_ answer: LeaseResponse) {
+        position = .end(of: answer.preface.index)
+        holders = answer.lease.holders.map {
+            Holder(claim: $0.claimID, token: $0.token, label: $0.label, value: $0.value)
+        }
+    }
+
+    /// Applies an event. Returns whether a holder or its value has changed. Events that the read has already seen are
+    /// ignored.
+    public mutating func apply(_ event: WatchedEvent) -> Bool {
+        guard event.position > position else { return false }
+        let index = holders.firstIndex { $0.claim == event.claim }
+        switch (event.kind, index) {
+        case (.granted, nil) where holders.count < Self.maxHolders:
+            holders.append(
+                Holder(claim: event.claim, token: event.token, label: event.holder, value: event.value))
+        case (.updated, let index?): holders[index].value = event.value
+        case (.ended, let index?): holders.remove(at: index)
+        default: return false
+        }
+        position = event.position
+        return true
+    }
+}

@@ -1,0 +1,145 @@
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdHTTP
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// Who sends a request, and which client acts for that caller.
+///
+/// Each request is identified separately, because a proxy can mix callers on one connection. With TLS, the gateway's own
+/// client only checks callers and reads the status, so no caller gains the gateway's rights.
+extension Gateway {
+    /// How long the check of a caller waits for a leader.
+    private static var callerCheckTimeout: Nanoseconds { .seconds(3) }
+
+    // MARK: Identification
+
+    /// The caller of a request. Nil without TLS and without a bearer token: the caller is as anonymous as the gateway.
+    func caller(of request: HTTPRequest, on id: ConnectionID) throws(HTTPError) -> GatewayConnection.Caller? {
+        if let secret = try request.bearerToken() {
+            guard loop.loop.isPrivate(id) else {
+                throw HTTPError(
+                    .badRequest, "tls_required",
+                    "others on the network could read the bearer token: revoke it, and send the next one over TLS")
+            }
+            do throws(TLSError) {
+                return (.bearerToken(try unsafe BearerTokenHash(of: secret.span.bytes)), .bearerToken(secret))
+            } catch { throw HTTPError(.unavailable, "tls_unavailable", error.description) }
+        }
+        guard policy.isEncrypted else { return nil }
+        switch loop.loop.identity(of: id) {
+        case .verified(let principal) where configuration.node != nil:
+            return (.certificate(principal), .verifiedByMember(principal))
+        case .verified:
+            throw .unauthenticated(
+                "a separate gateway cannot act for a certificate: send a bearer token, or ask a node")
+        case .unproved(let reason):
+            throw .unauthenticated("\(reason); send 'Authorization: Bearer SECRET' or a valid certificate")
+        case .unencrypted: throw .unauthenticated("the connection has no identity")
+        }
+    }
+
+    /// Asks the cluster about a caller. Its request continues with the answer.
+    mutating func beginCheck(
+        of caller: GatewayConnection.Caller, for request: GatewayConnection.Request, _ id: ConnectionID,
+        _ now: MonotonicTime
+    ) throws(HTTPError) {
+        let own = Self.ownClient
+        guard let handle = try? loop.cores[own].checkCaller(caller.identity, timeout: Self.callerCheckTimeout, now: now)
+        else {
+            throw HTTPError(
+                .tooManyRequests, "overloaded", "nothing was done: this server is checking too many callers")
+        }
+        loop.scheduleTurn(of: own)
+        clients[own].wait(for: handle, on: id)
+        connections[id.slot].check = (handle, caller, request)
+    }
+
+    /// The client that performs a request, after its caller was checked.
+    mutating func client(
+        for caller: GatewayConnection.Caller, _ operation: APIOperation, after check: RequestResult,
+        _ now: MonotonicTime
+    ) throws(HTTPError) -> Int {
+        guard case .done(.callerStatus(let status)) = check else { throw failedCheckError }
+        switch (status, caller.identity) {
+        case (.refused, .bearerToken):
+            throw .unauthenticated("the bearer token is wrong or revoked, or its client is blocked")
+        case (.refused, .certificate(let principal)): throw .unauthenticated("\(principal) is blocked")
+        case _ where !operation.needsRights: return Self.ownClient
+        case (.withoutRights, _):
+            throw HTTPError(
+                .forbidden, "denied",
+                "no rule gives this caller a right; an administrator can add one with leasehold rights set")
+        case (.accepted, _):
+            if let client = callers.client(of: caller.identity) { return client }
+            return try addClient(for: caller, now)
+        }
+    }
+
+    private var failedCheckError: HTTPError {
+        let cause = loop.tlsFailure.map { "\($0)" } ?? loop.cores[Self.ownClient].connectionError?.message
+        let advice = cause.map { "the last error of this server's own connections was: \($0)" }
+        return HTTPError(
+            .unavailable, "not_ready",
+            "nothing was done: no leader at \(endpoints) could check the identity; "
+                + (advice ?? "leasehold status shows which nodes answer"))
+    }
+
+    // MARK: Clients
+
+    private mutating func addClient(for caller: GatewayConnection.Caller, _ now: MonotonicTime) throws(HTTPError) -> Int
+    {
+        if callers.isFull {
+            // An unused client may still be cancelling an acquire.
+            guard
+                let idle = callers.clients(idleFor: .zero, now: now).first(where: {
+                    loop.cores[$0].activeRequestCount == 0
+                })
+            else {
+                throw HTTPError(.tooManyRequests, "overloaded", "nothing was done: this server has too many callers")
+            }
+            removeClient(idle, now)
+        }
+        let core: ClientCore
+        do throws(SystemError) { core = try Self.makeCore(configuration) } catch {
+            throw HTTPError(.internalError, "internal", "\(error)")
+        }
+        let client: Int
+        if let free = freeClients.popLast() {
+            client = free
+            loop.replace(client, with: core, as: caller.credential)
+            clients[client] = GatewayClient()
+        } else {
+            client = loop.add(core, as: caller.credential)
+            clients.append(GatewayClient())
+        }
+        callers.add(caller.identity, client: client, now: now)
+        return client
+    }
+
+    /// Shuts a client down. The next turn completes its requests and closes its connections.
+    private mutating func removeClient(_ client: Int, _ now: MonotonicTime) {
+        callers.remove(client)
+        loop.cores[client].shutDown(now: now)
+        loop.scheduleTurn(of: client)
+        removedClients.append(client)
+    }
+
+    mutating func removeIdleClients(_ now: MonotonicTime) {
+        for client in callers.clients(idleFor: HTTPLimits.callerIdleTime, now: now) { removeClient(client, now) }
+    }
+
+    /// Ends the calls and event streams of callers that were blocked, or whose bearer token was revoked.
+    mutating func removeRefusedClients(_ now: MonotonicTime) {
+        for client in loop.usedCores where callers.contains(client) {
+            guard let error = loop.cores[client].connectionError, error.code == .authentication else { continue }
+            let refusal = HTTPError.unauthenticated(error.message)
+            clients[client].refusal = refusal
+            for case let watch? in clients[client].watches {
+                endStream(of: watch.connection, with: refusal.report, now)
+            }
+            removeClient(client, now)
+        }
+    }
+}

@@ -1,0 +1,262 @@
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdHTTP
+internal import LeaseholdSystem
+
+/// Requests and responses.
+extension Gateway {
+    /// How many requests of one connection a turn handles. Others get their turn before the next ones.
+    private static var requestsPerTurn: Int { 16 }
+
+    // MARK: Connections
+
+    mutating func handle(_ event: LoopEvent, _ now: MonotonicTime) {
+        switch event {
+        case .accepted(let id, _): accept(id, now)
+        case .received(let id): receive(id, now)
+        case .closed(let id, _): end(id, now)
+        // A listener without TLS recognizes HTTP by the first bytes.
+        case .unexpectedProtocol(let id, _, .http) where !policy.isEncrypted: receive(id, now)
+        case .unexpectedProtocol(let id, _, let found):
+            if found != .tls {
+                accept(id, now)
+                refuse(id, HTTPError(.badRequest, "tls_required", "this port accepts only TLS: use https://"), now)
+            }
+            end(id, now)
+            loop.loop.close(id)
+        case .connected, .dialFailed, .handshakeFailed, .readingPaused, .ready: break
+        }
+    }
+
+    private mutating func accept(_ id: ConnectionID, _ now: MonotonicTime) {
+        while connections.count <= id.slot { connections.append(GatewayConnection()) }
+        connections[id.slot] = GatewayConnection()
+        connections[id.slot].id = id
+        let address = loop.loop.remoteAddress(of: id)
+        connections[id.slot].address = address.isEmpty ? "http" : address
+        connections[id.slot].idleSince = now
+        connections[id.slot].lastReadAt = now
+        connectionCount += 1
+        guard connectionCount > configuration.maxConnections, !closeOldestStranger(except: id, now) else { return }
+        refuse(
+            id,
+            HTTPError(
+                .unavailable, "too_many_connections", "this server has \(configuration.maxConnections) connections"),
+            now)
+    }
+
+    /// Makes room by closing the longest idle connection that has never shown a valid identity. Otherwise anybody could
+    /// keep all callers and probes out. Returns false if there is none, as always without TLS.
+    /// - Complexity: O(connections)
+    private mutating func closeOldestStranger(except new: ConnectionID, _ now: MonotonicTime) -> Bool {
+        guard policy.isEncrypted else { return false }
+        let strangers = connections.indices.filter {
+            connections[$0].id != nil && !connections[$0].isIdentified && $0 != new.slot
+        }
+        guard let slot = strangers.min(by: { connections[$0].idleSince < connections[$1].idleSince }),
+            let id = connections[slot].id
+        else { return false }
+        end(id, now)
+        loop.loop.abort(id)
+        return true
+    }
+
+    private func isCurrent(_ id: ConnectionID) -> Bool {
+        id.slot < connections.count && connections[id.slot].id == id
+    }
+
+    /// Frees the slot of a connection that has ended or is about to be closed, and abandons its request.
+    mutating func end(_ id: ConnectionID, _ now: MonotonicTime) {
+        guard isCurrent(id) else { return }
+        connectionCount -= 1
+        if let check = connections[id.slot].check {
+            loop.cores[Self.ownClient].abandon(check.handle, now: now)
+            loop.scheduleTurn(of: Self.ownClient)
+        }
+        let client = connections[id.slot].client
+        if var call = connections[id.slot].call {
+            call.abandon(&loop.cores[client], now: now)
+            callers.endUse(of: client, now: now)
+            loop.scheduleTurn(of: client)
+        }
+        if let stream = connections[id.slot].stream {
+            clients[client].watches[Int(stream.watch.slot)] = nil
+            loop.cores[client].unwatch(stream.watch, now: now)
+            streamCount -= 1
+            callers.endUse(of: client, now: now)
+            loop.scheduleTurn(of: client)
+        }
+        connections[id.slot] = GatewayConnection()
+    }
+
+    // MARK: Requests
+
+    private mutating func receive(_ id: ConnectionID, _ now: MonotonicTime) {
+        guard isCurrent(id) else { return }
+        if connections[id.slot].requestBeganAt == nil { connections[id.slot].requestBeganAt = now }
+        continueRequests(of: id, now)
+    }
+
+    /// Parses and begins the requests of a connection, until one has to wait for the cluster.
+    mutating func continueRequests(of id: ConnectionID, _ now: MonotonicTime) {
+        for _ in 0..<Self.requestsPerTurn {
+            guard isCurrent(id), connections[id.slot].canBegin else { return }
+            // A client that does not read its responses gets no further ones.
+            if loop.loop.queuedBytes(for: id) > Self.highWatermark { break }
+            switch Self.parse(id, from: &loop.loop, by: &connections[id.slot].parser) {
+            case .needsInput:
+                let isIdle = connections[id.slot].parser.isBetweenRequests && loop.loop.input(of: id).byteCount == 0
+                if isIdle { connections[id.slot].requestBeganAt = nil }
+                return
+            case .expectsContinue: loop.loop.send(HTTPResponse.continuation, to: id)
+            case .failed(let error): return refuse(id, error, now)
+            case .request(let request): begin(request, id, now)
+            }
+        }
+        // The remaining requests wait for a later turn, and until the client has read its responses.
+        if isCurrent(id), connections[id.slot].canBegin { unfinished.append(id) }
+    }
+
+    /// Parses the input in the buffer of the loop, without a copy.
+    private static func parse(
+        _ id: ConnectionID, from loop: inout ConnectionLoop, by parser: inout HTTPRequestParser
+    ) -> HTTPRequestParser.Progress {
+        let (consumed, progress) = parser.parse(loop.input(of: id))
+        loop.consume(consumed, of: id)
+        return progress
+    }
+
+    private mutating func begin(_ request: HTTPRequest, _ id: ConnectionID, _ now: MonotonicTime) {
+        connections[id.slot].hasBody = request.method != .head
+        connections[id.slot].isChunked = request.isVersion11
+        connections[id.slot].keepsConnection = request.keepsConnection
+        connections[id.slot].allowedOrigin = policy.allowedOrigin(of: request)
+        if request.method == .options, connections[id.slot].allowedOrigin != nil {
+            respond(HTTPResponse(""), to: id, now)
+            return
+        }
+        do throws(HTTPError) {
+            let route = try APIRoute.find(request)
+            let operation = route.operation
+            if !operation.isPublic, let refusal = policy.refusal(of: request) { throw refusal }
+            let valid = (request, operation, try APIRequest(request, route, caller: connections[id.slot].address))
+            guard !operation.isPublic, let caller = try caller(of: request, on: id) else {
+                return try perform(valid, by: Self.ownClient, id, now)
+            }
+            guard operation.needsRights, let client = callers.client(of: caller.identity) else {
+                return try beginCheck(of: caller, for: valid, id, now)
+            }
+            try perform(valid, by: client, id, now)
+        } catch { respond(HTTPResponse(error), to: id, now) }
+    }
+
+    private mutating func perform(
+        _ request: GatewayConnection.Request, by client: Int, _ id: ConnectionID, _ now: MonotonicTime
+    ) throws(HTTPError) {
+        connections[id.slot].client = client
+        if !request.operation.isPublic { connections[id.slot].isIdentified = true }
+        switch request.api {
+        case .ready where configuration.node?.isReady() == false:
+            throw HTTPError(.unavailable, "not_ready", "the node is still reading its data")
+        case .metrics: respond(metricsResponse, to: id, now)
+        case .watch(let scope, let position): try beginStream(scope, after: position, request.http, id, now)
+        default:
+            let context = APICall.Context(
+                receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: endpoints,
+                timeout: configuration.requestTimeout, words: LeaseholdError.words)
+            var call = APICall(request.api, context)
+            loop.scheduleTurn(of: client)
+            if let response = call.begin(&loop.cores[client], now: now) {
+                respond(response, to: id, now)
+            } else {
+                callers.beginUse(of: client)
+                wait(for: call, id)
+            }
+        }
+    }
+
+    private var metricsResponse: HTTPResponse {
+        var page = configuration.node?.metrics() ?? MetricsPage()
+        metrics.write(to: &page)
+        page.addGauge("leasehold_http_connections", "Open HTTP connections.", connectionCount)
+        page.addGauge("leasehold_http_callers", "HTTP identities with connections to the nodes.", callers.count)
+        CurrentProcess.writeMetrics(to: &page)
+        return HTTPResponse(page.text, mediaType: MetricsPage.mediaType)
+    }
+
+    // MARK: Responses
+
+    /// Records which connection waits for the requests of a call. Leaves out the `known` requests: they were recorded
+    /// before, and other requests may have reused their slots.
+    private mutating func wait(for call: APICall, knowing known: [RequestHandle] = [], _ id: ConnectionID) {
+        let client = connections[id.slot].client
+        for handle in call.pending where !known.contains(handle) { clients[client].wait(for: handle, on: id) }
+        connections[id.slot].call = call
+    }
+
+    mutating func handle(_ event: ClientLoop.CoreEvent, for id: ConnectionID?, _ now: MonotonicTime) {
+        switch event.effect {
+        case .completed(let handle, let result):
+            guard let id, isCurrent(id) else { return }
+            if let check = connections[id.slot].check.take() {
+                do throws(HTTPError) {
+                    let client = try client(for: check.caller, check.request.operation, after: result, now)
+                    try perform(check.request, by: client, id, now)
+                } catch { respond(HTTPResponse(error), to: id, now) }
+            } else {
+                continueCall(of: id, handle, result, now)
+            }
+            continueRequests(of: id, now)
+        case .watchUpdated(let watch, let update): handle(update, of: watch, by: event.core, now)
+        case .dial, .cancelDial, .send, .close, .leaseChanged, .clusterChanged: break
+        }
+    }
+
+    private mutating func continueCall(
+        of id: ConnectionID, _ handle: RequestHandle, _ result: RequestResult, _ now: MonotonicTime
+    ) {
+        guard var call = connections[id.slot].call else { return }
+        let (client, known) = (connections[id.slot].client, call.pending)
+        var response = call.handle(handle, result, &loop.cores[client], now: now)
+        if let refusal = clients[client].refusal, let error = call.error(for: result, after: refusal) {
+            response = HTTPResponse(error)
+        }
+        loop.scheduleTurn(of: client)
+        guard let response else { return wait(for: call, knowing: known, id) }
+        connections[id.slot].call = nil
+        callers.endUse(of: client, now: now)
+        if !respond(response, to: id, now) { call.undo(&loop.cores[client], now: now) }
+    }
+
+    /// Sends a response. Returns false if the client is gone.
+    @discardableResult
+    private mutating func respond(_ response: HTTPResponse, to id: ConnectionID, _ now: MonotonicTime) -> Bool {
+        guard isCurrent(id) else { return false }
+        let connection = connections[id.slot]
+        metrics.count(response.status)
+        output.removeAll(keepingCapacity: true)
+        response.encode(
+            into: &output, hasBody: connection.hasBody, keepsConnection: connection.keepsConnection,
+            allowedOrigin: connection.allowedOrigin, time: SystemClocks.wall)
+        let isSent = loop.loop.send(output, to: id)
+        guard connection.keepsConnection, isSent else {
+            end(id, now)
+            loop.loop.close(id)
+            return isSent
+        }
+        connections[id.slot].idleSince = now
+        // The next request may have arrived only just now. With a time that is too early, its lease would seem to be valid
+        // for too long.
+        connections[id.slot].requestBeganAt = loop.loop.input(of: id).byteCount > 0 ? now : nil
+        return true
+    }
+
+    /// Sends an error, and closes the connection.
+    mutating func refuse(_ id: ConnectionID, _ error: HTTPError, _ now: MonotonicTime) {
+        guard isCurrent(id) else { return }
+        connections[id.slot].hasBody = true
+        connections[id.slot].keepsConnection = false
+        respond(HTTPResponse(error), to: id, now)
+    }
+}

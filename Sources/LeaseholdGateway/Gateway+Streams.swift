@@ -1,0 +1,94 @@
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdHTTP
+internal import LeaseholdReports
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// Event streams.
+extension Gateway {
+    /// A client with more unread events is disconnected. It can continue after the last event that it has read.
+    private static var maxUnreadBytes: Int { 4 << 20 }
+
+    mutating func beginStream(
+        _ scope: WatchScope, after position: EventPosition?, _ request: HTTPRequest, _ id: ConnectionID,
+        _ now: MonotonicTime
+    ) throws(HTTPError) {
+        guard request.method != .head else { throw HTTPError(.badRequest, "usage", "use GET to follow events") }
+        let tooMany = HTTPError(.tooManyRequests, "overloaded", "this server has too many event streams")
+        let client = connections[id.slot].client
+        let hasShareLeft =
+            client == Self.ownClient || clients[client].watches.count { $0 != nil } < HTTPLimits.streamsPerCaller
+        guard streamCount < HTTPLimits.streams, hasShareLeft else { throw tooMany }
+        let watch: WatchHandle
+        do throws(SubmissionError) {
+            watch = try loop.cores[client].watch(scope, after: position, now: now)
+        } catch {
+            if case .invalid(let reason) = error { throw HTTPError(ErrorReport(reason, words: LeaseholdError.words)) }
+            throw tooMany
+        }
+        loop.scheduleTurn(of: client)
+        streamCount += 1
+        callers.beginUse(of: client)
+        while clients[client].watches.count <= Int(watch.slot) { clients[client].watches.append(nil) }
+        clients[client].watches[Int(watch.slot)] = (watch, id)
+        let format = HTTPEventStream(accept: request.value(of: "accept"))
+        connections[id.slot].stream = GatewayConnection.Stream(format: format, watch: watch)
+        metrics.count(.ok)
+        output.removeAll(keepingCapacity: true)
+        format.encodeHead(
+            into: &output, isChunked: request.isVersion11, allowedOrigin: connections[id.slot].allowedOrigin,
+            time: SystemClocks.wall)
+        loop.loop.send(output, to: id)
+    }
+
+    mutating func handle(_ update: WatchUpdate, of watch: WatchHandle, by client: Int, _ now: MonotonicTime) {
+        let slot = Int(watch.slot)
+        guard slot < clients[client].watches.count, let following = clients[client].watches[slot],
+            following.handle == watch
+        else { return }
+        let id = following.connection
+        guard let stream = connections[id.slot].stream else { return }
+        let isChunked = connections[id.slot].isChunked
+        output.removeAll(keepingCapacity: true)
+        switch update {
+        case .begins(let position, let isAnew):
+            if isAnew {
+                let report = EventReport(resyncRequiredAt: position)
+                stream.format.encode([(position.description, report.json)], into: &output, isChunked: isChunked)
+            } else {
+                stream.format.encodeStart(position.description, into: &output, isChunked: isChunked)
+            }
+        case .events(let range):
+            let events = loop.cores[client].watchedEvents[range].map { event in
+                (event.position.description, EventReport(event).json)
+            }
+            stream.format.encode(events, into: &output, isChunked: isChunked)
+        case .refused(let error): return endStream(of: id, with: ErrorReport(error, words: LeaseholdError.words), now)
+        }
+        if loop.loop.queuedBytes(for: id) > Self.maxUnreadBytes {
+            end(id, now)
+            loop.loop.abort(id)
+        } else {
+            loop.loop.send(output, to: id)
+        }
+    }
+
+    /// Sends an error as the last event, and closes the connection.
+    mutating func endStream(of id: ConnectionID, with error: ErrorReport, _ now: MonotonicTime) {
+        guard let stream = connections[id.slot].stream else { return }
+        output.removeAll(keepingCapacity: true)
+        stream.format.encodeEnd(error.json, into: &output, isChunked: connections[id.slot].isChunked)
+        loop.loop.send(output, to: id)
+        end(id, now)
+        loop.loop.close(id)
+    }
+
+    mutating func sendHeartbeat(to id: ConnectionID) {
+        guard let stream = connections[id.slot].stream else { return }
+        output.removeAll(keepingCapacity: true)
+        stream.format.encodeHeartbeat(into: &output, isChunked: connections[id.slot].isChunked)
+        if !output.isEmpty { loop.loop.send(output, to: id) }
+    }
+}

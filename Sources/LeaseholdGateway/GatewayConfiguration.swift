@@ -1,0 +1,84 @@
+package import LeaseholdBase
+internal import LeaseholdHTTP
+package import LeaseholdSystem
+
+/// The configuration of a ``Gateway``.
+package struct GatewayConfiguration: Sendable {
+    /// The node in the same process. The thread of the gateway calls its functions.
+    package struct Node: Sendable {
+        let isReady: @Sendable () -> Bool
+        let metrics: @Sendable () -> MetricsPage?
+
+        /// Describes a node: whether it serves clients, and its current metrics.
+        package init(isReady: @escaping @Sendable () -> Bool, metrics: @escaping @Sendable () -> MetricsPage?) {
+            self.isReady = isReady
+            self.metrics = metrics
+        }
+    }
+
+    /// Where HTTP clients connect.
+    package var endpoint: Endpoint
+    /// Client endpoints of the cluster.
+    package var cluster: [Endpoint]
+    /// Nil for a gateway in a process of its own.
+    package var node: Node?
+    /// The folder with the certificate that HTTP clients see. Nil: they connect without TLS.
+    package var certificateFolder: String?
+    /// Host names of this server, beside IP addresses and `localhost`.
+    package var hosts: [String] = []
+    /// The version of the program, for metrics.
+    package var version: String
+    /// Another origin whose pages may send requests with a bearer token.
+    package var trustedOrigin: String?
+    /// How long the cluster may take to answer a request.
+    package var requestTimeout = Nanoseconds.seconds(10)
+    /// The limit on connections.
+    package var maxConnections = HTTPLimits.connections
+
+    /// The limit on identities with connections to the nodes. It shrinks with the limit on connections.
+    var maxCallers: Int { max(4, HTTPLimits.callers * maxConnections / HTTPLimits.connections) }
+    /// The limit on connections to nodes. Over time, a caller's client can connect to each of five nodes.
+    var maxNodeConnections: Int { 64 + 5 * maxCallers }
+    /// How many file descriptors the gateway needs at most: also for refused clients, nodes and its own.
+    package var neededDescriptors: Int { maxConnections + maxNodeConnections + 72 }
+
+    /// Creates a configuration with default values.
+    package init(endpoint: Endpoint, cluster: [Endpoint], version: String) {
+        self.endpoint = endpoint
+        self.cluster = cluster
+        self.version = version
+    }
+
+    /// Limits the connections, so that they use at most a quarter of these file descriptors.
+    package mutating func limitConnections(descriptors: Int) {
+        maxConnections = min(maxConnections, max(descriptors / 4, 16))
+    }
+}
+
+/// Why a gateway could not start.
+package enum GatewayError: Error, Sendable, CustomStringConvertible {
+    /// The port could not be opened.
+    case listen(ListenError)
+    /// The certificate cannot be used.
+    case tls(TLSError)
+    /// A system call failed.
+    case system(SystemError)
+
+    /// An error message for the operator.
+    package var description: String {
+        switch self {
+        case .listen(let error): "\(error)"
+        case .tls(let error): "\(error)"
+        case .system(let error): "\(error)"
+        }
+    }
+
+    /// The stable error code for scripts.
+    package var code: String {
+        switch self {
+        case .listen(.addressInUse): "address_in_use"
+        case .listen, .system: "io_error"
+        case .tls(let error): error.code
+        }
+    }
+}

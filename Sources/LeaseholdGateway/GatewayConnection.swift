@@ -1,0 +1,53 @@
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdHTTP
+internal import LeaseholdWire
+
+/// A connection of an HTTP client. It handles one request at a time. Further requests wait in the kernel or in the
+/// input buffer of the connection.
+struct GatewayConnection {
+    /// A response without an end.
+    struct Stream {
+        let format: HTTPEventStream
+        let watch: WatchHandle
+    }
+
+    /// How the cluster knows a caller, and what a client needs to act for it.
+    typealias Caller = (identity: CallerIdentity, credential: ClientCredential)
+    /// A valid request: as it has arrived, and what it asks for.
+    typealias Request = (http: HTTPRequest, operation: APIOperation, api: APIRequest)
+
+    /// Nil if the slot is free.
+    var id: ConnectionID?
+    /// The address of the client, as a label.
+    var address = ""
+    /// Whether a request has had a valid identity.
+    var isIdentified = false
+    var parser = HTTPRequestParser()
+    /// The request whose caller is being checked.
+    var check: (handle: RequestHandle, caller: Caller, request: Request)?
+    /// The client that performs the call or the stream.
+    var client = Gateway.ownClient
+    /// The request that the cluster has not answered yet.
+    var call: APICall?
+    var stream: Stream?
+
+    // The request that is being answered.
+    var hasBody = true
+    var isChunked = true
+    var keepsConnection = true
+    var allowedOrigin: String?
+
+    // Times.
+    /// When the first byte of the next request was read, or later. Nil between requests.
+    var requestBeganAt: MonotonicTime?
+    /// When the last response was complete.
+    var idleSince = MonotonicTime.zero
+    /// When the client last read some output, or had none to read.
+    var lastReadAt = MonotonicTime.zero
+    /// The output that was queued at the last check.
+    var unreadBytes = 0
+
+    /// Whether the next request can be parsed.
+    var canBegin: Bool { id != nil && check == nil && call == nil && stream == nil }
+}

@@ -1,0 +1,170 @@
+internal import LeaseholdBase
+
+/// A parameter of a route: a key of the JSON body, or of the query.
+package struct APIParameter: Sendable {
+    /// What values a parameter takes.
+    package enum Kind: Hashable, Sendable {
+        case text
+        /// A duration such as `15s`. The text names other values that are possible.
+        case duration(or: String? = nil)
+        /// A claim ID or token. It is a string, because many JSON libraries lose digits of 64-bit numbers.
+        case identifier
+        case number(ClosedRange<Int>, or: String? = nil)
+        case boolean
+        /// Objects with a `name` and a `claim`.
+        case claims
+    }
+
+    /// The key.
+    package let name: String
+    /// The values.
+    package let kind: Kind
+    /// One line of help.
+    package let help: String
+    /// Whether a request without it is refused.
+    package let isRequired: Bool
+
+    init(_ name: String, _ kind: Kind = .text, _ help: String, isRequired: Bool = false) {
+        self.name = name
+        self.kind = kind
+        self.help = help
+        self.isRequired = isRequired
+    }
+
+    /// The JSON schema of the values.
+    var schema: JSON {
+        func type(_ name: String, _ more: [JSON.Member] = []) -> JSON { .object([("type", .string(name))] + more) }
+        func either(_ value: JSON, or text: String?) -> JSON {
+            guard let text else { return value }
+            return .object([("anyOf", .array([value, .object([("const", .string(text))])]))])
+        }
+        return switch kind {
+        case .text: type("string")
+        case .duration(let text): either(type("string", [("pattern", .string("^[0-9]+(ms|s|m|h)$"))]), or: text)
+        case .identifier: type("string", [("pattern", .string("^[0-9]+$"))])
+        case .number(let range, let text):
+            either(
+                type("integer", [("minimum", .number(range.lowerBound)), ("maximum", .number(range.upperBound))]),
+                or: text)
+        case .boolean: type("boolean")
+        case .claims:
+            type(
+                "array",
+                [
+                    (
+                        "items",
+                        .object([
+                            ("type", .string("object")), ("required", .array([.string("name"), .string("claim")])),
+                            (
+                                "properties",
+                                .object([("name", type("string")), ("claim", type("string"))])
+                            ),
+                        ])
+                    )
+                ])
+        }
+    }
+}
+
+/// The parameters of one request.
+struct APIArguments {
+    private let values: [JSON.Member]
+
+    /// Reads the query or the body. Refuses unknown keys, because a misspelled one would silently have no effect.
+    init(_ request: HTTPRequest, _ route: APIRoute) throws(HTTPError) {
+        guard let query = parseQuery(request.query) else { throw .usage("the query cannot be decoded") }
+        // The query of a request ends up in logs and in the history of browsers.
+        for pair in query where pair.name == "token" || pair.name == "access_token" {
+            throw .usage(
+                "the URL contains a secret, which may already be in a log: revoke it, and send the next one in the field "
+                    + "Authorization")
+        }
+        let isBody = !route.method.isSafe
+        if isBody {
+            guard query.isEmpty else { throw .usage("\(route.path) takes its parameters in the body, as JSON") }
+            values = try Self.members(of: request.body, for: route)
+        } else {
+            guard request.body.isEmpty else { throw .usage("\(route.path) takes its parameters in the query") }
+            values = query.map { ($0.name, .string($0.value)) }
+        }
+        var names: [String] = []
+        for (name, _) in values {
+            guard route.parameters.contains(where: { $0.name == name }) else {
+                let known = route.parameters.map(\.name).joined(separator: ", ")
+                throw .usage("unknown parameter '\(name)'; \(route.path) takes \(known.isEmpty ? "none" : known)")
+            }
+            guard !names.contains(name) else { throw .usage("'\(name)' is given twice") }
+            names.append(name)
+        }
+        for parameter in route.parameters where parameter.isRequired && !names.contains(parameter.name) {
+            throw .usage("'\(parameter.name)' is missing: \(parameter.help)")
+        }
+    }
+
+    private static func members(of body: [UInt8], for route: APIRoute) throws(HTTPError) -> [JSON.Member] {
+        let value: JSON
+        do throws(JSON.SyntaxError) { value = try JSON(parsing: body[...]) } catch {
+            let example = route.parameters.first?.name ?? "name"
+            throw .usage("the body must be a JSON object such as {\"\(example)\": \"…\"}: \(error)")
+        }
+        guard case .object(let members) = value else { throw .usage("the body must be a JSON object") }
+        return members
+    }
+
+    /// The value of a parameter. Nil if it is missing or null.
+    func value(_ name: String) -> JSON? {
+        guard let value = values.first(where: { $0.key == name })?.value else { return nil }
+        if case .null = value { return nil }
+        return value
+    }
+
+    func text(_ name: String) throws(HTTPError) -> String? {
+        guard let value = value(name) else { return nil }
+        guard case .string(let text) = value else { throw .usage("'\(name)' takes a string, not \(value.text)") }
+        return text
+    }
+
+    func duration(_ name: String) throws(HTTPError) -> Nanoseconds? {
+        guard let value = value(name) else { return nil }
+        guard case .string(let text) = value, let duration = parseDuration(text) else {
+            throw .usage("'\(name)' takes a duration such as \"500ms\", \"15s\", \"2m\" or \"1h\", not \(value.text)")
+        }
+        return duration
+    }
+
+    func identifier(_ name: String) throws(HTTPError) -> UInt64? {
+        guard let value = value(name) else { return nil }
+        return try Self.identifier(value, name)
+    }
+
+    static func identifier(_ value: JSON, _ name: String) throws(HTTPError) -> UInt64 {
+        guard case .string(let text) = value, let first = text.utf8.first, (0x30...0x39).contains(first),
+            let number = UInt64(text), number > 0
+        else { throw .usage("'\(name)' takes a string with the number from an earlier response, not \(value.text)") }
+        return number
+    }
+
+    func number(_ name: String, in range: ClosedRange<Int>) throws(HTTPError) -> Int? {
+        guard let value = value(name) else { return nil }
+        let number: Int? =
+            switch value {
+            case .integer(let number): Int(exactly: number)
+            // In a query, everything is text.
+            case .string(let text): Int(text)
+            default: nil
+            }
+        guard let number, range.contains(number) else {
+            throw .usage(
+                "'\(name)' takes a whole number from \(range.lowerBound) to \(range.upperBound), not \(value.text)")
+        }
+        return number
+    }
+
+    func boolean(_ name: String) throws(HTTPError) -> Bool {
+        switch value(name) {
+        case nil, .string("false"), .bool(false): false
+        case .string(""), .string("true"), .bool(true): true
+        case .some(let value): throw .usage("'\(name)' takes true or false, not \(value.text)")
+        }
+    }
+}

@@ -1,0 +1,168 @@
+package import LeaseStateMachine
+package import LeaseholdBase
+internal import LeaseholdReports
+package import LeaseholdWire
+
+/// What a valid request asks for.
+package enum APIRequest: Hashable, Sendable {
+    case acquire(Acquire)
+    /// The response is a list if the request was one.
+    case renew([Renewal], isList: Bool)
+    case release(ClaimReference)
+    case transfer(ClaimReference, to: ClaimID)
+    case cancel(Cancel)
+    case update(Update)
+    case check(FencingToken, name: String)
+    case lease(name: String, after: ClaimID, stale: Bool, details: Bool)
+    case leases(prefix: String, after: String, limit: Int, stale: Bool)
+    case service(name: String, after: ClaimID, stale: Bool)
+    case history(name: String)
+    case forceEnd(ForcedEnd)
+    case watch(WatchScope, after: EventPosition?)
+    case status, openAPI, live, ready, metrics, page
+
+    /// Reads a request.
+    /// - Parameter caller: The address of the caller, as the default label.
+    package init(_ request: HTTPRequest, _ route: APIRoute, caller: String) throws(HTTPError) {
+        // A client relies on this field to make a retry safe.
+        if request.value(of: "idempotency-key") != nil {
+            throw HTTPError(.notImplemented, "not_supported", "this version does not support Idempotency-Key")
+        }
+        let arguments = try APIArguments(request, route)
+        let name = route.hasName ? try route.name(in: request) : try arguments.text("name") ?? ""
+        let claim = ClaimID(try arguments.identifier("claim") ?? 0)
+        let reference = ClaimReference(id: claim, name: name)
+        if !route.method.isSafe, name.isEmpty, arguments.value("claims") == nil {
+            throw HTTPError(.badRequest, "name_invalid", "the name of the lease is empty")
+        }
+        switch route.operation {
+        case .acquire: self = .acquire(try Self.acquire(name, arguments, caller: caller))
+        case .renew: self = try Self.renew(reference, arguments)
+        case .release: self = .release(reference)
+        case .transfer: self = .transfer(reference, to: ClaimID(try arguments.identifier("to") ?? 0))
+        case .cancel:
+            guard let target = parseRequestID(try arguments.text("request") ?? "") else {
+                throw .usage("'request' takes the request ID from the error of an acquire, such as 00000000000000ff-1")
+            }
+            self = .cancel(Cancel(target: target, name: name))
+        case .update:
+            guard let value = try Self.value(arguments) else { throw .usage("'value' is missing: the new value") }
+            self = .update(Update(claim: reference, value: value))
+        case .check: self = .check(FencingToken(try arguments.identifier("token") ?? 0), name: name)
+        case .lease:
+            let (stale, details) = (try arguments.boolean("stale"), try arguments.boolean("details"))
+            guard !stale || !details else {
+                throw .usage("only the leader knows the queue: leave out 'details' or 'stale'")
+            }
+            self = .lease(name: name, after: try Self.start(arguments), stale: stale, details: details)
+        case .service:
+            self = .service(name: name, after: try Self.start(arguments), stale: try arguments.boolean("stale"))
+        case .leases:
+            self = .leases(
+                prefix: try arguments.text("prefix") ?? "", after: try arguments.text("after") ?? "",
+                limit: try arguments.number("limit", in: 1...WireLimits.pageLeases) ?? WireLimits.pageLeases,
+                stale: try arguments.boolean("stale"))
+        case .history: self = .history(name: name)
+        case .watch: self = try Self.watch(request, arguments)
+        case .breakLease:
+            let grace = try arguments.duration("grace") ?? .zero
+            guard grace <= Limits.ttl.upperBound else {
+                throw .usage("'grace' can be at most \(formatDuration(Limits.ttl.upperBound))")
+            }
+            self = .forceEnd(try Self.end(reference, .broken(grace: grace), arguments, caller: caller))
+        case .revoke:
+            let mode: ForcedEndMode = try arguments.boolean("now") ? .revokedNow : .revoked
+            self = .forceEnd(try Self.end(reference, mode, arguments, caller: caller))
+        case .status: self = .status
+        case .openAPI: self = .openAPI
+        case .live: self = .live
+        case .ready: self = .ready
+        case .metrics: self = .metrics
+        case .page: self = .page
+        }
+    }
+
+    private static func acquire(
+        _ name: String, _ arguments: APIArguments, caller: String
+    ) throws(HTTPError) -> Acquire {
+        var wait = Wait.none
+        if arguments.value("wait").map(\.text) == "\"forever\"" {
+            wait = .forever
+        } else if let time = try arguments.duration("wait"), time > .zero {
+            wait = .upTo(time)
+        }
+        var capacity: UInt32 = 1
+        if arguments.value("capacity").map(\.text) == "\"unlimited\"" {
+            capacity = Limits.unlimited
+        } else if let number = try arguments.number("capacity", in: 1...Int(Limits.unlimited) - 1) {
+            capacity = UInt32(number)
+        }
+        let lockDelay = try arguments.duration("lock_delay") ?? .zero
+        guard lockDelay <= Limits.ttl.upperBound else {
+            throw .usage("'lock_delay' can be at most \(formatDuration(Limits.ttl.upperBound))")
+        }
+        return Acquire(
+            name: name, holder: try arguments.text("holder") ?? caller,
+            ttl: try arguments.duration("ttl") ?? .seconds(15),
+            value: try value(arguments) ?? [], capacity: capacity, wait: wait, lockDelay: lockDelay)
+    }
+
+    private static func value(_ arguments: APIArguments) throws(HTTPError) -> [UInt8]? {
+        guard let text = try arguments.text("value_base64") else {
+            return try arguments.text("value").map { Array($0.utf8) }
+        }
+        guard arguments.value("value") == nil else { throw .usage("give either 'value' or 'value_base64'") }
+        guard let value = bytes(fromBase64: text) else {
+            throw .usage("'value_base64' is not valid Base64 with padding")
+        }
+        return value
+    }
+
+    private static func renew(_ claim: ClaimReference, _ arguments: APIArguments) throws(HTTPError) -> APIRequest {
+        guard let list = arguments.value("claims") else {
+            guard claim.id.rawValue > 0 else { throw .usage("'claim' is missing: the claim ID from acquire") }
+            return .renew([Renewal(claimID: claim.id, name: claim.name)], isList: false)
+        }
+        guard claim.name.isEmpty, claim.id.rawValue == 0, case .array(let elements) = list,
+            (1...Limits.claimsPerRenewal).contains(elements.count)
+        else {
+            throw .usage("'claims' takes 1 to \(Limits.claimsPerRenewal) objects with name and claim, and no other key")
+        }
+        var renewals: [Renewal] = []
+        for element in elements {
+            guard case .object(let members) = element, members.count == 2,
+                case .string(let name)? = members.first(where: { $0.key == "name" })?.value, !name.isEmpty,
+                let id = members.first(where: { $0.key == "claim" })?.value
+            else { throw .usage("each of the 'claims' is an object with name and claim, not \(element.text)") }
+            renewals.append(Renewal(claimID: ClaimID(try APIArguments.identifier(id, "claim")), name: name))
+        }
+        return .renew(renewals, isList: true)
+    }
+
+    private static func start(_ arguments: APIArguments) throws(HTTPError) -> ClaimID {
+        ClaimID(try arguments.identifier("after") ?? 0)
+    }
+
+    private static func watch(_ request: HTTPRequest, _ arguments: APIArguments) throws(HTTPError) -> APIRequest {
+        let (name, prefix) = (try arguments.text("name"), try arguments.text("prefix"))
+        guard name == nil || prefix == nil else { throw .usage("give either 'name' or 'prefix'") }
+        // A browser that reconnects repeats the query, and names the last event in this field.
+        let after = try arguments.text("after")
+        let text = request.value(of: "last-event-id") ?? after
+        let position = text.flatMap { EventPosition($0) }
+        guard text == nil || position != nil else {
+            throw .usage("'after' takes a position such as 1234.0, or a log index")
+        }
+        return .watch(name.map(WatchScope.name) ?? .prefix(prefix ?? ""), after: position)
+    }
+
+    private static func end(
+        _ claim: ClaimReference, _ mode: ForcedEndMode, _ arguments: APIArguments, caller: String
+    ) throws(HTTPError) -> ForcedEnd {
+        let (by, note) = (try arguments.text("by") ?? caller, try arguments.text("note") ?? "")
+        guard (1...Limits.noteBytes).contains(by.utf8.count), note.utf8.count <= Limits.noteBytes else {
+            throw .usage("'by' needs 1 to \(Limits.noteBytes) bytes, and 'note' can have at most as many")
+        }
+        return ForcedEnd(claim: claim, mode: mode, by: by, note: note)
+    }
+}

@@ -1,0 +1,141 @@
+package import LeaseholdBase
+
+extension APIRoute {
+    /// The description of all routes as OpenAPI 3.1.
+    package static let description = JSON.object([
+        ("openapi", .string("3.1.0")),
+        (
+            "info",
+            .object([
+                ("title", .string("Leasehold")), ("version", .string("1")),
+                ("description", .string("Leases with fencing tokens. Claim IDs and tokens are strings.")),
+            ])
+        ),
+        ("paths", .object(paths)),
+        // A cluster without TLS needs no identity.
+        ("security", .array(securitySchemes.map { .object([($0.key, .array([]))]) } + [.object([])])),
+        (
+            "components",
+            .object([("schemas", .object([("Error", errorSchema)])), ("securitySchemes", .object(securitySchemes))])
+        ),
+    ])
+
+    private static let securitySchemes: [JSON.Member] = [
+        ("bearerToken", .object([("type", .string("http")), ("scheme", .string("bearer"))])),
+        ("certificate", .object([("type", .string("mutualTLS"))])),
+    ]
+
+    private static var paths: [JSON.Member] {
+        var paths: [JSON.Member] = []
+        for route in all where !paths.contains(where: { $0.key == route.template }) {
+            let operations = all.filter { $0.template == route.template }
+            paths.append((route.template, .object(operations.map { ($0.method.rawValue.lowercased(), $0.openAPI) })))
+        }
+        return paths
+    }
+
+    private var template: String { hasName ? path + "{name}" : path }
+
+    private var openAPI: JSON {
+        var members: [JSON.Member] = [
+            ("operationId", .string(operation.rawValue)), ("summary", .string(summary)),
+        ]
+        if method.isSafe {
+            let name = APIParameter("name", .text, "the lease; slashes may be escaped", isRequired: true)
+            let query = parameters.map { $0.openAPI(in: "query") }
+            members.append(("parameters", .array((hasName ? [name.openAPI(in: "path")] : []) + query)))
+        } else {
+            members.append(("requestBody", requestBody))
+        }
+        let error = JSON.object([
+            ("description", .string("Nothing was done, unless the code is outcome_unknown")),
+            ("content", Self.content("application/json", .object([("$ref", .string("#/components/schemas/Error"))]))),
+        ])
+        members.append(("responses", .object([("200", success), ("default", error)])))
+        return .object(members)
+    }
+
+    private var requestBody: JSON {
+        let required = parameters.filter(\.isRequired).map { JSON.string($0.name) }
+        let schema = JSON.object([
+            ("type", .string("object")), ("required", .array(required)),
+            ("properties", .object(parameters.map { ($0.name, $0.schema) })), ("additionalProperties", .bool(false)),
+        ])
+        return .object([("required", .bool(true)), ("content", Self.content("application/json", schema))])
+    }
+
+    private var success: JSON {
+        guard !result.isEmpty else { return .object([("description", .string("Done"))]) }
+        var schema = Self.objectSchema(result)
+        if operation == .renew {
+            // Many claims have a list of results, each with the keys of a lease or of an error.
+            let list = Self.objectSchema("claims")
+            schema = .object([("anyOf", .array([schema, list]))])
+        }
+        let mediaType = operation == .watch ? "application/x-ndjson" : "application/json"
+        return .object([("description", .string("Done")), ("content", Self.content(mediaType, schema))])
+    }
+
+    private static func content(_ mediaType: String, _ schema: JSON) -> JSON {
+        .object([(mediaType, .object([("schema", schema)]))])
+    }
+
+    private static var errorSchema: JSON { objectSchema("error message") }
+
+    // MARK: Keys of responses
+
+    /// The keys of objects in a response. A key has the same meaning everywhere.
+    package static let nestedKeys: [(key: String, keys: String)] = [
+        ("holders", "claim token holder value remaining_ms"), ("members", "claim token holder value remaining_ms"),
+        ("leases", leaseKeys), ("last_success", "holder token claim granted_at_ms ended_at_ms remaining_ms"),
+        (
+            "tenures",
+            "token claim holder principal granted_at_ms ended_at_ms duration_ms reason by note successor succeeded"
+        ),
+        (
+            "nodes",
+            "id role term leader last commit applied pid client_address peer_address digest clock level level_known "
+                + "staleness_ms heartbeat_ms election_timeout_ms protection certificate_days plaintext_connections disk"
+        ),
+    ]
+    private static let leaseKeys = "name capacity holders waiter_count index"
+    private static let numbers = [
+        "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
+        "plaintext_connections", "capacity", "waiter_count", "index",
+    ]
+    private static let booleans = ["quorum", "released", "cancelled", "current", "ended", "succeeded"]
+    private static let alwaysPresent = ["name", "claim", "error", "message", "position", "event", "index", "capacity"]
+
+    private static func objectSchema(_ keys: String) -> JSON {
+        let names = keys.split(separator: " ").map(String.init)
+        return .object([
+            ("type", .string("object")), ("required", .array(names.map(JSON.string))),
+            ("properties", .object(names.map { ($0, schema(of: $0)) })),
+        ])
+    }
+
+    private static func schema(of key: String) -> JSON {
+        if key == "claims" { return .object([("type", .string("array")), ("items", .object([]))]) }
+        if let nested = nestedKeys.first(where: { $0.key == key }) {
+            let object = objectSchema(nested.keys)
+            // The only object that is not in a list.
+            if key == "last_success" {
+                return .object([("anyOf", .array([object, .object([("type", .string("null"))])]))])
+            }
+            return .object([("type", .string("array")), ("items", object)])
+        }
+        let type =
+            key.hasSuffix("_ms") || numbers.contains(key) ? "integer" : booleans.contains(key) ? "boolean" : "string"
+        if alwaysPresent.contains(key) || booleans.contains(key) { return .object([("type", .string(type))]) }
+        return .object([("type", .array([.string(type), .string("null")]))])
+    }
+}
+
+extension APIParameter {
+    fileprivate func openAPI(in place: String) -> JSON {
+        .object([
+            ("name", .string(name)), ("in", .string(place)), ("required", .bool(isRequired)),
+            ("description", .string(help)), ("schema", schema),
+        ])
+    }
+}

@@ -1,0 +1,170 @@
+/// What a route does.
+package enum APIOperation: String, Hashable, Sendable, CaseIterable {
+    case acquire, renew, release, transfer, cancel, update, check
+    case lease, leases, history, service, watch, status
+    case breakLease, revoke
+    case openAPI, live, ready, metrics, page
+
+    /// Whether the response contains nothing about the cluster. Such requests need no identity, and any host name will do:
+    /// a supervisor may know the node by another one.
+    package var isPublic: Bool { self == .live || self == .ready || self == .openAPI || self == .page }
+    /// Whether the request concerns leases. Every identified caller may make the others.
+    package var needsRights: Bool { !isPublic && self != .status && self != .metrics }
+}
+
+/// A resource and a method that it supports. The table serves the requests, and describes itself as OpenAPI.
+package struct APIRoute: Sendable {
+    /// The method. `HEAD` is possible wherever `GET` is.
+    package let method: HTTPMethod
+    /// The path. If a lease name follows, it ends with a slash. The root has no name.
+    package let path: String
+    /// What the route does.
+    package let operation: APIOperation
+    /// One sentence.
+    package let summary: String
+    /// The keys of the query or of the body.
+    package let parameters: [APIParameter]
+    /// The keys of the response, separated by spaces. Empty if it is not JSON.
+    package let result: String
+
+    /// Whether a lease name follows the path.
+    package var hasName: Bool { path.hasSuffix("/") && path != "/" }
+
+    private init(
+        _ method: HTTPMethod, _ path: String, _ operation: APIOperation, _ summary: String,
+        _ parameters: [APIParameter] = [], result: String = ""
+    ) {
+        self.method = method
+        self.path = path
+        self.operation = operation
+        self.summary = summary
+        self.parameters = parameters
+        self.result = result
+    }
+
+    private static let prefix = "/leasehold/v1/"
+    private static let name = APIParameter("name", .text, "the lease", isRequired: true)
+    private static let claim = APIParameter("claim", .identifier, "the claim ID from acquire", isRequired: true)
+    private static let stale = APIParameter("stale", .boolean, "read from any node; the data may be old")
+    private static let value: [APIParameter] = [
+        APIParameter("value", .text, "data that others can read, at most 4 KiB"),
+        APIParameter("value_base64", .text, "the same, for data that is not text"),
+    ]
+    private static let heldLease = "name claim token holder ttl_ms valid_ms_from_request"
+    private static let leaseView = "name capacity holders waiter_count index"
+    private static let forcedEnd = [
+        APIParameter("claim", .identifier, "the claim ID; required if several clients hold the lease"),
+        APIParameter("by", .text, "the administrator (default: the address of the caller)"),
+        APIParameter("note", .text, "the reason, shown to the holder and in the history"),
+    ]
+
+    /// All routes.
+    package static let all: [APIRoute] = [
+        APIRoute(
+            .post, prefix + "acquire", .acquire,
+            "Acquire a lease, or wait in the queue for it. If the caller disconnects, the request is cancelled",
+            [
+                name, APIParameter("ttl", .duration(), "how long the lease lives without renewal (default 15s)"),
+                APIParameter("holder", .text, "a label for people (default: the address of the caller)"),
+                APIParameter("wait", .duration(or: "forever"), "how long to wait in the queue (default 0s)"),
+                APIParameter(
+                    "capacity", .number(1...Int(UInt32.max) - 1, or: "unlimited"),
+                    "how many clients can hold it at once (default 1)"),
+                APIParameter("lock_delay", .duration(), "how long an expired lease stays blocked for others"),
+            ] + value, result: heldLease),
+        APIRoute(
+            .post, prefix + "renew", .renew, "Extend a lease by another TTL, or many at once",
+            [
+                APIParameter("name", .text, "the lease"),
+                APIParameter("claim", .identifier, "the claim ID from acquire"),
+                APIParameter("claims", .claims, "instead of name and claim: up to 1000 claims"),
+            ], result: heldLease),
+        APIRoute(
+            .post, prefix + "release", .release, "Release a lease", [name, claim], result: "name claim released reason"),
+        APIRoute(
+            .post, prefix + "transfer", .transfer, "Transfer a lease to a client that waits for it",
+            [name, claim, APIParameter("to", .identifier, "the claim ID of the new holder", isRequired: true)],
+            result: "name claim token"),
+        APIRoute(
+            .post, prefix + "cancel", .cancel, "Cancel an acquire of the command line whose outcome is unknown",
+            [name, APIParameter("request", .text, "the request ID from the error", isRequired: true)],
+            result: "name cancelled"),
+        APIRoute(
+            .post, prefix + "update", .update, "Change the value of a lease that is held", [name, claim] + value,
+            result: "name claim"),
+        APIRoute(
+            .post, prefix + "check", .check, "Check whether a fencing token belongs to the current holder",
+            [name, APIParameter("token", .identifier, "the fencing token", isRequired: true)],
+            result: "name token current valid_ms_from_request newest index"),
+        APIRoute(
+            .get, prefix + "leases", .leases, "List held leases in the order of their names",
+            [
+                APIParameter("prefix", .text, "the beginning of the names"),
+                APIParameter("after", .text, "continue after this name, from next"),
+                APIParameter("limit", .number(1...1_000), "the most leases to return (default 1000)"), stale,
+            ], result: "leases next"),
+        APIRoute(
+            .get, prefix + "leases/", .lease, "Read who holds a lease",
+            [
+                stale, APIParameter("details", .boolean, "include the queue; not with stale"),
+                APIParameter("after", .identifier, "continue after this claim, from next"),
+            ], result: leaseView + " last_success next"),
+        APIRoute(
+            .get, prefix + "services/", .service, "Read the members of a service, the longest registered first",
+            [stale, APIParameter("after", .identifier, "continue after this claim, from next")], result: "members next"),
+        APIRoute(.get, prefix + "history/", .history, "Read past holders of a lease, newest first", result: "tenures"),
+        APIRoute(
+            .get, prefix + "watch", .watch,
+            "Follow events of leases, as text/event-stream or as JSON lines, as the field Accept asks",
+            [
+                APIParameter("prefix", .text, "the beginning of the names"),
+                APIParameter("name", .text, "instead of prefix: one lease"),
+                APIParameter("after", .text, "continue after this position (default: now)"),
+            ], result: "position event name claim token holder value by note successor succeeded time_ms"),
+        APIRoute(
+            .get, prefix + "status", .status, "Read the status of all nodes",
+            result: "cluster quorum leader nodes quarantine_ms"),
+        APIRoute(
+            .post, prefix + "break", .breakLease, "End another client's lease after a grace period",
+            [name, APIParameter("grace", .duration(), "the shortest time that the holder gets to stop")] + forcedEnd,
+            result: "name claim ended remaining_ms"),
+        APIRoute(
+            .post, prefix + "revoke", .revoke, "End another client's lease: it is no longer renewed",
+            [name, APIParameter("now", .boolean, "free the lease at once, although its holder may still work")]
+                + forcedEnd, result: "name claim ended remaining_ms"),
+        APIRoute(.get, prefix + "openapi.json", .openAPI, "Read this description"),
+        APIRoute(.get, "/", .page, "Show the cluster to a person, in a browser"),
+        APIRoute(.get, "/livez", .live, "Whether the process runs"),
+        APIRoute(.get, "/readyz", .ready, "Whether the node has read its data and listens"),
+        APIRoute(.get, "/metrics", .metrics, "Metrics of this process in the format of Prometheus"),
+    ]
+
+    /// Finds the route of a request.
+    package static func find(_ request: HTTPRequest) throws(HTTPError) -> APIRoute {
+        let path = request.path
+        let matching = all.filter { route in
+            let own = route.path.utf8
+            return route.hasName ? path.starts(with: own) : path.elementsEqual(own)
+        }
+        guard !matching.isEmpty else {
+            throw HTTPError(
+                .notFound, "not_found", "there is nothing here; GET \(prefix)openapi.json describes all paths")
+        }
+        let method = request.method == .head ? .get : request.method
+        if let route = matching.first(where: { $0.method == method }) { return route }
+        var error = HTTPError(
+            .methodNotAllowed, "method_not_allowed", "\(matching[0].path) does not support this method")
+        error.allowedMethods = matching.flatMap { route -> [HTTPMethod] in
+            route.method == .get ? [.get, .head] : [route.method]
+        }
+        throw error
+    }
+
+    /// Returns the lease name after the path. It may contain slashes, with or without escape sequences.
+    func name(in request: HTTPRequest) throws(HTTPError) -> String {
+        guard let name = percentDecode(request.path.dropFirst(path.utf8.count)) else {
+            throw .usage("the name in the path cannot be decoded")
+        }
+        return name
+    }
+}

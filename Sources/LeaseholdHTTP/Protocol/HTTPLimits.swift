@@ -1,0 +1,31 @@
+package import LeaseholdBase
+
+/// The limits of the HTTP interface, each with the status for exceeding it.
+package enum HTTPLimits {
+    /// The request line and the header (``HTTPStatus/uriTooLong``, ``HTTPStatus/headerTooLarge``).
+    package static let headerBytes = 16 << 10
+    /// The fields of a header (``HTTPStatus/headerTooLarge``).
+    package static let fields = 100
+    /// The body, without the framing of its chunks (``HTTPStatus/contentTooLarge``).
+    package static let bodyBytes = 64 << 10
+    /// The line before a chunk (``HTTPStatus/badRequest``).
+    static let chunkLineBytes = 256
+    /// Connections (``HTTPStatus/unavailable``).
+    package static let connections = 10_000
+    /// Identities with connections to the nodes. Another one replaces the one that is idle longest
+    /// (``HTTPStatus/tooManyRequests`` if none is).
+    package static let callers = 1_000
+    /// How long an identity without requests keeps these connections.
+    package static let callerIdleTime = Nanoseconds.seconds(60)
+    /// Event streams of all callers (``HTTPStatus/tooManyRequests``).
+    package static let streams = 1_000
+    /// Event streams of one bearer token or certificate (``HTTPStatus/tooManyRequests``).
+    package static let streamsPerCaller = 250
+    /// The time from the first byte of a request to its last (``HTTPStatus/requestTimeout``).
+    package static let requestTime = Nanoseconds.seconds(30)
+    /// How long a connection may stay idle between requests. Then it is closed. Clients that renew a lease every minute
+    /// keep their connection.
+    package static let idleTime = Nanoseconds.seconds(180)
+    /// How long a client may read none of its output. Then the connection is closed.
+    package static let unreadTime = Nanoseconds.seconds(60)
+}

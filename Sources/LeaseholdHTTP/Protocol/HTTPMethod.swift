@@ -1,0 +1,13 @@
+/// The methods that a request can have.
+package enum HTTPMethod: String, Hashable, Sendable, CaseIterable {
+    case get = "GET"
+    case head = "HEAD"
+    case post = "POST"
+    case put = "PUT"
+    case delete = "DELETE"
+    case patch = "PATCH"
+    case options = "OPTIONS"
+
+    /// Whether the method never changes anything.
+    package var isSafe: Bool { self == .get || self == .head || self == .options }
+}

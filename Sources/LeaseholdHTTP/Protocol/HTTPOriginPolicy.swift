@@ -1,0 +1,66 @@
+/// Protects a cluster from web pages in the browser of a person who can reach it.
+///
+/// On loopback a browser needs no login, and it adds client certificates by itself. So any page could send requests in the
+/// name of its visitor.
+package struct HTTPOriginPolicy: Sendable {
+    /// Whether clients connect with TLS. Then the browser has checked the name of the server.
+    package let isEncrypted: Bool
+    /// The host names of this server, in lower case. IP addresses and `localhost` are always known.
+    package let knownHosts: [String]
+    /// The one other origin whose pages may send requests with a bearer token, in lower case.
+    package let trustedOrigin: String?
+
+    /// Creates a policy.
+    package init(isEncrypted: Bool, knownHosts: [String], trustedOrigin: String? = nil) {
+        self.trustedOrigin = trustedOrigin.map(lowercaseText)
+        self.isEncrypted = isEncrypted
+        self.knownHosts = knownHosts.map(lowercaseText)
+    }
+
+    /// The other origin that may read the response to a request (CORS), if any.
+    ///
+    /// A request needs a bearer token, because a browser never adds one by itself. Its preflight cannot have one.
+    package func allowedOrigin(of request: HTTPRequest) -> String? {
+        guard let trustedOrigin, request.value(of: "origin") == trustedOrigin else { return nil }
+        return request.method == .options || Self.hasBearerToken(request) ? trustedOrigin : nil
+    }
+
+    private static func hasBearerToken(_ request: HTTPRequest) -> Bool { (try? request.bearerToken()) != nil }
+
+    /// Returns why a request is refused; nil if it is not.
+    package func refusal(of request: HTTPRequest) -> HTTPError? {
+        let host = request.value(of: "host").map(lowercaseText)
+        if !isEncrypted, let host, !isKnown(host), !Self.hasBearerToken(request) {
+            // A page can point a name of its own at this server, and would then count as the same origin.
+            return HTTPError(
+                .misdirectedRequest, "host_unknown",
+                "this server does not know the host name in the request; use its IP address, or start it with --http-host"
+            )
+        }
+        guard !request.method.isSafe, allowedOrigin(of: request) == nil else { return nil }
+        if let site = request.value(of: "sec-fetch-site") {
+            return site == "same-origin" || site == "none" ? nil : Self.crossOrigin
+        }
+        guard let origin = request.value(of: "origin").map(lowercaseText) else { return nil }
+        return host != nil && (origin == "http://\(host ?? "")" || origin == "https://\(host ?? "")")
+            ? nil : Self.crossOrigin
+    }
+
+    private static var crossOrigin: HTTPError {
+        HTTPError(.forbidden, "cross_origin", "a page of another site cannot change leases")
+    }
+
+    private func isKnown(_ host: String) -> Bool {
+        if host.hasPrefix("[") { return true }
+        let name = String(host.prefix { $0 != ":" })
+        return name == "localhost" || knownHosts.contains(name) || Self.isIPv4(name)
+    }
+
+    private static func isIPv4(_ name: String) -> Bool {
+        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        return parts.count == 4
+            && parts.allSatisfy { part in
+                part.utf8.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) } && UInt8(part) != nil
+            }
+    }
+}

@@ -1,0 +1,24 @@
+internal import LeaseholdWire
+
+extension HTTPRequest {
+    /// The secret in `Authorization: Bearer` or `X-Consul-Token`. Nil if the request has neither field.
+    /// - Throws: 401 for a value that cannot be a bearer token, 400 for two different ones.
+    package func bearerToken() throws(HTTPError) -> [UInt8]? {
+        var secret = value(of: "x-consul-token").map { Array($0.utf8) }
+        if let field = value(of: "authorization")?.utf8 {
+            let scheme = "bearer ".utf8
+            guard field.lazy.map(lowercase).starts(with: scheme) else { throw Self.notABearerToken }
+            let token = Array(field.dropFirst(scheme.count).drop { $0 == UInt8(ascii: " ") })
+            guard secret == nil || secret == token else { throw .usage("the request has two different bearer tokens") }
+            secret = token
+        }
+        guard let secret else { return nil }
+        guard (1...WireLimits.credentialBytes).contains(secret.count), secret.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
+        else { throw Self.notABearerToken }
+        return secret
+    }
+
+    private static var notABearerToken: HTTPError {
+        .unauthenticated("the credentials are not a bearer token: send 'Authorization: Bearer SECRET' once")
+    }
+}

@@ -1,0 +1,328 @@
+internal import LeaseholdBase
+
+/// Parses the requests of one connection while their bytes arrive.
+///
+/// The parser accepts only one way to write a request. If a proxy in front of it understood a request differently, an
+/// attacker could hide a second request in the body of the first (request smuggling). Therefore lines must end with CR
+/// LF, a body has one length, and field names contain no spaces.
+///
+/// ```swift
+/// var parser = HTTPRequestParser()
+/// let (consumed, progress) = parser.parse(input)  // remove the consumed bytes, and pass the rest again with new ones
+/// ```
+/// - Complexity: Each byte is read once, even if the bytes arrive one by one.
+package struct HTTPRequestParser: Sendable {
+    /// What to do after a call.
+    package enum Progress: Sendable {
+        /// Wait for more bytes.
+        case needsInput
+        /// The client waits before it sends the body: send ``HTTPResponse/continuation``, then continue.
+        case expectsContinue
+        /// Answer the request. The next call parses the next one.
+        case request(HTTPRequest)
+        /// Answer with this error, and close the connection: the beginning of the next request is unknown.
+        case failed(HTTPError)
+    }
+
+    private enum Phase: Sendable {
+        case requestLine
+        case fields
+        case body(remaining: Int)
+        case chunkLine
+        case chunk(remaining: Int)
+        case chunkEnd
+        case trailer
+    }
+
+    private var phase = Phase.requestLine
+    private var request = HTTPRequest()
+    /// How many bytes of the current line were read, from the first byte that is not consumed.
+    private var scanned = 0
+    private var trailerBytes = 0
+    private var hasSkippedLine = false
+
+    /// Whether no byte of the next request was consumed. An empty line before it is not part of it.
+    package var isBetweenRequests: Bool { if case .requestLine = phase { true } else { false } }
+
+    /// Creates a parser for a new connection.
+    package init() {}
+
+    /// Continues with the bytes that were not consumed, and all that have arrived since.
+    package mutating func parse(_ input: RawSpan) -> (consumed: Int, progress: Progress) {
+        var offset = 0
+        do throws(HTTPError) {
+            let progress = try advance(through: input, from: &offset)
+            scanned = max(scanned - offset, 0)
+            return (offset, progress)
+        } catch { return (offset, .failed(error)) }
+    }
+
+    private mutating func advance(through input: RawSpan, from offset: inout Int) throws(HTTPError) -> Progress {
+        while true {
+            switch phase {
+            case .requestLine:
+                guard let line = try takeLine(input, &offset, HTTPLimits.headerBytes, .lineTooLong) else {
+                    return .needsInput
+                }
+                // Some clients send an empty line after a body.
+                if line.isEmpty, !hasSkippedLine {
+                    hasSkippedLine = true
+                    continue
+                }
+                try parseRequestLine(input, line)
+                phase = .fields
+            case .fields:
+                let rest = HTTPLimits.headerBytes - request.bytes.count
+                guard let line = try takeLine(input, &offset, rest, .headerTooLong) else { return .needsInput }
+                guard line.isEmpty else {
+                    try parseField(input, line)
+                    continue
+                }
+                let isWaiting = try beginBody()
+                if isWaiting, offset == input.byteCount { return .expectsContinue }
+            case .body(let remaining):
+                guard takeBody(input, &offset, remaining) else {
+                    phase = .body(remaining: remaining - (input.byteCount - offset))
+                    offset = input.byteCount
+                    return .needsInput
+                }
+                return .request(takeRequest())
+            case .chunkLine:
+                guard let line = try takeLine(input, &offset, HTTPLimits.chunkLineBytes, .chunkInvalid) else {
+                    return .needsInput
+                }
+                let size = try chunkSize(input, line)
+                guard size <= HTTPLimits.bodyBytes - request.body.count else { throw .bodyTooLong }
+                phase = size == 0 ? .trailer : .chunk(remaining: size)
+            case .chunk(let remaining):
+                guard takeBody(input, &offset, remaining) else {
+                    phase = .chunk(remaining: remaining - (input.byteCount - offset))
+                    offset = input.byteCount
+                    return .needsInput
+                }
+                phase = .chunkEnd
+            case .chunkEnd:
+                guard let line = try takeLine(input, &offset, 2, .chunkInvalid) else { return .needsInput }
+                guard line.isEmpty else { throw .chunkInvalid }
+                phase = .chunkLine
+            case .trailer:
+                let rest = HTTPLimits.headerBytes - trailerBytes
+                guard let line = try takeLine(input, &offset, rest, .headerTooLong) else { return .needsInput }
+                if line.isEmpty { return .request(takeRequest()) }
+                // Trailers are checked, and ignored.
+                _ = try fieldRanges(input, line)
+                trailerBytes += line.count + 2
+            }
+        }
+    }
+
+    private mutating func takeRequest() -> HTTPRequest {
+        defer { self = HTTPRequestParser() }
+        return request
+    }
+
+    /// Appends the rest of a body or chunk. If it is not complete, appends what there is, and returns false.
+    private mutating func takeBody(_ input: RawSpan, _ offset: inout Int, _ remaining: Int) -> Bool {
+        let count = min(remaining, input.byteCount - offset)
+        if count > 0 { request.body.append(bytes: input.extracting(offset..<offset + count)) }
+        guard count == remaining else { return false }
+        offset += count
+        return true
+    }
+
+    /// Returns the next line without its end, and moves the offset behind it. Nil if it is not complete.
+    private mutating func takeLine(
+        _ input: RawSpan, _ offset: inout Int, _ limit: Int, _ excess: @autoclosure () -> HTTPError
+    ) throws(HTTPError) -> Range<Int>? {
+        scanned = max(scanned, offset)
+        while scanned < input.byteCount {
+            guard scanned - offset < limit else { throw excess() }
+            let byte = input[scanned]
+            scanned += 1
+            guard byte == UInt8(ascii: "\n") else { continue }
+            guard scanned - offset >= 2, input[scanned - 2] == UInt8(ascii: "\r") else {
+                throw .malformed("a line must end with CR LF")
+            }
+            let line = offset..<scanned - 2
+            offset = scanned
+            return line
+        }
+        return nil
+    }
+}
+
+// MARK: Lines
+
+extension HTTPRequestParser {
+    private mutating func parseRequestLine(_ input: RawSpan, _ line: Range<Int>) throws(HTTPError) {
+        let space = UInt8(ascii: " ")
+        guard let first = line.first(where: { input[$0] == space }),
+            let last = line.last(where: { input[$0] == space }),
+            first < last
+        else { throw .malformed("the request line needs a method, a target and a version") }
+        try parseVersion(input, last + 1..<line.upperBound)
+        guard let method = HTTPMethod(rawValue: text(input, line.lowerBound..<first)) else {
+            throw HTTPError(.notImplemented, "not_supported", "the method is not supported")
+        }
+        request.method = method
+        let target = first + 1..<last
+        // A fragment never leaves a browser. Spaces and control characters would be escaped.
+        guard target.allSatisfy({ (0x21...0x7E).contains(input[$0]) && input[$0] != UInt8(ascii: "#") }) else {
+            throw .malformed("the target contains a character that must be escaped")
+        }
+        request.bytes.append(bytes: input.extracting(target))
+        try parseTarget()
+    }
+
+    private mutating func parseVersion(_ input: RawSpan, _ version: Range<Int>) throws(HTTPError) {
+        switch text(input, version) {
+        case "HTTP/1.1": break
+        case "HTTP/1.0": request.isVersion11 = false
+        case let other where other.hasPrefix("HTTP/") && other.utf8.count == 8:
+            throw HTTPError(.versionNotSupported, "not_supported", "this server speaks HTTP/1.1")
+        default: throw .malformed("the request line does not end with HTTP/1.1")
+        }
+    }
+
+    /// Finds the path and query in the target, which a client that takes this server for a proxy begins with the host.
+    private mutating func parseTarget() throws(HTTPError) {
+        let slash = UInt8(ascii: "/")
+        request.target = 0..<request.bytes.count
+        if request.bytes.first == slash || request.bytes.elementsEqual("*".utf8) { return }
+        let schemes = ["http://", "https://"]
+        guard
+            let scheme = schemes.first(where: {
+                request.bytes.prefix($0.utf8.count).map(lowercase).elementsEqual($0.utf8)
+            })
+        else { throw .malformed("the target must begin with a slash") }
+        let start = scheme.utf8.count
+        let end = request.bytes[start...].firstIndex { $0 == slash || $0 == UInt8(ascii: "?") } ?? request.bytes.count
+        request.targetHost = start..<end
+        if end == request.bytes.count || request.bytes[end] != slash { request.bytes.insert(slash, at: end) }
+        request.target = end..<request.bytes.count
+    }
+
+    private mutating func parseField(_ input: RawSpan, _ line: Range<Int>) throws(HTTPError) {
+        guard request.fields.count < HTTPLimits.fields else { throw .headerTooLong }
+        let (name, value) = try fieldRanges(input, line)
+        let shift = request.bytes.count - line.lowerBound
+        request.bytes.append(bytes: input.extracting(line))
+        request.fields.append(
+            HTTPRequest.Field(
+                name: name.lowerBound + shift..<name.upperBound + shift,
+                value: value.lowerBound + shift..<value.upperBound + shift))
+    }
+
+    /// Finds the name and the value of a field.
+    private func fieldRanges(
+        _ input: RawSpan, _ line: Range<Int>
+    ) throws(HTTPError) -> (name: Range<Int>, value: Range<Int>) {
+        guard let colon = line.first(where: { !isTokenCharacter(input[$0]) }), colon > line.lowerBound,
+            input[colon] == UInt8(ascii: ":")
+        else { throw .malformed("a line of the header must begin with a name and a colon, without spaces") }
+        var value = colon + 1..<line.upperBound
+        while let first = value.first, isBlank(input[first]) { value = value.dropFirst() }
+        while let last = value.last, isBlank(input[last]) { value = value.dropLast() }
+        guard value.allSatisfy({ isBlank(input[$0]) || (input[$0] >= 0x20 && input[$0] != 0x7F) }) else {
+            throw .malformed("the header contains a control character")
+        }
+        return (line.lowerBound..<colon, value)
+    }
+
+    private func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }
+
+    /// Whether a byte can be part of a method or of the name of a field (RFC 9110, section 5.6.2).
+    private func isTokenCharacter(_ byte: UInt8) -> Bool {
+        switch lowercase(byte) {
+        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"): true
+        default: "!#$%&'*+-.^_`|~".utf8.contains(byte)
+        }
+    }
+
+    /// Reads the size of a chunk. Extensions are ignored.
+    private func chunkSize(_ input: RawSpan, _ line: Range<Int>) throws(HTTPError) -> Int {
+        var size = 0
+        var position = line.lowerBound
+        while position < line.upperBound, let digit = hexadecimalDigit(input[position]) {
+            guard position - line.lowerBound < 8 else { throw .bodyTooLong }
+            size = size << 4 | Int(digit)
+            position += 1
+        }
+        let rest = position..<line.upperBound
+        guard position > line.lowerBound, rest.isEmpty || input[position] == UInt8(ascii: ";"),
+            rest.allSatisfy({ isBlank(input[$0]) || (input[$0] >= 0x20 && input[$0] != 0x7F) })
+        else { throw .chunkInvalid }
+        return size
+    }
+
+    private func text(_ input: RawSpan, _ range: Range<Int>) -> String {
+        // Longer texts are neither methods nor versions.
+        var bytes: [UInt8] = []
+        bytes.append(bytes: input.extracting(range.prefix(16)))
+        return String(decoding: bytes, as: UTF8.self)
+    }
+}
+
+// MARK: The end of the header
+
+extension HTTPRequestParser {
+    /// Decides how the body is delimited. Returns whether the client waits for permission to send it.
+    private mutating func beginBody() throws(HTTPError) -> Bool {
+        try checkHost()
+        let connection = request.value(of: "connection").map { lowercaseText($0) } ?? ""
+        // The response to an old client ends with the connection.
+        request.keepsConnection = request.isVersion11 && !connection.contains("close")
+        let (lengths, codings) = (request.count(of: "content-length"), request.count(of: "transfer-encoding"))
+        guard lengths + codings <= 1 else { throw .malformed("the body has several lengths") }
+        phase = .body(remaining: 0)
+        if let coding = request.value(of: "transfer-encoding") {
+            guard request.isVersion11 else { throw .malformed("HTTP/1.0 has no Transfer-Encoding") }
+            guard lowercaseText(coding) == "chunked" else {
+                throw HTTPError(.notImplemented, "not_supported", "the only Transfer-Encoding is chunked")
+            }
+            phase = .chunkLine
+        } else if let text = request.value(of: "content-length") {
+            guard !text.isEmpty, text.utf8.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }) else {
+                throw .malformed("Content-Length must be a number")
+            }
+            guard let length = Int(text), length <= HTTPLimits.bodyBytes else { throw .bodyTooLong }
+            phase = .body(remaining: length)
+        }
+        guard let expectation = request.value(of: "expect"), request.isVersion11 else { return false }
+        guard lowercaseText(expectation) == "100-continue" else {
+            throw HTTPError(.expectationFailed, "not_supported", "the only expectation is 100-continue")
+        }
+        if case .body(remaining: 0) = phase { return false }
+        return true
+    }
+
+    private func checkHost() throws(HTTPError) {
+        let count = request.count(of: "host")
+        guard count == 1 || count == 0 && !request.isVersion11 else {
+            throw .malformed("a request needs one field Host")
+        }
+        guard let targetHost = request.targetHost else { return }
+        let host = request.value(of: "host") ?? ""
+        guard request.bytes[targetHost].elementsEqual(host.utf8, by: { lowercase($0) == lowercase($1) }) else {
+            throw .malformed("the target names another host than the field Host")
+        }
+    }
+}
+
+/// Converts ASCII letters to lower case.
+func lowercaseText(_ text: String) -> String { String(decoding: text.utf8.map(lowercase), as: UTF8.self) }
+
+extension HTTPError {
+    fileprivate static var lineTooLong: HTTPError {
+        HTTPError(.uriTooLong, "uri_too_long", "the request line has more than \(HTTPLimits.headerBytes) bytes")
+    }
+    fileprivate static var headerTooLong: HTTPError {
+        HTTPError(
+            .headerTooLarge, "header_too_long",
+            "the header has more than \(HTTPLimits.headerBytes) bytes or \(HTTPLimits.fields) fields")
+    }
+    fileprivate static var bodyTooLong: HTTPError {
+        HTTPError(.contentTooLarge, "body_too_long", "the body has more than \(HTTPLimits.bodyBytes) bytes")
+    }
+    fileprivate static var chunkInvalid: HTTPError { .malformed("a chunk of the body is invalid") }
+}

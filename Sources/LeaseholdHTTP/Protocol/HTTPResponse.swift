@@ -1,0 +1,106 @@
+package import LeaseholdBase
+internal import LeaseholdReports
+
+/// A response with its whole body.
+package struct HTTPResponse: Sendable {
+    /// The status.
+    package var status: HTTPStatus
+    /// The value of `Content-Type`.
+    package var mediaType: String
+    /// The body.
+    package var body: [UInt8]
+    /// The methods that the resource supports, for the field `Allow`.
+    package var allowedMethods: [HTTPMethod] = []
+    /// After how many seconds the client may try again.
+    package var retryAfter: Int?
+    /// What a page may load and run, for the field `Content-Security-Policy`.
+    package var contentSecurityPolicy: String?
+
+    /// Creates a response with a text.
+    package init(_ text: String, status: HTTPStatus = .ok, mediaType: String = "text/plain; charset=utf-8") {
+        self.status = status
+        self.mediaType = mediaType
+        body = Array(text.utf8)
+    }
+
+    /// Creates a response with a JSON value on one line.
+    package init(_ value: JSON, status: HTTPStatus = .ok) {
+        self.init(value.text + "\n", status: status, mediaType: "application/json")
+    }
+
+    /// Creates the response for an error.
+    package init(_ error: HTTPError) {
+        self.init(error.report.json, status: error.status)
+        allowedMethods = error.allowedMethods
+        retryAfter = error.status.retryDelay
+    }
+
+    /// Permits a client to send the body of its request.
+    package static let continuation = Array("HTTP/1.1 100 Continue\r\n\r\n".utf8)
+
+    /// Appends the response.
+    /// - Parameters:
+    ///   - hasBody: Leaves out the body if false, in response to `HEAD`.
+    ///   - keepsConnection: Whether another request may follow on the connection.
+    ///   - allowedOrigin: Another origin whose pages may read the response.
+    package func encode(
+        into bytes: inout [UInt8], hasBody: Bool = true, keepsConnection: Bool = true, allowedOrigin: String? = nil,
+        time: WallTime
+    ) {
+        Self.encodeHead(into: &bytes, status, mediaType, allowedOrigin: allowedOrigin, time: time)
+        bytes.append(text: "Content-Length: \(body.count)\r\n")
+        if !allowedMethods.isEmpty {
+            bytes.append(text: "Allow: \(allowedMethods.map(\.rawValue).joined(separator: ", "))\r\n")
+        }
+        if let retryAfter { bytes.append(text: "Retry-After: \(retryAfter)\r\n") }
+        if let contentSecurityPolicy { bytes.append(text: "Content-Security-Policy: \(contentSecurityPolicy)\r\n") }
+        if status == .unauthorized { bytes.append(text: "WWW-Authenticate: Bearer\r\n") }
+        if !keepsConnection { bytes.append(text: "Connection: close\r\n") }
+        bytes.append(text: "\r\n")
+        if hasBody { bytes.append(contentsOf: body) }
+    }
+
+    /// Appends the status line and the fields that all responses have.
+    ///
+    /// The last three keep browsers from guessing a type, from storing what a caller may read, and from telling other sites
+    /// the name of a lease.
+    static func encodeHead(
+        into bytes: inout [UInt8], _ status: HTTPStatus, _ mediaType: String, allowedOrigin: String?, time: WallTime
+    ) {
+        bytes.append(
+            text: """
+                HTTP/1.1 \(status.rawValue) \(status.reason)\r
+                Date: \(httpDate(time))\r
+                Content-Type: \(mediaType)\r
+                X-Content-Type-Options: nosniff\r
+                Cache-Control: no-store\r
+                Referrer-Policy: no-referrer\r
+
+                """)
+        guard let allowedOrigin else { return }
+        bytes.append(
+            text: """
+                Access-Control-Allow-Origin: \(allowedOrigin)\r
+                Access-Control-Allow-Headers: Authorization, Content-Type, Last-Event-ID\r
+                Access-Control-Expose-Headers: Retry-After\r
+
+                """)
+    }
+}
+
+extension [UInt8] {
+    /// Appends a text in UTF-8.
+    mutating func append(text: String) { append(contentsOf: text.utf8) }
+}
+
+/// Formats a time for the field `Date`: `Tue, 22 Dec 2026 16:00:00 GMT`.
+func httpDate(_ time: WallTime) -> String {
+    let text = Array(calendarTime(time).utf8)
+    func part(_ range: Range<Int>) -> String { String(decoding: text[range], as: UTF8.self) }
+    let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
+    // 1970 began on a Thursday.
+    let weekdays = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"]
+    let weekday = weekdays[Int(time.rawValue / 86_400_000_000_000 % 7)]
+    let month = months[((Int(part(5..<7)) ?? 1) - 1) % 12]
+    return "\(weekday), \(part(8..<10)) \(month) \(part(0..<4)) \(part(11..<19)) GMT"
+}

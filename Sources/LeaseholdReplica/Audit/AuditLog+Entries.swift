@@ -1,0 +1,163 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import Raft
+
+/// What the lines say about each entry.
+///
+/// To audit a new command, extend ``writeChange(_:_:_:)``. Both of its switches name every case, so that none is forgotten.
+extension AuditLog {
+    // MARK: Leases
+
+    /// Writes a line for each lease that an entry has granted or ended, in the order of its events.
+    mutating func writeEvents(of output: borrowing ApplyOutput, _ header: EntryHeader) {
+        var forced: ClaimID?
+        if output.isExecuted, case .endForced(let claim, .ended) = output.outcome { forced = claim }
+        for event in output.events {
+            switch event.kind {
+            case .queued, .updated: continue
+            case .granted: write(event, of: output, "grant", header)
+            case .ended(let reason) where event.claimID == forced:
+                write(event, of: output, reason == .broken ? "break" : "revoke", outcome: "ended", header)
+            // A waiter has never held the lease.
+            case .ended where event.token.rawValue == 0: continue
+            case .ended(.transferred): write(event, of: output, "transfer", header)
+            case .ended(let reason): write(event, of: output, "end", outcome: reason.description, header)
+            }
+        }
+        if let event = output.scheduledEnd, case .ended(let reason) = event.kind {
+            write(event, of: output, reason == .broken ? "break" : "revoke", outcome: "ending", header)
+        }
+    }
+
+    private mutating func write(
+        _ event: AppliedEvent, of output: borrowing ApplyOutput, _ action: String, outcome: String = "",
+        _ header: EntryHeader
+    ) {
+        begin(header)
+        lines.add("principal", output.principalBytes(of: event))
+        lines.add("action", action)
+        if let note = event.note { lines.add("subject", digits: note.successor.rawValue) }
+        lines.add("name", output.nameBytes(of: event))
+        lines.add("claim", digits: event.claimID.rawValue)
+        lines.add("token", digits: event.token.rawValue)
+        lines.add("holder", output.holderBytes(of: event))
+        if let note = event.note {
+            lines.add("by", note.by)
+            lines.add("note", note.note)
+        }
+        lines.add("outcome", outcome)
+        lines.end()
+    }
+
+    private mutating func begin(_ header: EntryHeader) {
+        lines.begin()
+        lines.add("index", header.index.rawValue)
+        lines.add("time", header.wallTime)
+    }
+
+    // MARK: Changes of the cluster
+
+    /// Writes the lines of a command that has changed the cluster, or was denied.
+    mutating func writeChange(_ payload: RawSpan, _ output: borrowing ApplyOutput, _ header: EntryHeader) {
+        guard output.isExecuted, let outcome = output.outcome else { return }
+        switch outcome {
+        case .settingsChanged, .quotaChanged, .quarantineEnded, .rightsChanged, .refused(.denied),
+            .bearerToken(.revoked):
+            break
+        // A repeated command returns the token of an earlier entry.
+        case .bearerToken(.created(let id)) where id.rawValue == header.index.rawValue: break
+        case .acquired, .renewed, .released, .cancelled, .updated, .endForced, .transferred, .rightsUnchanged,
+            .bearerToken, .refused:
+            return
+        }
+        guard let view = try? CommandView(payload), let command = try? Command(decoding: payload) else { return }
+        let change = Change(header: header, principal: String(decoding: view.principal.copiedBytes, as: UTF8.self))
+        if case .refused(.denied(_, let right, let name, _)) = outcome {
+            return write(change, "denied", name: name, note: right.name)
+        }
+        switch command {
+        case .settings(_, let changes):
+            for setting in changes {
+                guard let key = SettingKey(rawValue: setting.key) else { continue }
+                write(change, "set", subject: key.name, outcome: key.audited(setting.value))
+            }
+        case .quota(_, let quota):
+            write(change, "set_quota", name: quota.prefix, outcome: quota.maxClaims.map { "\($0)" } ?? "unlimited")
+        case .endQuarantine: write(change, "end_quarantine")
+        case .changeRights(_, .setRules(let rules, _)):
+            let replaced = output.replacedRules ?? []
+            for rule in replaced where !rules.contains(rule) { write(change, "remove_rule", rule) }
+            for rule in rules where !replaced.contains(rule) { write(change, "add_rule", rule) }
+        case .changeRights(_, .block(let principal)): write(change, "block", subject: principal)
+        case .changeRights(_, .unblock(let principal)): write(change, "unblock", subject: principal)
+        case .changeBearerTokens(_, .create(_, let principal, let note)):
+            write(change, "create_token", subject: "\(header.index)", note: note, outcome: principal)
+        case .changeBearerTokens(_, .revoke(let id)): write(change, "revoke_token", subject: "\(id)")
+        // Their effects are events of leases.
+        case .acquire, .renew, .release, .cancel, .update, .forceEnd, .transfer, .complete: return
+        }
+    }
+
+    /// The entry of a change, and who has made it.
+    private struct Change {
+        var header: EntryHeader
+        var principal: String
+    }
+
+    private mutating func write(_ change: Change, _ action: String, _ rule: RightsRule) {
+        write(change, action, subject: rule.principal, name: rule.prefix, note: rule.right.name)
+    }
+
+    private mutating func write(
+        _ change: Change, _ action: String, subject: String = "", name: String = "", note: String = "",
+        outcome: String = ""
+    ) {
+        begin(change.header)
+        lines.add("principal", change.principal)
+        lines.add("action", action)
+        lines.add("subject", subject)
+        lines.add("name", name)
+        lines.add("note", note)
+        lines.add("outcome", outcome)
+        lines.end()
+    }
+
+    // MARK: Members
+
+    /// Writes a line for each node that was added, promoted, removed or moved.
+    ///
+    /// A joint membership has the new voters, so the final one that follows it changes nothing.
+    mutating func writeMembers(_ payload: RawSpan, _ header: EntryHeader) {
+        let (previous, next) = replaceMembership(payload)
+        let change = Change(header: header, principal: Membership.requester(inEntry: payload))
+        let removed = previous.members.filter { next.member($0.id) == nil }
+        for node in (removed + next.members).map(\.id) {
+            let (old, new) = (previous.roleName(of: node), next.roleName(of: node))
+            let address = next.member(node)?.peerAddress ?? ""
+            switch (old, new) {
+            case (nil, nil): continue
+            case (nil, let role?): write(change, "add_member", subject: "\(node)", note: address, outcome: role)
+            case (_, nil): write(change, "remove_member", subject: "\(node)")
+            case (let old?, let new?) where old != new:
+                write(change, "promote_member", subject: "\(node)", outcome: new)
+            default:
+                guard previous.member(node) != next.member(node) else { continue }
+                write(change, "move_member", subject: "\(node)", note: address)
+            }
+        }
+    }
+}
+
+extension SettingKey {
+    fileprivate func audited(_ value: UInt64) -> String {
+        isDuration ? "\(Nanoseconds(Int64(clamping: value)))" : "\(value)"
+    }
+}
+
+extension Membership {
+    /// The role of a node that remains a member.
+    fileprivate func roleName(of node: NodeID) -> String? {
+        if voters.contains(node) { return "voter" }
+        return learners.contains(node) ? "learner" : nil
+    }
+}

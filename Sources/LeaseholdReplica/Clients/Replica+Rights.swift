@@ -1,0 +1,142 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdWire
+internal import Raft
+
+/// What callers may do at this node. The state machine decides; commands are checked again when they are applied.
+extension Replica {
+    /// Returns the error if a principal may not request an operation, or nil. Commands are checked when they are read.
+    func authorizationError(
+        for principal: RawSpan, _ operation: RequestOperation, _ body: RawSpan
+    ) -> LeaseError? {
+        // Without rules, an anonymous caller can do everything.
+        if principal.byteCount == 0, machine.rights.rules.isEmpty { return nil }
+        switch operation {
+        case .command, .status, .members, .settings, .cancelWatch, .readIndex: return nil
+        case .transfer, .snapshot, .rights, .bearerTokens: return administrationError(for: principal)
+        case .checkCaller:
+            guard case .certificate? = try? CallerIdentity(decoding: body) else { return nil }
+            if case .node = Principal.Kind(of: principal) { return nil }
+            return administrationError(for: principal)
+        case .changeMembers:
+            return isOwnMembershipChange(body, by: principal) ? nil : administrationError(for: principal)
+        case .get:
+            guard let request = try? GetRequest(decoding: body) else { return nil }
+            return machine.readError(for: principal, name: request.name)
+        case .list:
+            guard let request = try? ListRequest(decoding: body) else { return nil }
+            return machine.readError(for: principal, name: request.prefix)
+        case .token:
+            guard let request = try? TokenRequest(decoding: body) else { return nil }
+            return machine.readError(for: principal, name: request.name)
+        case .history, .queue:
+            guard let request = try? HistoryRequest(decoding: body) else { return nil }
+            return machine.readError(for: principal, name: request.name)
+        case .watch:
+            guard let request = try? WatchRequest(decoding: body) else { return nil }
+            return machine.readError(for: principal, name: request.text)
+        }
+    }
+
+    /// Returns the error if a principal may no longer read what it has asked for, or nil.
+    func authorizationError(for principal: RawSpan, _ query: ReadQuery) -> LeaseError? {
+        switch query {
+        case .settings, .members, .denial, .readIndex, .caller: return nil
+        case .rights, .bearerTokens: return administrationError(for: principal)
+        case .get(let name, _, _), .list(let name, _, _, _), .token(_, let name), .history(let name, _),
+            .queue(let name):
+            return unsafe machine.authorizationError(for: principal, .read, name: name.span.bytes)
+        }
+    }
+
+    /// Denies a request, if this node may decide that. A client does not repeat a denied request, so outdated rules
+    /// must not deny it: the leader decides, once a quorum has confirmed that no other node has changed the rights
+    /// since. Only requests that every node serves from its own state are denied at once.
+    mutating func denyRequest(
+        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, with error: LeaseError, now: TimeReading
+    ) {
+        if isServedByEveryNode(operation, body) { return refuseInvalidRequest(requester, with: error) }
+        addRead(.denial(error), from: requester, now: now)
+    }
+
+    /// Denies a request after a quorum has confirmed this node as the leader. The client repeats the request if it has
+    /// gained the right since.
+    mutating func respondToDeniedRequest(_ requester: Requester, with error: LeaseError) {
+        if case .denied(let principal, let right, let name, _) = error,
+            unsafe machine.rights.allows(Array(principal.utf8).span.bytes, right, Array(name.utf8).span.bytes)
+        {
+            return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(5)))
+        }
+        refuseInvalidRequest(requester, with: error)
+    }
+
+    private func isServedByEveryNode(_ operation: RequestOperation, _ body: RawSpan) -> Bool {
+        switch operation {
+        case .get: if let request = try? GetRequest(decoding: body) { request.stale } else { true }
+        case .list: if let request = try? ListRequest(decoding: body) { request.stale } else { true }
+        default: !operation.isForwardable
+        }
+    }
+
+    private func administrationError(for principal: RawSpan) -> LeaseError? {
+        machine.authorizationError(for: principal, .administer, name: RawSpan())
+    }
+
+    /// Whether a node asks to join, or to record its own new addresses.
+    private func isOwnMembershipChange(_ body: RawSpan, by principal: RawSpan) -> Bool {
+        guard case .node(let node) = Principal.Kind(of: principal), !machine.rights.isBlocked(principal),
+            let request = try? MembershipChangeRequest(decoding: body)
+        else { return false }
+        switch request.change {
+        case .addLearner(let member): return member.id == node
+        case .setAddresses(let moved, _, _): return moved == node
+        case .reconfigure: return false
+        }
+    }
+
+    /// The refusal of a command that blocks a member or its own sender. The other nodes would no longer listen to the
+    /// member, and the sender would lose its connection before the answer.
+    func blockRefusal(_ command: RawSpan) -> Refusal? {
+        guard case .changeRights(let header, .block(let principal)) = try? Command(decoding: command) else {
+            return nil
+        }
+        if principal == header.principal {
+            let message = "\(principal) cannot block itself: use the certificate of another administrator"
+            return Refusal(.denied, message: message)
+        }
+        guard case .node(let node) = Principal(principal)?.kind, raft.membership.member(node) != nil else { return nil }
+        return Refusal(.denied, message: "node \(node) is a member: remove it first")
+    }
+
+    // MARK: Losing a right
+
+    /// Ends the connections of blocked principals, and the watches that are no longer allowed.
+    mutating func enforceRights() {
+        for connection in sessions.connections {
+            guard let principal = sessions[connection]?.principal, isBlocked(principal) else { continue }
+            #if PLANTED_BUGS
+            if planted(.blockedConnectionStays) { continue }
+            #endif
+            refuseBlocked(connection, principal)
+        }
+        let (sessions, machine) = (sessions, machine)
+        let denied = watches.removeAll { connection, name in
+            let principal = sessions[connection]?.principal.bytes ?? []
+            return unsafe machine.readError(for: principal.span.bytes, name: name)
+        }
+        for (requester, error) in denied {
+            output.hit(.watchDenied)
+            refuseInvalidRequest(requester, with: error)
+        }
+    }
+
+    func isBlocked(_ principal: Principal) -> Bool { unsafe machine.rights.isBlocked(principal.bytes.span.bytes) }
+
+    /// Refuses the connection of a blocked principal.
+    mutating func refuseBlocked(_ connection: ConnectionID, _ principal: Principal) {
+        output.hit(.blockedPrincipalRefused)
+        refuseIdentity(
+            connection, .authentication,
+            "\(principal) is blocked; an administrator can end that with leasehold rights unblock \(principal)")
+    }
+}

@@ -1,0 +1,86 @@
+internal import LeaseholdBase
+internal import Raft
+
+/// Clients whose bearer token this node does not know. It may be new, and this node may lag behind.
+///
+/// Before the node refuses such a client, it applies everything that was committed when the token arrived. One read at a
+/// time serves all tokens that arrived before it, so that wrong tokens cause little work. Known tokens never wait.
+struct UnknownBearerTokens: Sendable {
+    /// A client that waits for the result.
+    struct Client: Sendable {
+        var connection: ConnectionID
+        var hash: BearerTokenHash
+    }
+
+    /// The progress of a read.
+    enum Check: Sendable {
+        /// This node leads, and waits until a quorum has confirmed that.
+        case confirming(ReadNumber)
+        /// This node has asked the leader which entry it has applied.
+        case asking(ForwardedRequests.Route, CorrelationID, until: MonotonicTime)
+        /// This node waits until it has applied an entry.
+        case applying(LogIndex)
+    }
+
+    /// How long the leader may take to answer.
+    private static let answerTimeout: Nanoseconds = .seconds(2)
+
+    /// Clients that the current read does not cover.
+    private var waiting: [Client] = []
+    /// Clients that it covers.
+    private var covered: [Client] = []
+    /// The current read. Nil if there is none.
+    private(set) var check: Check?
+    private var askedCount: UInt64 = 0
+
+    /// Whether no client waits.
+    var isEmpty: Bool { waiting.isEmpty && covered.isEmpty }
+    /// The number of clients that wait.
+    var count: Int { waiting.count + covered.count }
+    /// Whether the next read can begin.
+    var needsCheck: Bool { check == nil && !waiting.isEmpty }
+
+    /// Adds a client.
+    mutating func add(_ client: Client) { waiting.append(client) }
+
+    /// Forgets clients whose connection has ended.
+    mutating func removeAll(where hasEnded: (ConnectionID) -> Bool) {
+        waiting.removeAll { hasEnded($0.connection) }
+        covered.removeAll { hasEnded($0.connection) }
+    }
+
+    /// Begins a read as the leader. It covers all clients that wait.
+    mutating func beginConfirming(_ number: ReadNumber) { begin(.confirming(number)) }
+
+    /// Begins a read as a follower. Returns the number of the request to the leader. No request of a client has it.
+    mutating func beginAsking(_ route: ForwardedRequests.Route, now: MonotonicTime) -> CorrelationID {
+        askedCount += 1
+        let correlation = CorrelationID(1 << 63 | askedCount)
+        begin(.asking(route, correlation, until: now + Self.answerTimeout))
+        return correlation
+    }
+
+    private mutating func begin(_ check: Check) {
+        self.check = check
+        (covered, waiting) = (waiting, [])
+    }
+
+    /// Records which entry this node has to apply.
+    mutating func recordReadIndex(_ index: LogIndex) { check = .applying(index) }
+
+    /// Ends the current read, and returns the clients that it has covered. Without a read, returns all.
+    mutating func finish() -> [Client] {
+        if check == nil { (covered, waiting) = (waiting, []) }
+        defer { (check, covered) = (nil, []) }
+        return covered
+    }
+
+    /// When the node must look at the clients, at the latest. The last turn ended at `end`.
+    func deadline(after end: MonotonicTime) -> MonotonicTime {
+        switch check {
+        case nil: waiting.isEmpty ? .never : end
+        case .asking(_, _, let until): until
+        case .confirming, .applying: .never
+        }
+    }
+}

@@ -1,0 +1,94 @@
+package import LeaseStateMachine
+package import LeaseholdBase
+
+/// Errors for requests that the cluster declined.
+extension ErrorReport {
+    /// Returns the message for an error. The messages are in the Swift library, which this target cannot import.
+    package typealias Words = @Sendable (LeaseError) -> String
+
+    /// The cluster declined the request. This adds which command helps.
+    package init(_ error: LeaseError, words: Words) {
+        let reason = words(error)
+        switch error {
+        case .held(let held): self.init(held)
+        case .ended(let reason): self = .ended(reason, words: words)
+        case .overloaded: self = .overloaded
+        case .capacityMismatch: self.init("capacity_mismatch", "\(reason); leasehold get shows it")
+        case .claimUnknown: self.init("claim_unknown", "\(reason); leasehold get shows the current ones")
+        case .notWaiting: self.init("not_waiting", "\(reason); leasehold get --details shows the queue")
+        case .quotaExceeded(_, let limit):
+            self.init("quota_exceeded", limit == 0 ? reason : "\(reason); try again when some have ended")
+        case .budgetExceeded(let service, let available, let expected):
+            // If all members are available, waiting does not help: the service is too small for its budget.
+            let advice =
+                available == expected && expected > 0
+                ? "the budget does not allow it with so few members" : "try again when the service has recovered"
+            self.init(
+                "budget_exceeded", "\(reason); \(advice)",
+                details: [
+                    ("service", .string(service)), ("available", .number(available)), ("expected", .number(expected)),
+                ])
+        case .quarantined(let remaining):
+            self.init(
+                "quarantined", "\(reason); if none can, run leasehold quarantine end --force",
+                details: [("remaining_ms", .number(max(0, remaining.milliseconds)))])
+        case .denied(_, .administer, _, _):
+            self.init("denied", "\(reason); use a certificate from leasehold cert admin")
+        case .denied: self.init("denied", "\(reason); an administrator can add a rule with leasehold rights set")
+        case .alreadyDone(let completion):
+            self.init("held", "the work was already done by \(completion.holder) under token \(completion.token)")
+        case .requestReused: self.init("internal", "the request ID was used before with different content")
+        case .settingInvalid: self.init("usage", "the setting is out of range or conflicts with another one")
+        case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .notSupported, .budgetInvalid,
+            .requestExpired, .malformed:
+            self.init(error.code, reason)
+        }
+    }
+
+    /// Another client holds the lease.
+    package init(_ held: LeaseError.CurrentHolder) {
+        self.init(
+            "held",
+            LeaseError.CurrentHolder.describe(
+                held.holder, of: held.name, token: held.token.rawValue, remaining: held.remaining)
+                + "; try again later",
+            details: [
+                ("name", .string(held.name)), ("holder", .string(held.holder)),
+                ("token", .decimalString(held.token.rawValue)),
+                ("remaining_ms", .number(max(0, held.remaining.milliseconds))),
+            ])
+    }
+
+    /// The JSON keys of a `held` error without a known holder.
+    package static func noHolderDetails(name: String) -> [JSON.Member] {
+        [("name", .string(name)), ("holder", .null), ("token", .null), ("remaining_ms", .null)]
+    }
+
+    /// The claim has ended.
+    package static func ended(_ reason: EndReason, words: Words) -> ErrorReport {
+        ErrorReport(
+            "ended", "\(words(.ended(reason))); acquire the lease again", details: [("reason", .string(reason.code))])
+    }
+
+    /// Why a renewal has not extended a claim. Nil if it holds the lease.
+    package init?(notExtended status: ClaimStatus, _ claim: ClaimID, of name: String, words: Words) {
+        switch status {
+        case .holding: return nil
+        case .ended(let reason, _): self = .ended(reason, words: words)
+        case .ending(let reason, let validFor, _):
+            self.init(
+                "ended",
+                "an administrator is ending the claim (\(reason.code)), in \(formatRemaining(validFor)) at the latest, "
+                    + "so it was not extended; stop the work that depends on it, then release it",
+                details: [
+                    ("reason", .string(reason.code)), ("remaining_ms", .number(max(0, validFor.milliseconds))),
+                ])
+        case .unknown: self.init(.claimUnknown, words: words)
+        case .waiting(let position):
+            self.init(
+                "held",
+                "claim \(claim) was extended, but is waiting at queue position \(position) and does not hold \(name) yet",
+                details: Self.noHolderDetails(name: name))
+        }
+    }
+}

@@ -1,0 +1,115 @@
+package import LeaseholdBase
+package import LeaseholdClientCore
+package import LeaseholdWire
+
+/// Errors for requests without an answer.
+extension ErrorReport {
+    /// The request was not done.
+    package init(_ reason: NotDone, asking list: String, within timeout: Nanoseconds, words: Words) {
+        switch reason {
+        case .declined(let error): self.init(error, words: words)
+        case .refused(let refusal): self.init(refusal, asking: list, within: timeout)
+        case .unreachable(let code?): self.init(code, asking: list)
+        case .unreachable(nil), .abandoned: self = .noLeader(list, timeout)
+        case .shutDown: self.init("internal", "the client was shut down")
+        }
+    }
+
+    private init(_ refusal: Refusal, asking list: String, within timeout: Nanoseconds) {
+        let words = refusal.message.isEmpty ? "" : ": \(refusal.message)"
+        switch refusal.code {
+        case .overloaded: self = .overloaded
+        case .diskLow:
+            self.init(
+                "disk_low",
+                "nothing was done: the disk space reserved for the journal is nearly used up\(words); "
+                    + "renewals and releases still work")
+        case .notReady, .shuttingDown, .deadlinePassed: self = .noLeader(list, timeout)
+        case .memberUnknown:
+            self.init("member_unknown", "nothing was done\(words); leasehold member list shows the members")
+        case .transferFailed:
+            self.init(
+                "transfer_failed",
+                "the old leader is still leading\(words); the transfer may still complete, and leasehold status shows "
+                    + "who leads")
+        case .memberRefused: self.init("member_refused", "nothing was done\(words)")
+        case .levelUnsupported: self.init("level_unsupported", "nothing was done\(words)")
+        case .losesQuorum:
+            self.init(
+                "loses_quorum",
+                "nothing was done\(words); --force does it anyway, and the cluster then stops until a majority is back")
+        case .tooManyWatches: self.init("overloaded", "nothing was done\(words)")
+        case .notCaughtUp: self.init("not_caught_up", "nothing was done\(words); try again later")
+        case .changeInProgress: self.init("change_in_progress", "nothing was done\(words); try again later")
+        case .snapshotGone: self.init("snapshot_gone", "nothing was saved\(words); try again")
+        case .snapshotInProgress: self.init("snapshot_in_progress", "nothing was saved\(words); try again later")
+        case .denied: self.init("denied", "the cluster does not allow this\(words)")
+        case .unauthenticated: self.init("unauthenticated", "the cluster does not know who you are\(words)")
+        case .notSupported: self.init("not_supported", "the cluster does not support this yet\(words)")
+        case .malformed, .internalError: self.init("internal", "the node refused the request\(words)")
+        }
+    }
+
+    /// A node has closed the connection because of this side's identity. Nil if it had another reason.
+    package init?(identityRefusal error: ConnectionErrorMessage, at list: String) {
+        guard let code = error.code, [.authentication, .tlsRequired, .tlsUnavailable].contains(code) else {
+            return nil
+        }
+        self.init(code, asking: list, error.message)
+    }
+
+    private init(
+        _ code: ConnectionErrorCode, asking list: String, _ message: String = "credentials are missing"
+    ) {
+        switch code {
+        case .wrongCluster, .wrongNode:
+            self.init("wrong_identity", "the nodes at \(list) belong to different clusters; check --endpoints")
+        case .authentication:
+            self.init("unauthenticated", "the nodes at \(list) refuse this identity: \(message)")
+        case .tlsRequired:
+            self.init("tls_required", "the nodes at \(list) accept only TLS: use --tls DIR, or set LEASE_TLS")
+        case .tlsUnavailable:
+            self.init("tls_unavailable", "the nodes at \(list) cannot check bearer tokens: \(message)")
+        case .notReady:
+            self.init(
+                "not_ready", "the nodes at \(list) know no leader, and cannot tell whether the bearer token is new")
+        case .protocolUnsupported:
+            self.init("not_supported", "the nodes at \(list) use an incompatible protocol version")
+        default:
+            self.init(
+                "unreachable",
+                "nothing was done: no node at \(list) served the request; the last one closed the connection "
+                    + "(\(code.name))")
+        }
+    }
+
+    private static func noLeader(_ list: String, _ timeout: Nanoseconds) -> ErrorReport {
+        ErrorReport(
+            "unreachable",
+            "nothing was done: no leader was reached within \(formatDuration(timeout)) at \(list); leasehold status "
+                + "shows which nodes answer")
+    }
+
+    static var overloaded: ErrorReport {
+        ErrorReport("overloaded", "nothing was done: the cluster is overloaded; try again later")
+    }
+
+    /// The outcome of the request is unknown. `command` shows its effect.
+    package static func unknownOutcome(
+        within timeout: Nanoseconds, shownBy command: String = "leasehold get"
+    ) -> ErrorReport {
+        ErrorReport(
+            "outcome_unknown",
+            "no answer came within \(formatDuration(timeout)): the request may or may not take effect; check with "
+                + "\(command)")
+    }
+
+    /// The client rejected the request before sending it.
+    package init(_ error: SubmissionError, words: Words) {
+        switch error {
+        case .invalid(let error): self.init(error, words: words)
+        case .tooManyRequests, .tooManyLeases, .shutDown:
+            self.init("internal", "the client has too many requests in flight")
+        }
+    }
+}

@@ -1,0 +1,106 @@
+package import LeaseholdBase
+package import LeaseholdWire
+internal import Raft
+
+/// The status of all members, combined from the nodes that answered.
+package struct ClusterStatus: Sendable {
+    /// One member.
+    package struct Node: Sendable {
+        /// Its ID.
+        package let id: NodeID
+        /// Its client address.
+        package let clientAddress: String
+        /// Its peer address.
+        package let peerAddress: String
+        /// Its own report; nil if it did not answer.
+        package let status: NodeStatus?
+    }
+
+    /// The cluster ID.
+    package let cluster: ClusterID
+    /// Sorted by ID.
+    package let nodes: [Node]
+
+    /// Combines reports; nil if there are none. The node with the newest log decides who is a member.
+    package init?(_ statuses: [NodeStatus]) {
+        let newest = statuses.max { ($0.commit, $0.term) < ($1.commit, $1.term) }
+        guard let newest else { return nil }
+        cluster = newest.cluster
+        let members = newest.members.map(\.node)
+        let own = statuses.filter { members.isEmpty || members.contains($0.identity.node) }
+        var nodes = own.map {
+            Node(
+                id: $0.identity.node, clientAddress: $0.clientAddress, peerAddress: $0.peerAddress, status: $0)
+        }
+        for member in newest.members where !nodes.contains(where: { $0.id == member.node }) {
+            nodes.append(
+                Node(
+                    id: member.node, clientAddress: member.clientAddress, peerAddress: member.peerAddress, status: nil))
+        }
+        self.nodes = nodes.sorted { $0.id < $1.id }
+    }
+
+    /// The node that reports itself as the leader; if there are several, the one in the newest term.
+    package var leader: NodeID? {
+        let leaders = nodes.compactMap(\.status).filter { $0.role == .leader }
+        return leaders.max { $0.term < $1.term }?.identity.node
+    }
+
+    /// How much longer the cluster grants no leases after a restore, according to the node with the newest state; zero
+    /// if it grants them.
+    package var quarantineRemaining: Nanoseconds {
+        nodes.compactMap(\.status).max { $0.applied < $1.applied }?.quarantine ?? .zero
+    }
+
+    /// How many nodes follow the leader, including itself.
+    package var nodesFollowingLeader: Int {
+        guard let leader else { return 0 }
+        return nodes.filter { $0.status?.leader == leader }.count
+    }
+
+    /// Whether any up-to-date node confirms a leader with a majority.
+    package var hasQuorum: Bool { nodes.contains { $0.status?.isReady == true } }
+
+    /// The form for scripts.
+    package var json: JSON {
+        .object([
+            ("cluster", .string(cluster.description)),
+            ("quorum", .bool(hasQuorum)),
+            ("leader", .nullable(leader.map { .number($0.rawValue) })),
+            ("nodes", .array(nodes.map(Self.json))),
+            ("quarantine_ms", .number(quarantineRemaining.milliseconds)),
+        ])
+    }
+
+    private static func json(_ node: Node) -> JSON {
+        let status = node.status
+        return .object([
+            ("id", .number(node.id.rawValue)),
+            ("role", .string(status?.role.name ?? "unreachable")),
+            ("term", .nullable(status.map { .number($0.term.rawValue) })),
+            ("leader", .nullable(status?.leader.map { .number($0.rawValue) })),
+            ("last", .nullable(status.map { .number($0.last.rawValue) })),
+            ("commit", .nullable(status.map { .number($0.commit.rawValue) })),
+            ("applied", .nullable(status.map { .number($0.applied.rawValue) })),
+            ("pid", .nullable(status.map { .number($0.process) })),
+            ("client_address", .string(node.clientAddress)),
+            ("peer_address", .string(node.peerAddress)),
+            ("digest", .nullable(status.map { .string($0.digest) })),
+            ("clock", .nullable(status.map { .string($0.clock.name) })),
+            ("level", .nullable(status.map { .number($0.levels.active) })),
+            ("level_known", .nullable(status.map { .number($0.levels.supported) })),
+            ("staleness_ms", .nullable(status?.staleness.map { .number($0.milliseconds) })),
+            ("heartbeat_ms", .nullable(status?.timing.map { .number(UInt64($0.heartbeat.milliseconds)) })),
+            ("election_timeout_ms", .nullable(status?.timing.map { .number(UInt64($0.electionTimeout.milliseconds)) })),
+            ("protection", .nullable(status?.protection?.kind.map { .string($0.name) })),
+            ("certificate_days", .nullable(status?.protection?.certificateDays.map { .number($0) })),
+            ("plaintext_connections", .nullable(status?.protection.map { .number($0.plaintextConnections) })),
+            ("disk", .nullable(status?.isDiskLow.map { .string($0 ? "low" : "normal") })),
+        ])
+    }
+}
+
+extension ProtectionStatus {
+    /// The full days until the node's certificate expires. Nil without one.
+    package var certificateDays: Int64? { certificateRemaining.map { $0.milliseconds / 86_400_000 } }
+}

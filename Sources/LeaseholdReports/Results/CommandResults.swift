@@ -1,0 +1,67 @@
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdWire
+
+/// The results of commands that change a claim, or check a token.
+extension JSON {
+    /// The result of `release`.
+    package static func released(_ claim: ClaimReference, _ reason: EndReason) -> JSON {
+        .object([
+            ("name", .string(claim.name)), ("claim", .decimalString(claim.id.rawValue)),
+            ("released", .bool(reason == .released)),
+            ("reason", reason == .released ? .null : .string(reason.code)),
+        ])
+    }
+
+    /// The result of `update`.
+    package static func updated(_ claim: ClaimReference) -> JSON {
+        .object([("name", .string(claim.name)), ("claim", .decimalString(claim.id.rawValue))])
+    }
+
+    /// The result of `cancel`.
+    package static func cancelled(_ name: String, _ cancellation: Cancellation) -> JSON {
+        .object([("name", .string(name)), ("cancelled", .bool(cancellation.isEffective))])
+    }
+
+    /// The result of `transfer`.
+    package static func transferred(_ name: String, to claim: ClaimID, _ token: FencingToken) -> JSON {
+        .object([
+            ("name", .string(name)), ("claim", .decimalString(claim.rawValue)),
+            ("token", .decimalString(token.rawValue)),
+        ])
+    }
+
+    /// The result of `break` and `revoke`.
+    /// - Parameter remaining: How much longer the claim holds the lease at most. Not positive if it has ended.
+    package static func endForced(_ claim: ClaimReference, remaining: Nanoseconds) -> JSON {
+        .object([
+            ("name", .string(claim.name)), ("claim", .decimalString(claim.id.rawValue)),
+            ("ended", .bool(remaining <= .zero)), ("remaining_ms", .number(remaining.milliseconds)),
+        ])
+    }
+
+    /// The result of `check`.
+    /// - Parameter validityKey: The name of the key for how long the token stays current.
+    package static func checked(
+        _ token: FencingToken, of name: String, _ response: TokenResponse, validityKey: String = "valid_for_ms"
+    ) -> JSON {
+        let (validFor, newest): (Nanoseconds?, FencingToken?) =
+            switch response.standing {
+            case .current(let time): (time, token)
+            case .notCurrent(let newest): (nil, newest)
+            }
+        return .object([
+            ("name", .string(name)), ("token", .decimalString(token.rawValue)), ("current", .bool(validFor != nil)),
+            (validityKey, .nullable(validFor.map { .number($0.milliseconds) })),
+            ("newest", .nullable(newest.map { .decimalString($0.rawValue) })),
+            ("index", .number(response.preface.index.rawValue)),
+        ])
+    }
+}
+
+extension ClaimStatus {
+    /// How much longer a claim holds the lease after an administrator has ended it. Zero if it does not.
+    package var remainingAfterForcedEnd: Nanoseconds {
+        if case .ending(_, let validFor, _) = self { validFor } else { .zero }
+    }
+}

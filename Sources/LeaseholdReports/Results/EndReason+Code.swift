@@ -1,0 +1,29 @@
+package import LeaseStateMachine
+package import LeaseholdClientCore
+
+extension EndReason {
+    /// The stable word for scripts.
+    package var code: String { LossReason(self).code }
+}
+
+extension LossReason {
+    /// The stable word for scripts.
+    package var code: String {
+        switch self {
+        case .expiredLocally: "expired_locally"
+        case .processPaused: "process_paused"
+        case .released: "released"
+        case .cancelled: "cancelled"
+        case .expired: "expired"
+        case .revoked: "revoked"
+        case .broken: "broken"
+        case .transferred: "transferred"
+        case .restored: "restored"
+        case .claimUnknown: "claim_unknown"
+        case .unauthorized: "unauthorized"
+        case .shutDown: "client_stopped"
+        case .workStalled: "work_stalled"
+        case .dropped: "dropped"
+        }
+    }
+}

@@ -1,0 +1,60 @@
+internal import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdWire
+
+/// A lease event as `watch` writes it.
+package struct EventReport: Sendable {
+    /// The position of the event.
+    package let position: EventPosition
+    /// Nil if older events were discarded.
+    package let event: WatchedEvent?
+
+    /// Creates a report of an event.
+    package init(_ event: WatchedEvent) {
+        position = event.position
+        self.event = event
+    }
+
+    /// Older events were discarded, and the stream continues after this position.
+    package init(resyncRequiredAt position: EventPosition) {
+        self.position = position
+        event = nil
+    }
+
+    /// The name of the event.
+    package var code: String {
+        switch event?.kind {
+        case .queued: "queued"
+        case .granted: "granted"
+        case .updated: "updated"
+        case .ended(let reason): reason.code
+        case nil: "resync_required"
+        }
+    }
+
+    /// The value as text. Nil if there is none, or if it is not UTF-8.
+    package var text: String? { event.flatMap { String(validating: $0.value, as: UTF8.self) } }
+
+    /// The JSON form.
+    package var json: JSON {
+        let value = event.flatMap { $0.value.isEmpty ? nil : text.map(JSON.string) }
+        let note = event?.note
+        var members: [JSON.Member] = [
+            ("position", .string(position.description)), ("event", .string(code)),
+            ("name", .nullable(event.map { .string($0.name) })),
+            ("claim", .nullable(event.map { .decimalString($0.claim.rawValue) })),
+            ("token", .nullable(event.flatMap { $0.token.rawValue == 0 ? nil : .decimalString($0.token.rawValue) })),
+            ("holder", .nullable(event.map { .string($0.holder) })), ("value", .nullable(value)),
+            ("by", .nullable(note.flatMap { $0.by.isEmpty ? nil : .string($0.by) })),
+            ("note", .nullable(note.flatMap { $0.note.isEmpty ? nil : .string($0.note) })),
+            (
+                "successor",
+                .nullable(note.flatMap { $0.successor.rawValue > 0 ? .decimalString($0.successor.rawValue) : nil })
+            ),
+            ("succeeded", .bool(note == .succeeded)),
+            ("time_ms", .nullable(event.map { .number($0.wallTime.rawValue / 1_000_000) })),
+        ]
+        if let event, text == nil { members.append(("value_base64", .string(base64(event.value)))) }
+        return .object(members)
+    }
+}

@@ -1,0 +1,49 @@
+package import LeaseholdBase
+
+/// The result of an acquire or a renewal.
+package struct HeldLeaseReport: Hashable, Sendable {
+    /// The lease.
+    package let name: String
+    /// The claim ID, which identifies the claim for renewals and releases.
+    package let claim: ClaimID
+    /// The fencing token for the resource.
+    package let token: FencingToken
+    /// The label; nil if it is unknown.
+    package let holder: String?
+    /// The TTL; nil if it is unknown.
+    package let ttl: Nanoseconds?
+    /// How long the lease is certainly held, from now on.
+    package let validFor: Nanoseconds
+
+    /// Joins the fields.
+    package init(
+        name: String, claim: ClaimID, token: FencingToken, holder: String?, ttl: Nanoseconds?, validFor: Nanoseconds
+    ) {
+        self.name = name
+        self.claim = claim
+        self.token = token
+        self.holder = holder
+        self.ttl = ttl
+        self.validFor = validFor
+    }
+
+    /// The form for scripts.
+    package var json: JSON { .object(members + [("valid_for_ms", .number(validFor.milliseconds))]) }
+
+    /// The keys of ``json`` without the validity.
+    package var members: [JSON.Member] {
+        [
+            ("name", .string(name)), ("claim", .decimalString(claim.rawValue)),
+            ("token", .decimalString(token.rawValue)),
+            ("holder", .nullable(holder.map(JSON.string))), ("ttl_ms", .nullable(ttl.map { .number($0.milliseconds) })),
+        ]
+    }
+
+    /// A sentence for an error that replaces the result.
+    package var summary: String { "\(name) is held under claim \(claim) and token \(token)" }
+
+    /// The JSON keys for such an error.
+    package var errorDetails: [JSON.Member] {
+        [("name", .string(name)), ("claim", .decimalString(claim.rawValue)), ("token", .decimalString(token.rawValue))]
+    }
+}

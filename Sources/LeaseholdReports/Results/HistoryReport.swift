@@ -1,0 +1,40 @@
+package import LeaseStateMachine
+package import LeaseholdBase
+
+/// Past tenures as `history` writes them.
+package struct HistoryReport: Sendable {
+    /// Newest first.
+    package let tenures: [TenureView]
+
+    /// Creates a report.
+    package init(tenures: [TenureView]) { self.tenures = tenures }
+
+    /// The JSON form: one object per tenure.
+    package var json: JSON {
+        .array(
+            tenures.map { tenure in
+                .object([
+                    ("token", .decimalString(tenure.token.rawValue)),
+                    ("claim", .decimalString(tenure.claimID.rawValue)),
+                    ("holder", .string(tenure.holder)),
+                    ("principal", .nullable(tenure.principal.isEmpty ? nil : .string(tenure.principal))),
+                    ("granted_at_ms", .number(tenure.grantedAt.rawValue / 1_000_000)),
+                    ("ended_at_ms", .number(tenure.endedAt.rawValue / 1_000_000)),
+                    ("duration_ms", .number(lasted(tenure).milliseconds)),
+                    ("reason", .string(tenure.reason.code)),
+                    ("by", .nullable(tenure.note.flatMap { $0.by.isEmpty ? nil : .string($0.by) })),
+                    ("note", .nullable(tenure.note.flatMap { $0.note.isEmpty ? nil : .string($0.note) })),
+                    (
+                        "successor",
+                        .nullable(
+                            tenure.note.flatMap {
+                                $0.successor.rawValue > 0 ? .decimalString($0.successor.rawValue) : nil
+                            })
+                    ), ("succeeded", .bool(tenure.note == .succeeded)),
+                ])
+            })
+    }
+
+    /// How long a tenure lasted.
+    package func lasted(_ tenure: TenureView) -> Nanoseconds { tenure.logTimes.upperBound - tenure.logTimes.lowerBound }
+}

@@ -1,0 +1,75 @@
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdWire
+
+/// A lease as `get` and `list` write it.
+package struct LeaseReport: Hashable, Sendable {
+    /// The lease.
+    package let lease: LeaseView
+    /// The log index of the read.
+    package let index: LogIndex
+    /// How long the node had not heard from a leader; nil for a linearizable read.
+    package let staleness: Nanoseconds?
+    /// The queue; nil if it was not requested.
+    package var queue: [QueueView.Waiter]?
+    /// The last success of `run --once-per`; nil if it was not requested.
+    package var lastSuccess: RecentCompletion??
+
+    /// Creates a report from the answer to a read.
+    package init(_ lease: LeaseView, _ preface: ReadMetadata, stale: Bool) {
+        self.lease = lease
+        index = preface.index
+        staleness = stale ? preface.staleness : nil
+    }
+
+    /// The form for scripts.
+    package var json: JSON {
+        var members: [JSON.Member] = [
+            ("name", .string(lease.name)), ("capacity", .number(lease.capacity)),
+            ("holders", .array(lease.holders.map { Self.json($0) })), ("waiter_count", .number(lease.waiterCount)),
+            ("index", .number(index.rawValue)),
+        ]
+        if let lastSuccess { members.append(("last_success", .nullable(lastSuccess.map(Self.json)))) }
+        if let staleness { members.append(("staleness_ms", .number(staleness.milliseconds))) }
+        if let queue {
+            let waiters = queue.map { waiter in
+                JSON.object([
+                    ("claim", .decimalString(waiter.claimID.rawValue)), ("holder", .string(waiter.label)),
+                    ("remaining_ms", .number(waiter.remaining.milliseconds)),
+                ])
+            }
+            members.append(("queue", .array(waiters)))
+        }
+        return .object(members)
+    }
+
+    /// The holders alone, as the members of a service.
+    package var memberJSON: JSON { .array(lease.holders.map { Self.json($0, age: staleness) }) }
+
+    private static func json(_ recent: RecentCompletion) -> JSON {
+        .object([
+            ("holder", .string(recent.completion.holder)), ("token", .decimalString(recent.completion.token.rawValue)),
+            ("claim", .decimalString(recent.completion.claimID.rawValue)),
+            ("granted_at_ms", .number(recent.completion.startedAt.rawValue / 1_000_000)),
+            ("ended_at_ms", .number(recent.completion.endedAt.rawValue / 1_000_000)),
+            ("remaining_ms", .number(recent.remaining.milliseconds)),
+        ])
+    }
+
+    /// A holder in JSON.
+    package static func json(_ holder: LeaseView.Holder, age: Nanoseconds? = nil) -> JSON {
+        let text = text(holder.value)
+        var members: [JSON.Member] = [
+            ("claim", .decimalString(holder.claimID.rawValue)), ("token", .decimalString(holder.token.rawValue)),
+            ("holder", .string(holder.label)),
+            ("value", holder.value.isEmpty ? .null : .nullable(text.map(JSON.string))),
+            ("remaining_ms", .number(max(0, holder.remaining.milliseconds))),
+        ]
+        if let age { members.append(("staleness_ms", .number(age.milliseconds))) }
+        if text == nil { members.append(("value_base64", .string(base64(holder.value)))) }
+        return .object(members)
+    }
+
+    /// A value as text. Nil if it is not UTF-8.
+    package static func text(_ value: [UInt8]) -> String? { String(validating: value, as: UTF8.self) }
+}

@@ -1,0 +1,46 @@
+internal import LeaseholdBase
+internal import LeaseholdReplica
+internal import LeaseholdSystem
+
+/// The audit log. The replica makes its lines.
+extension Server {
+    /// Opens the file of `--audit`. A pipe or a device could block the node.
+    static func auditFile(_ path: String?) throws(ServerError) -> AuditFile? {
+        guard let path else { return nil }
+        let reason: String
+        do throws(SystemError) {
+            let kind = try FileSystem.kind(of: path)
+            if kind == .missing || kind == .file { return try AuditFile(path) }
+            reason = "it is not a regular file"
+        } catch { reason = "\(error)" }
+        throw .ioError("cannot write the audit log \(path): \(reason)")
+    }
+
+    /// Appends the audit lines of this turn to their file. If that fails, the node continues.
+    mutating func writeAuditLines() {
+        guard let audit, !audit.isOpen || !replica.auditLines.isEmpty, audit.isAttemptDue else { return }
+        var failure: SystemError?
+        do throws(SystemError) { if try audit.openIfClosed() { replica.auditFileReplaced() } } catch { failure = error }
+        if failure == nil {
+            let (count, error) = audit.append(replica.auditLines)
+            replica.auditLinesWritten(count)
+            failure = error
+        }
+        if let line = audit.recordResult(failure) { log.write(line) }
+    }
+
+    /// Opens the audit file again, because it may have been renamed.
+    mutating func reopenAuditFile() {
+        audit?.close()
+        writeAuditLines()
+    }
+
+    /// Audits that a connection was refused.
+    mutating func auditRefusal(of connection: ConnectionID, _ reason: String) {
+        guard audit != nil else { return }
+        // Each connection has another port.
+        let address = loop.remoteAddress(of: connection)
+        let host = address.lastIndex(of: ":").map { address[..<$0] } ?? address[...]
+        replica.auditRefusedConnection(from: String(host), reason: reason)
+    }
+}

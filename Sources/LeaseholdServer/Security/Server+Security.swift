@@ -1,0 +1,183 @@
+internal import LeaseholdBase
+internal import LeaseholdReplica
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// Who may connect to a node.
+extension Server {
+    /// The limits on connections in the TLS handshake.
+    private static var maxClientHandshakes: Int { 1_024 }
+    /// Less than all connections of the port. Otherwise strangers could fill it, and no node could connect.
+    private static var maxPeerHandshakes: Int { ReplicaLimits.peerConnections / 2 }
+    /// The certificate's remaining days at which the node logs a warning.
+    private static var warningDays: [Int] { [1, 7, 30] }
+
+    /// How a listener is protected. Nil without TLS.
+    static func security(
+        of tag: Int, _ credentials: NodeCredentials?, acceptsPlaintext: Bool
+    ) -> ListenerSecurity? {
+        guard let credentials else { return nil }
+        let isForClients = tag == Tag.clients
+        return ListenerSecurity(
+            context: isForClients ? credentials.clients : credentials.peers, acceptsPlaintext: acceptsPlaintext,
+            lane: isForClients ? .clients : .nodes,
+            maxHandshakes: isForClients ? maxClientHandshakes : maxPeerHandshakes)
+    }
+
+    // MARK: Accepted connections
+
+    /// Passes an accepted connection to the replica, with the principal that it has proved. Refuses it if it has proved
+    /// none.
+    mutating func handleAccepted(_ connection: ConnectionID, on listener: Int, _ now: TimeReading) {
+        let kind: ListenerKind = listener == Tag.clients ? .client : .peer
+        switch loop.identity(of: connection) {
+        case .unencrypted: replica.accepted(connection, on: kind, as: .anonymous, now: now)
+        case .verified(let principal):
+            if kind == .peer, !principal.isNode {
+                return refuse(
+                    connection, .authentication, "this port is for nodes, and the certificate is that of \(principal)",
+                    now)
+            }
+            replica.accepted(connection, on: kind, as: principal, now: now)
+        case .unproved(let reason) where kind == .client:
+            replica.acceptedClient(connection, withoutIdentity: reason, now: now)
+        case .unproved(let reason): refuse(connection, .authentication, reason, now)
+        }
+    }
+
+    /// Hashes the bearer tokens of new clients, and reports the hashes to the replica.
+    mutating func reportBearerTokens() {
+        for (connection, secret) in bearerTokens {
+            guard loop.isPrivate(connection) else {
+                let reason =
+                    "the bearer token was sent without TLS, and others on the network could read it: revoke it with "
+                    + "leasehold token revoke, and use --tls DIR"
+                replica.bearerTokenRefused(connection, .tlsRequired, reason)
+                continue
+            }
+            do throws(TLSError) {
+                replica.bearerTokenHashed(connection, try unsafe BearerTokenHash(of: secret.span.bytes))
+            } catch { replica.bearerTokenRefused(connection, .tlsUnavailable, error.description) }
+        }
+        bearerTokens.removeAll()
+    }
+
+    /// Answers a client of another protocol in that protocol.
+    mutating func handleUnexpectedProtocol(
+        _ connection: ConnectionID, _ found: UnexpectedProtocol, _ now: TimeReading
+    ) {
+        // The replica knows connections to listeners without TLS already.
+        replica.closed(connection, now: now)
+        switch found {
+        case .plaintext:
+            refuse(connection, .tlsRequired, "this node accepts only TLS: use --tls DIR or LEASE_TLS", now)
+        case .tls:
+            loop.send(Self.notSpokenAlert, to: connection)
+            loop.close(connection)
+        case .http:
+            let text = "This port speaks the protocol of leasehold clients and nodes, not HTTP.\n"
+            let response =
+                "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: \(text.utf8.count)\r\n"
+                + "Connection: close\r\n\r\n\(text)"
+            loop.send(Array(response.utf8), to: connection)
+            loop.close(connection)
+        }
+    }
+
+    /// A TLS record with the fatal alert `insufficient_security`: this node does not use TLS.
+    private static var notSpokenAlert: [UInt8] { [0x15, 3, 3, 0, 2, 2, 71] }
+
+    private mutating func refuse(
+        _ connection: ConnectionID, _ code: ConnectionErrorCode, _ reason: String, _ now: TimeReading
+    ) {
+        logRefusal("refused \(loop.remoteAddress(of: connection)): \(reason)", now)
+        auditRefusal(of: connection, reason)
+        var bytes: [UInt8] = []
+        ConnectionErrorMessage(code: code, message: reason).encodeFrame(into: &bytes)
+        loop.send(bytes, to: connection)
+        loop.close(connection)
+    }
+
+    /// Logs why a connection was refused, once a second at most. Anybody can cause such lines.
+    mutating func logRefusal(_ message: String, _ now: TimeReading) {
+        guard now.monotonic >= nextRefusalLog else {
+            suppressedRefusals += 1
+            return
+        }
+        let note = suppressedRefusals == 0 ? "" : " (\(suppressedRefusals) similar messages suppressed)"
+        log.write(LogLine(.warning, "connection_refused", message + note))
+        (nextRefusalLog, suppressedRefusals) = (now.monotonic + .seconds(1), 0)
+    }
+
+    // MARK: Dialed connections
+
+    /// Handles that a connection to another node was not established. During a migration to TLS, the other node may not
+    /// use it yet.
+    mutating func handleDialFailure(_ connection: ConnectionID, _ failure: DialFailure, _ now: TimeReading) {
+        guard let dial = removeDial(connection) else { return }
+        if case .tls(let reason) = failure {
+            if reason == .notSpoken, acceptsPlaintext, let endpoint = Endpoint(dial.address),
+                let again = loop.dial(endpoint, limits: Self.peerLimits)
+            {
+                return dialing.append((again, dial.node, dial.address))
+            }
+            logRefusal("no connection to node \(dial.node) at \(dial.address): \(reason)", now)
+        }
+        replica.dialFailed(dial.node, now: now)
+    }
+
+    // MARK: Certificates
+
+    /// Tells the replica how connections are protected, for the status.
+    mutating func reportProtection(isUnprotected: Bool = false) {
+        if let credentials {
+            replica.protection = (acceptsPlaintext ? .migration : .tls, credentials.certificate.validUntil)
+        } else {
+            replica.protection = (isUnprotected ? .unprotected : .local, nil)
+        }
+    }
+
+    /// Loads changed certificates, and warns before they expire.
+    mutating func checkCertificates(_ now: TimeReading) {
+        nextCertificateCheck = now.monotonic + NodeCredentials.checkInterval
+        guard credentials != nil else { return }
+        do throws(TLSError) {
+            if try credentials?.reload(now: now.wall) == true, let credentials {
+                loop.replaceContext(credentials.clients, ofListener: Tag.clients)
+                loop.replaceContext(credentials.peers, ofListener: Tag.peers)
+                let end = calendarTime(credentials.certificate.validUntil)
+                log.write(
+                    LogLine(.info, "certificate_loaded", "new connections use the new certificate, until \(end) UTC"))
+                loggedExpiration = nil
+                reportProtection()
+            }
+            certificateProblem = nil
+        } catch {
+            // The files may be in the middle of a change. A lasting problem is logged once.
+            if certificateProblem == error, !isCertificateProblemLogged {
+                log.write(LogLine(.error, "certificate_invalid", "\(error); the old certificate stays in use"))
+                isCertificateProblemLogged = true
+            }
+            if certificateProblem != error { (certificateProblem, isCertificateProblemLogged) = (error, false) }
+        }
+        warnBeforeExpiration(now)
+    }
+
+    private mutating func warnBeforeExpiration(_ now: TimeReading) {
+        guard let credentials else { return }
+        let days = credentials.remainingDays(now: now.wall)
+        guard let limit = Self.warningDays.first(where: { days < $0 }), limit < loggedExpiration ?? .max else { return }
+        loggedExpiration = limit
+        let end = calendarTime(credentials.certificate.validUntil)
+        log.write(
+            LogLine(
+                .warning, "certificate_expires",
+                "the certificate of this node expires at \(end) UTC: renew it with leasehold cert renew, and copy the folder "
+                    + "here; no restart is needed"))
+    }
+}
+
+extension Principal {
+    /// Whether this is a node of the cluster.
+    fileprivate var isNode: Bool { if case .node = kind { true } else { false } }
+}

@@ -1,0 +1,297 @@
+internal import CLeaseholdSystem
+public import LeaseholdBase
+
+/// Connections that use TLS.
+///
+/// `input` and `output` of a connection always contain plaintext. The session holds the encrypted bytes, at most those of
+/// one turn.
+extension ConnectionLoop {
+    /// The most plaintext that is encrypted at once, in bytes.
+    private static var maxEncryptedBytes: Int { 1 << 20 }
+
+    /// Returns who is at the other end of an accepted connection, as far as TLS proves it.
+    public func identity(of id: ConnectionID) -> TLSIdentity {
+        guard let slot = table.slot(of: id), let session = table[slot].tls else { return .unencrypted }
+        return session.identityOfClient()
+    }
+
+    /// Returns the address of the other side, for log lines.
+    public func remoteAddress(of id: ConnectionID) -> String {
+        guard let slot = table.slot(of: id) else { return "unknown" }
+        return unsafe textFromC { unsafe leasehold_remote_address(table[slot].descriptor, $0, $1) }
+    }
+
+    /// Whether nobody on the network can read the data of a connection: it uses TLS, or does not leave this machine.
+    public func isPrivate(_ id: ConnectionID) -> Bool {
+        guard let slot = table.slot(of: id) else { return false }
+        return table[slot].tls != nil || leasehold_remote_is_local(table[slot].descriptor) != 0
+    }
+
+    /// Replaces the credentials of a listener. Established connections keep the old ones.
+    public mutating func replaceContext(_ context: TLSContext, ofListener tag: Int) {
+        for index in listeners.indices where listeners[index].tag == tag {
+            listeners[index].security?.context = context
+        }
+    }
+
+    // MARK: Accepted connections
+
+    /// Begins the handshake of an accepted connection. Its first bytes tell whether it uses TLS.
+    mutating func beginAccepting(_ slot: Int, maxHandshakes: Int) {
+        let id = table.id(at: slot)
+        let listener = table[slot].listener
+        if listeners[listener].handshakes.count >= maxHandshakes,
+            let victim = listeners[listener].handshakes.oldestOfLargestNetwork, let other = table.slot(of: victim)
+        {
+            rejectedConnections += 1
+            releaseConnection(other)
+        }
+        listeners[listener].handshakes.insert(id, from: leasehold_remote_network(table[slot].descriptor))
+        setDeadline(id, in: handshakeTimeout)
+    }
+
+    /// Handles data that arrives before the handshake is complete.
+    mutating func receiveHandshake(_ slot: Int, _ events: inout [LoopEvent]) {
+        do throws(SystemError) {
+            let outcome =
+                if let session = table[slot].tls {
+                    try session.receive(from: table[slot].descriptor, atMost: Connection.handshakeReadSize)
+                } else {
+                    try table[slot].input.receive(
+                        from: table[slot].descriptor, atMost: Connection.handshakeReadSize)
+                }
+            switch outcome {
+            case .wouldBlock: break
+            case .endOfStream: abandonHandshake(slot, &events)
+            case .transferred:
+                if table[slot].tls == nil { recognizeProtocol(slot, &events) } else { queueHandshake(slot) }
+            }
+        } catch { abandonHandshake(slot, &events) }
+    }
+
+    /// Handles that the other side has closed the connection before the end of the handshake. Of accepted connections, the
+    /// owner does not know.
+    mutating func abandonHandshake(_ slot: Int, _ events: inout [LoopEvent]) {
+        if table[slot].listener < 0 { return failHandshake(slot, .refused("it has closed the connection"), &events) }
+        releaseConnection(slot)
+    }
+
+    private mutating func recognizeProtocol(_ slot: Int, _ events: inout [LoopEvent]) {
+        let listener = table[slot].listener
+        guard table[slot].input.count >= UnexpectedProtocol.neededBytes, let security = listeners[listener].security
+        else { return }
+        let found = UnexpectedProtocol(firstBytes: table[slot].input.readableBytes)
+        if found == .tls {
+            guard let session = TLSSession(security.context), session.append(table[slot].input.readableBytes) else {
+                return releaseConnection(slot)
+            }
+            table[slot].input.removeAll(keeping: 0)
+            table[slot].tls = session
+            return queueHandshake(slot)
+        }
+        let id = table.id(at: slot)
+        listeners[listener].handshakes.remove(id)
+        table[slot].phase = .open
+        updateInterest(slot)
+        if security.acceptsPlaintext, found == nil {
+            events.append(.accepted(id, listener: listeners[listener].tag))
+            events.append(.received(id))
+        } else {
+            events.append(.unexpectedProtocol(id, listener: listeners[listener].tag, found ?? .plaintext))
+        }
+    }
+
+    /// Reports TLS and HTTP on a listener without TLS. Returns false if the first bytes may be those of a frame.
+    mutating func recognizeUnexpectedProtocol(_ slot: Int, _ events: inout [LoopEvent]) -> Bool {
+        guard table[slot].input.count >= UnexpectedProtocol.neededBytes else { return false }
+        table[slot].expectsFirstBytes = false
+        guard let found = UnexpectedProtocol(firstBytes: table[slot].input.readableBytes) else { return false }
+        events.append(.unexpectedProtocol(table.id(at: slot), listener: listeners[table[slot].listener].tag, found))
+        return true
+    }
+
+    // MARK: Dialed connections
+
+    /// Handles that an outgoing connection is established: begins the handshake, or reports the connection.
+    mutating func handleEstablished(_ slot: Int, _ events: inout [LoopEvent]) {
+        guard let security = table[slot].dial?.security else {
+            table[slot].phase = .open
+            updateInterest(slot)
+            return reportConnected(slot, &events)
+        }
+        guard let session = TLSSession(security.context) else {
+            return failHandshake(slot, .violation("there is no memory"), &events)
+        }
+        table[slot].phase = .tlsHandshake
+        table[slot].tls = session
+        queueHandshake(slot)
+    }
+
+    // MARK: Handshakes
+
+    /// Schedules the next step of a handshake. Until then, nothing more is read from the connection.
+    private mutating func queueHandshake(_ slot: Int) {
+        guard !table[slot].isHandshakeQueued else { return }
+        table[slot].isHandshakeQueued = true
+        let listener = table[slot].listener
+        let lane = listener < 0 ? .nodes : listeners[listener].security?.lane ?? .clients
+        handshakeQueue.append(table.id(at: slot), to: lane, hasBegun: table[slot].hasBegunHandshake)
+        updateInterest(slot)
+    }
+
+    /// Performs one step for each lane.
+    mutating func continueHandshakes(_ events: inout [LoopEvent]) {
+        for lane in HandshakeLane.allCases {
+            while let id = handshakeQueue.next(of: lane) {
+                // The connection may have ended in the meantime.
+                guard let slot = table.slot(of: id), table[slot].phase == .tlsHandshake else { continue }
+                // Clients give up after a second. If the node still worked for them, it would never catch up with those that
+                // wait.
+                if table[slot].listener >= 0, leasehold_is_closed_by_peer(table[slot].descriptor) != 0 {
+                    releaseConnection(slot)
+                    continue
+                }
+                continueHandshake(slot, &events)
+                break
+            }
+        }
+    }
+
+    private mutating func continueHandshake(_ slot: Int, _ events: inout [LoopEvent]) {
+        table[slot].isHandshakeQueued = false
+        table[slot].hasBegunHandshake = true
+        guard let session = table[slot].tls else { return }
+        switch session.continueHandshake() {
+        case .needsInput:
+            scheduleWrite(slot)
+            updateInterest(slot)
+        case .done: finishHandshake(slot, session, &events)
+        case .failed(let failure): failHandshake(slot, failure, &events)
+        }
+    }
+
+    private mutating func finishHandshake(_ slot: Int, _ session: TLSSession, _ events: inout [LoopEvent]) {
+        let listener = table[slot].listener
+        if listener >= 0 {
+            listeners[listener].handshakes.remove(table.id(at: slot))
+            table[slot].phase = .open
+            events.append(.accepted(table.id(at: slot), listener: listeners[listener].tag))
+        } else {
+            guard let dial = table[slot].dial else { return releaseConnection(slot) }
+            // Nothing was sent yet that this node must not know.
+            if let refusal = session.refusalOfNode(dial.security?.node, at: dial.endpoint.host) {
+                return failHandshake(slot, refusal, &events)
+            }
+            table[slot].phase = .open
+            reportConnected(slot, &events)
+        }
+        scheduleWrite(slot)
+        updateInterest(slot)
+        // The other side may have sent data together with the end of the handshake.
+        decrypt(slot, &events)
+    }
+
+    mutating func failHandshake(_ slot: Int, _ failure: TLSFailure, _ events: inout [LoopEvent]) {
+        let id = table.id(at: slot)
+        let listener = table[slot].listener
+        // The other side learns the reason from an alert.
+        try? table[slot].tls?.send(to: table[slot].descriptor)
+        guard listener >= 0 else {
+            releaseConnection(slot)
+            events.append(.dialFailed(id, .tls(failure)))
+            return
+        }
+        listeners[listener].handshakes.remove(id)
+        guard table[slot].tls != nil else { return releaseConnection(slot) }
+        events.append(.handshakeFailed(id, listener: listeners[listener].tag, failure))
+        table[slot].phase = .closing
+        setDeadline(id, in: lingerTimeout)
+        scheduleWrite(slot)
+        updateInterest(slot)
+    }
+
+    // MARK: Data
+
+    /// Reads encrypted data once, and decrypts it.
+    mutating func receiveEncrypted(_ slot: Int, _ session: TLSSession, _ events: inout [LoopEvent]) {
+        // Earlier data comes first. The poller reports the socket again.
+        guard table[slot].decryption == .idle else { return }
+        let readSize = table[slot].readSize
+        do throws(SystemError) {
+            switch try session.receive(from: table[slot].descriptor, atMost: readSize) {
+            case .transferred(let moved):
+                if moved == readSize && readSize < Connection.maxReadSize { table[slot].readSize = readSize &* 4 }
+                decrypt(slot, &events)
+            case .wouldBlock: break
+            case .endOfStream: handleClosed(slot, .closedByPeer, &events)
+            }
+        } catch { handleClosed(slot, .failed(error), &events) }
+    }
+
+    private mutating func decrypt(_ slot: Int, _ events: inout [LoopEvent]) {
+        guard let session = table[slot].tls else { return }
+        let before = table[slot].input.count
+        let outcome = session.decrypt(into: &table[slot].input)
+        // OpenSSL answers each key update. A client that does not read the answers must not fill the memory.
+        let responseCount = session.outputCount
+        if responseCount > 0 {
+            guard table[slot].flowControl.canEnqueue(0, behind: responseCount) else {
+                return handleClosed(slot, .outputLimitExceeded, &events)
+            }
+            scheduleWrite(slot)
+        }
+        let hasReceived = table[slot].input.count > before
+        if hasReceived { events.append(.received(table.id(at: slot))) }
+        switch outcome {
+        case .needsInput: break
+        case .needsSpace: table[slot].decryption = .paused
+        // The data before the end is handled first.
+        case .closed, .failed: if hasReceived { scheduleDecryption(slot) } else { reportEnd(slot, outcome, &events) }
+        }
+        if !table[slot].flowControl.shouldRead(unconsumedBytes: table[slot].input.count) { updateInterest(slot) }
+    }
+
+    private mutating func reportEnd(_ slot: Int, _ end: TLSSession.Decryption, _ events: inout [LoopEvent]) {
+        if case .failed(let failure) = end {
+            handleClosed(slot, .tls(failure), &events)
+        } else {
+            handleClosed(slot, .closedByPeer, &events)
+        }
+    }
+
+    /// Continues a paused decryption with the next ``wait(until:into:)``. The poller does not know about data that was read
+    /// from the socket before.
+    mutating func scheduleDecryption(_ slot: Int) {
+        guard table[slot].decryption != .scheduled else { return }
+        table[slot].decryption = .scheduled
+        scheduledDecryptions.append(table.id(at: slot))
+    }
+
+    mutating func continueDecryption(_ id: ConnectionID, _ events: inout [LoopEvent]) {
+        guard let slot = table.slot(of: id), table[slot].phase == .open else { return }
+        if table[slot].flowControl.shouldRead(unconsumedBytes: table[slot].input.count) {
+            table[slot].decryption = .idle
+            decrypt(slot, &events)
+        } else {
+            table[slot].decryption = .paused
+        }
+    }
+
+    /// Encrypts queued output, and writes it once. Returns false if the connection has ended.
+    mutating func writeEncrypted(_ slot: Int, _ session: TLSSession) -> Bool {
+        let hasHandshake = table[slot].phase != .tlsHandshake
+        if hasHandshake, session.outputCount == 0, !table[slot].output.isEmpty {
+            let count = min(table[slot].output.count, Self.maxEncryptedBytes)
+            if let failure = session.encrypt(table[slot].output.readableBytes.extracting(first: count)) {
+                deferClosed(slot, .tls(failure))
+                return false
+            }
+            table[slot].output.consume(count)
+        }
+        do throws(SystemError) { try session.send(to: table[slot].descriptor) } catch {
+            deferClosed(slot, .failed(error))
+            return false
+        }
+        return true
+    }
+}

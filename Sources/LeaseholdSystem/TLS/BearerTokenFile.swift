@@ -1,0 +1,55 @@
+internal import CLeaseholdTLS
+public import LeaseholdBase
+
+/// A client's bearer token, from a file. It follows changes of the file.
+///
+/// A token is never in an argument or an environment variable, because other processes can read these.
+public struct BearerTokenFile: Sendable {
+    /// The largest token in bytes, as the protocol allows.
+    private static var maxBytes: Int { 4_096 }
+
+    private let path: String
+    private var token: [UInt8]
+
+    /// Reads a token. Whitespace at its end is ignored.
+    public init(_ path: String) throws(TLSError) {
+        self.path = path
+        token = try Self.read(path)
+    }
+
+    /// Returns the token for the next connection. Reads the file again. A file that cannot be used is ignored: it may be in
+    /// the middle of a change.
+    public mutating func nextConnection() -> [UInt8] {
+        if let changed = try? Self.read(path) { token = changed }
+        return token
+    }
+
+    private static func read(_ path: String) throws(TLSError) -> [UInt8] {
+        var bytes: [UInt8] = []
+        do throws(SystemError) {
+            try File(path, .read).read(at: 0, count: maxBytes + 1, appendingTo: &bytes)
+        } catch { throw .invalidFile(path: path, reason: "\(error)") }
+        guard bytes.count <= maxBytes else {
+            throw .invalidFile(path: path, reason: "a bearer token has at most \(maxBytes) bytes")
+        }
+        while let last = bytes.last, last <= 0x20 { bytes.removeLast() }
+        guard !bytes.isEmpty, bytes.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+            throw .invalidFile(
+                path: path, reason: "it contains no bearer token; leasehold token create makes one")
+        }
+        return bytes
+    }
+}
+
+extension BearerTokenHash {
+    /// Hashes a bearer token with SHA-256. Loads OpenSSL.
+    public init(of token: RawSpan) throws(TLSError) {
+        try TLSLibrary.load()
+        var hash = [UInt8](repeating: 0, count: Self.byteCount)
+        let result = unsafe token.withUnsafeBytes { unsafe leasehold_sha256($0.baseAddress, $0.count, &hash) }
+        guard result == 0, let value = unsafe BearerTokenHash(hash.span.bytes) else {
+            throw .failed("OpenSSL cannot compute SHA-256")
+        }
+        self = value
+    }
+}

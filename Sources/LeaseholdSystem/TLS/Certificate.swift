@@ -1,0 +1,105 @@
+internal import CLeaseholdTLS
+public import LeaseholdBase
+
+/// What a certificate says about its owner.
+public struct Certificate: Hashable, Sendable {
+    /// The owner's distinguished name, for people.
+    public let subject: String
+    /// The issuer's distinguished name, for people.
+    public let issuer: String
+    /// Whether subject and issuer are the same.
+    public let isSelfIssued: Bool
+    /// The owner's common name. It may contain any bytes.
+    public internal(set) var commonName: [UInt8]?
+    /// The URIs among the alternative names. They may contain any bytes.
+    public internal(set) var uris: [[UInt8]] = []
+    /// The host names and IP addresses among the alternative names.
+    public internal(set) var hosts: [String] = []
+    /// The beginning of its validity.
+    public let validFrom: WallTime
+    /// The end of its validity.
+    public let validUntil: WallTime
+
+    /// Returns the certificates in the text of a PEM file. Needs a loaded library.
+    /// - Parameter path: The path for error messages.
+    public static func parse(_ text: [UInt8], path: String) throws(TLSError) -> [Certificate] {
+        var found: [Certificate] = []
+        while true {
+            var isMalformed: Int32 = 0
+            let next = unsafe text.withUnsafeBytes { bytes in
+                unsafe leasehold_certificate_parse(bytes.baseAddress, bytes.count, Int32(found.count), &isMalformed)
+            }
+            guard let next = unsafe next else {
+                if isMalformed == 0, !found.isEmpty { return found }
+                let reason = isMalformed == 0 ? "it contains no certificate in PEM format" : "it is damaged"
+                throw .invalidFile(path: path, reason: reason)
+            }
+            guard let certificate = unsafe Certificate(owning: next) else {
+                throw .invalidFile(path: path, reason: "a certificate has an invalid time")
+            }
+            found.append(certificate)
+        }
+    }
+
+    /// Returns the index of the certificate to which a private key belongs. Needs a loaded library.
+    public static func index(ofKey key: [UInt8], in text: [UInt8]) -> Int? {
+        let index = unsafe text.withUnsafeBytes { text in
+            unsafe key.withUnsafeBytes { key in
+                unsafe leasehold_certificate_of_key(text.baseAddress, text.count, key.baseAddress, key.count)
+            }
+        }
+        return index < 0 ? nil : Int(index)
+    }
+
+    /// Reads a certificate of OpenSSL, and frees it. Nil if its period of validity is malformed.
+    init?(owning raw: OpaquePointer) {
+        defer { unsafe leasehold_certificate_free(raw) }
+        var (from, until): (Int64, Int64) = (0, 0)
+        guard unsafe leasehold_certificate_validity(raw, &from, &until) == 0 else { return nil }
+        validFrom = Self.wallTime(from)
+        validUntil = Self.wallTime(until)
+        subject = unsafe textFromC { unsafe leasehold_certificate_subject(raw, $0, $1) }
+        issuer = unsafe textFromC { unsafe leasehold_certificate_issuer(raw, $0, $1) }
+        isSelfIssued = unsafe leasehold_certificate_is_self_issued(raw) != 0
+        var names: [(kind: Int32, bytes: [UInt8])] = []
+        unsafe withUnsafeMutablePointer(to: &names) { pointer in
+            unsafe leasehold_certificate_names(raw, UnsafeMutableRawPointer(pointer)) { context, kind, bytes, count in
+                guard let context = unsafe context else { return }
+                let value = unsafe Array(UnsafeBufferPointer(start: bytes, count: count))
+                unsafe context.assumingMemoryBound(to: [(kind: Int32, bytes: [UInt8])].self).pointee.append(
+                    (kind, value))
+            }
+        }
+        for (kind, bytes) in names {
+            switch kind {
+            case Int32(leasehold_name_common): commonName = bytes
+            case Int32(leasehold_name_uri): uris.append(bytes)
+            case Int32(leasehold_name_host): hosts.append(String(decoding: bytes, as: UTF8.self))
+            default: hosts.append(Self.addressText(bytes))
+            }
+        }
+    }
+
+    /// Creates a certificate's description, for tests of the rules for identities.
+    init(
+        subject: String = "", isSelfIssued: Bool = false, commonName: String? = nil, uris: [[UInt8]] = []
+    ) {
+        self.subject = subject
+        issuer = ""
+        self.isSelfIssued = isSelfIssued
+        self.commonName = commonName.map { Array($0.utf8) }
+        self.uris = uris
+        (validFrom, validUntil) = (.zero, WallTime(.max))
+    }
+
+    private static func wallTime(_ seconds: Int64) -> WallTime {
+        // The type covers the years from 1970 to 2554. Certificates may be valid for longer.
+        WallTime(min(UInt64(max(seconds, 0)), .max / 1_000_000_000) * 1_000_000_000)
+    }
+
+    private static func addressText(_ bytes: [UInt8]) -> String {
+        if bytes.count == 4 { return bytes.map { "\($0)" }.joined(separator: ".") }
+        let groups = stride(from: 0, to: bytes.count - 1, by: 2).map { UInt16(bytes[$0]) << 8 | UInt16(bytes[$0 + 1]) }
+        return groups.map { String($0, radix: 16) }.joined(separator: ":")
+    }
+}

@@ -1,0 +1,82 @@
+internal import LeaseholdBase
+
+/// The files of a certificate folder. One folder is one identity.
+public struct CertificateFolder: Hashable, Sendable {
+    /// The file with the certificates of the trusted CAs.
+    public static let authoritiesName = "ca.crt"
+    /// The file with the owner's certificate, and those that lead to its CA.
+    public static let certificatesName = "tls.crt"
+    /// The file with the owner's private key.
+    public static let keyName = "tls.key"
+    /// The largest file that is read, in bytes.
+    private static var maxFileBytes: Int { 1 << 20 }
+
+    /// The path of the folder.
+    public let path: String
+    /// The certificates of the trusted CAs, in PEM format.
+    public let authorities: [UInt8]
+    /// The owner's certificates, in PEM format. Empty for a client without a certificate.
+    public let certificates: [UInt8]
+    let key: [UInt8]
+    /// Whether only the owner of the key's file can read it. Also true if that cannot be determined.
+    public var isKeyPrivate: Bool { (try? File("\(path)/\(Self.keyName)", .read).isPrivate) ?? true }
+
+    /// Reads the files of a folder. Follows symbolic links, because mounted secrets consist of them.
+    /// - Parameter needsCertificate: Whether the owner needs a certificate. Clients that use a bearer token do not.
+    public init(_ path: String, needsCertificate: Bool = true) throws(TLSError) {
+        self.path = path
+        if Self.isMissing(path) { throw Self.missingFolder(path) }
+        authorities = try Self.read("\(path)/\(Self.authoritiesName)")
+        let paths = ["\(path)/\(Self.certificatesName)", "\(path)/\(Self.keyName)"]
+        let hasCertificate = !paths.allSatisfy(Self.isMissing)
+        let identities = hasCertificate ? [] : Self.identities(in: path)
+        guard identities.isEmpty else {
+            let folders = identities.map { "\(path)/\($0)" }.joined(separator: ", ")
+            throw .invalidFile(
+                path: paths[0], reason: "it does not exist; use one of the identities in \(path): \(folders)")
+        }
+        if !needsCertificate, !hasCertificate {
+            (certificates, key) = ([], [])
+            return
+        }
+        certificates = try Self.read(paths[0])
+        key = try Self.read(paths[1])
+    }
+
+    /// Creates a folder from the contents of its files.
+    init(path: String, authorities: [UInt8], certificates: [UInt8], key: [UInt8]) {
+        self.path = path
+        self.authorities = authorities
+        self.certificates = certificates
+        self.key = key
+    }
+
+    private static func isMissing(_ path: String) -> Bool { (try? FileSystem.kind(of: path)) == .missing }
+
+    /// The names of the certificate folders in a folder, such as the one that `leasehold cert create` has made.
+    private static func identities(in path: String) -> [String] {
+        let names = (try? FileSystem.list(path)) ?? []
+        return names.filter { !isMissing("\(path)/\($0)/\(certificatesName)") }
+    }
+
+    /// The error for a misspelled path. It names the folders beside it.
+    private static func missingFolder(_ path: String) -> TLSError {
+        let parents = path.split(separator: "/").dropLast().joined(separator: "/")
+        let parent = path.hasPrefix("/") ? "/\(parents)" : parents.isEmpty ? "." : parents
+        let others = identities(in: parent).joined(separator: ", ")
+        return .invalidFile(
+            path: "\(path)/\(authoritiesName)",
+            reason: "the folder does not exist" + (others.isEmpty ? "" : "; in \(parent) there are \(others)"))
+    }
+
+    private static func read(_ path: String) throws(TLSError) -> [UInt8] {
+        do throws(SystemError) {
+            let file = try File(path, .read)
+            let size = try file.size()
+            guard size <= maxFileBytes else { throw SystemError(call: .read, code: .invalidArgument) }
+            var bytes: [UInt8] = []
+            try file.read(at: 0, count: size, appendingTo: &bytes)
+            return bytes
+        } catch { throw .invalidFile(path: path, reason: "\(error)") }
+    }
+}

@@ -1,0 +1,72 @@
+internal import CLeaseholdTLS
+
+/// The protocols between clients and nodes, as named in the TLS handshake (ALPN). Otherwise a client of another protocol
+/// could be tricked into talking to a port of Leasehold.
+public enum TLSProtocol: String, Sendable {
+    /// Between clients and nodes.
+    case client = "leasehold-client"
+    /// Between nodes.
+    case peer = "leasehold-peer"
+    /// Between HTTP clients and nodes. Clients may leave it out.
+    case http = "http/1.1"
+}
+
+/// The credentials and rules of connections that use TLS. Any thread can use them.
+@safe public final class TLSContext: @unchecked Sendable {
+    /// Which side of its connections a context is for.
+    public enum Side: Sendable {
+        /// Accepts connections. The certificate of the other side is verified, but the handshake is completed even if it
+        /// is not valid, so that the owner can explain the refusal. See ``TLSIdentity``.
+        case accepting
+        /// Opens connections. A node that is not trusted ends the handshake.
+        case dialing
+    }
+
+    let raw: OpaquePointer
+    let protocolName: TLSProtocol
+    /// Whether one of the trusted CAs is a Leasehold CA. Then only its nodes are accepted, whatever their host name.
+    public let trustsLeaseholdAuthority: Bool
+    /// The owner's certificate. Nil if it has none.
+    public let certificate: Certificate?
+
+    /// Loads OpenSSL, and the certificates and key of a folder. This takes several milliseconds.
+    public init(_ folder: CertificateFolder, _ side: Side, _ name: TLSProtocol) throws(TLSError) {
+        try TLSLibrary.load()
+        protocolName = name
+        let authorities = try Certificate.parse(
+            folder.authorities, path: "\(folder.path)/\(CertificateFolder.authoritiesName)")
+        trustsLeaseholdAuthority = authorities.contains(where: \.isLeaseholdAuthority)
+        certificate =
+            folder.certificates.isEmpty
+            ? nil
+            : try Certificate.parse(
+                folder.certificates, path: "\(folder.path)/\(CertificateFolder.certificatesName)"
+            ).first
+        var file: Int32 = 0
+        var reason = [CChar](repeating: 0, count: Int(leasehold_tls_reason_max))
+        let created = unsafe folder.authorities.withUnsafeBytes { authorities in
+            unsafe folder.certificates.withUnsafeBytes { certificates in
+                unsafe folder.key.withUnsafeBytes { key in
+                    unsafe name.rawValue.withCString { name in
+                        var options = unsafe leasehold_tls_options(
+                            authorities: authorities.baseAddress, certificates: certificates.baseAddress,
+                            key: key.baseAddress, authorities_count: authorities.count,
+                            certificates_count: certificates.count, key_count: key.count,
+                            accepts: side == .accepting ? 1 : 0, protocol: name)
+                        return unsafe leasehold_tls_context_create(&options, &file, &reason, reason.count)
+                    }
+                }
+            }
+        }
+        guard let created = unsafe created else {
+            let names = [
+                CertificateFolder.authoritiesName, CertificateFolder.certificatesName, CertificateFolder.keyName,
+            ]
+            guard file > 0, Int(file) <= names.count else { throw .failed(decodeCString(reason)) }
+            throw .invalidFile(path: "\(folder.path)/\(names[Int(file) - 1])", reason: decodeCString(reason))
+        }
+        unsafe raw = created
+    }
+
+    deinit { unsafe leasehold_tls_context_free(raw) }
+}

@@ -1,0 +1,91 @@
+internal import LeaseholdBase
+internal import LeaseholdSystem
+
+/// Advances the time of a cluster if a test waits for something that needs time, and does not advance it.
+///
+/// Without this, a test that forgets to call `advance(by:)` would wait forever: for the loss of an isolated client's
+/// lease, for the timeout of a call, or for the end of `stop()`. The test may also poll, for example with
+/// `while lease.isHeld`, or wait for an event.
+enum StuckTestWatchdog {
+    /// How often the thread looks at the cluster.
+    private static var interval: Nanoseconds { .milliseconds(50) }
+    /// A test that waits for a client is stuck after this number of looks without any activity: after a second.
+    private static var patience: Int { 20 }
+    /// A test that does not wait for a client may be busy with something else. It is stuck after this many times the
+    /// usual number of looks: after five seconds.
+    private static var unawaitedFactor: Int { 5 }
+    /// A test that polls is stuck after this number of looks: after three seconds. Looks are counted, and not time, so
+    /// that a few calls on an overloaded machine do not count as polling.
+    private static var maxPollingLooks: Int { 60 }
+    /// If an intervention does not help the test, the next one follows after twice the time, up to this number of looks.
+    private static var maxPatience: Int { 1_280 }
+    /// What one intervention advances at most, for each look before it: a minute after the first second. Some tests wait
+    /// for something that never happens.
+    ///
+    /// While a test polls, this is the step after each look. It is shorter than the usual timeout of a request, because a
+    /// call of the test may be in flight.
+    private static var maxStepPerLook: Nanoseconds { .seconds(3) }
+
+    /// Starts the watchdog of a cluster, which ends with it.
+    static func start(for state: Monitor<InMemoryClusterState>) {
+        let isFirst = state.withLock { state in
+            defer { state.hasWatchdog = true }
+            return !state.hasWatchdog
+        }
+        guard isFirst else { return }
+        do throws(SystemError) {
+            _ = try SystemThread(name: "lease-watchdog") { [weak state] in
+                var (idleLooks, patience, lastActivity) = (0, Self.patience, 0)
+                var canary: Canary?
+                while true {
+                    SystemClocks.sleep(interval)
+                    guard let state else { return }
+                    let (pollingLooks, isStuck, isAwaited, activity) = state.withLock { state in
+                        (state.countPollingLook(), state.isStuck, state.isAwaited, state.activityCount)
+                    }
+                    if pollingLooks >= maxPollingLooks {
+                        advance(state, by: maxStepPerLook) { state in state.isAdvancing }
+                        continue
+                    }
+                    if activity != lastActivity { patience = Self.patience }
+                    if !isStuck || activity != lastActivity { idleLooks = 0 }
+                    lastActivity = activity
+                    // While tasks have to wait for a thread, the test may only be slow.
+                    guard isStuck, canary?.hasRun != false else { continue }
+                    canary = Canary()
+                    idleLooks += 1
+                    guard idleLooks >= (isAwaited ? patience : patience * unawaitedFactor) else { continue }
+                    advance(state, by: maxStepPerLook * Int64(patience)) { state in
+                        state.activityCount != activity || !state.isStuck
+                    }
+                    idleLooks = 0
+                    patience = min(patience * 2, maxPatience)
+                }
+            }
+        } catch { state.withLock { state in state.hasWatchdog = false } }
+    }
+
+    /// Advances the time step by step, until the condition is met.
+    private static func advance(
+        _ state: Monitor<InMemoryClusterState>, by time: Nanoseconds,
+        until isOver: (inout InMemoryClusterState) -> Bool
+    ) {
+        let end = state.withLock { $0.now + time }
+        while true {
+            let hasEnded = state.wait { state -> Bool? in
+                guard state.isIdle else { return nil }
+                return isOver(&state) || !state.step(upTo: end)
+            }
+            if hasEnded { return }
+        }
+    }
+
+    /// A task that shows whether the threads of the pool have time: it runs after all that were ready before.
+    private final class Canary: Sendable {
+        private let state = Monitor(false)
+
+        init() { Task.detached { [state] in state.withLock { $0 = true } } }
+
+        var hasRun: Bool { state.withLock { $0 } }
+    }
+}

@@ -1,0 +1,56 @@
+public import LeaseholdBase
+
+/// What an HTTP caller has shown to a gateway. The body of ``RequestOperation/checkCaller``.
+///
+///     | authentication method u8 | hash 32, or principal …
+///
+/// The gateway asks over its own connection. So a wrong token costs the nodes no TLS handshake.
+public enum CallerIdentity: Hashable, Sendable {
+    /// A bearer token with this hash.
+    case bearerToken(BearerTokenHash)
+    /// A certificate of this principal. Only nodes and administrators may ask about a principal.
+    case certificate(Principal)
+
+    /// Appends the body of the request.
+    public func encode(into bytes: inout [UInt8]) {
+        switch self {
+        case .bearerToken(let hash):
+            bytes.append(AuthenticationMethod.bearerToken.rawValue)
+            hash.encode(into: &bytes)
+        case .certificate(let principal):
+            bytes.append(AuthenticationMethod.member.rawValue)
+            bytes.append(contentsOf: principal.bytes)
+        }
+    }
+
+    /// Decodes the body of a request.
+    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+        var reader = ByteReader(body)
+        let method = AuthenticationMethod(rawValue: try reader.byte())
+        let rest = try reader.slice(reader.remaining)
+        if method == .bearerToken, let hash = BearerTokenHash(rest) {
+            self = .bearerToken(hash)
+        } else if method == .member, let principal = Principal(rest) {
+            self = .certificate(principal)
+        } else {
+            throw .invalid
+        }
+    }
+}
+
+/// Whether a caller may use the cluster. The body of ``ResponseKind/callerStatus``, in one byte.
+public enum CallerStatus: UInt8, Hashable, Sendable {
+    /// The bearer token is wrong or revoked, or the principal is blocked.
+    case refused = 0
+    /// The caller may read only the status and the metrics.
+    case withoutRights = 1
+    /// The caller has a right to some leases. Each request is still checked.
+    case accepted = 2
+
+    /// Decodes the body of a response.
+    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+        var reader = ByteReader(body)
+        guard let status = Self(rawValue: try reader.byte()) else { throw .unsupported }
+        self = status
+    }
+}

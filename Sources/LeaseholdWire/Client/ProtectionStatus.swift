@@ -1,0 +1,61 @@
+public import LeaseholdBase
+
+/// How a node protects its connections.
+public enum ConnectionProtection: UInt8, Hashable, Sendable, CaseIterable {
+    /// It does not use TLS, and only its own machine can connect.
+    case local = 1
+    /// It does not use TLS, and other machines can connect.
+    case unprotected = 2
+    /// It accepts connections with and without TLS.
+    case migration = 3
+    /// It accepts only TLS.
+    case tls = 4
+
+    /// The name for output and scripts.
+    public var name: String {
+        switch self {
+        case .local: "local"
+        case .unprotected: "unprotected"
+        case .migration: "migration"
+        case .tls: "tls"
+        }
+    }
+}
+
+/// The protection of a node's connections, as part of its status.
+public struct ProtectionStatus: Hashable, Sendable {
+    /// The kind of protection. Nil if this build does not know it.
+    public var kind: ConnectionProtection?
+    /// How long the node's certificate is still valid. Nil without one.
+    public var certificateRemaining: Nanoseconds?
+    /// How many clients and nodes are connected without TLS.
+    public var plaintextConnections: UInt32
+
+    /// Memberwise initializer.
+    public init(kind: ConnectionProtection?, certificateRemaining: Nanoseconds?, plaintextConnections: UInt32) {
+        self.kind = kind
+        self.certificateRemaining = certificateRemaining
+        self.plaintextConnections = plaintextConnections
+    }
+
+    /// A node that reports nothing.
+    static let unknown = ProtectionStatus(kind: nil, certificateRemaining: nil, plaintextConnections: 0)
+
+    /// The encoded size in bytes.
+    static let byteCount = 1 + 1 + 8 + 4
+
+    func encode(into bytes: inout [UInt8]) {
+        bytes.append(kind?.rawValue ?? 0)
+        bytes.append(flag: certificateRemaining != nil)
+        bytes.append(nanoseconds: max(certificateRemaining ?? .zero, .zero))
+        bytes.append(uint32: plaintextConnections)
+    }
+
+    init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        kind = ConnectionProtection(rawValue: try reader.byte())
+        let hasCertificate = try reader.flag()
+        let remaining = try reader.nanoseconds()
+        certificateRemaining = hasCertificate ? remaining : nil
+        plaintextConnections = try reader.uint32()
+    }
+}

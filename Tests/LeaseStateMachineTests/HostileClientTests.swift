@@ -1,0 +1,136 @@
+import LeaseStateMachine
+import LeaseholdBase
+import Testing
+
+/// One client can neither use up what all clients share, nor make one entry do unlimited work.
+struct HostileClientTests {
+    private func log(_ change: (inout Settings) -> Void = { _ in }) -> TestLog {
+        var settings = Settings.initial
+        settings.level = Settings.rightsLevel
+        change(&settings)
+        return TestLog(settings: settings)
+    }
+
+    @Test func claimsInTheirLockDelayCountTowardTheShare() throws {
+        var log = log { $0.claims = 8 }
+        for name in ["a", "b"] {
+            log.acquire(Acquire(name: name, holder: "h", ttl: .seconds(1), lockDelay: .seconds(60)), as: "client/a")
+        }
+        log.pulse(after: .seconds(2))
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        #expect(log.acquire(.named("c"), as: "client/a") == .refused(.overloaded))
+        #expect(log.acquire(.named("c"), as: "client/b") == granted(5))
+        log.pulse(after: .seconds(60))
+        #expect(log.acquire(.named("d"), as: "client/a") == granted(7))
+        #expect(log.violations == [])
+    }
+
+    @Test func valuesOfOnePrincipalUseAQuarterAtMost() {
+        var log = log { $0.valueBytes = 16 }
+        #expect(log.acquire(.named("a", value: [1, 2, 3]), as: "client/a") == granted(1))
+        #expect(log.acquire(.named("b", value: [1, 2]), as: "client/a") == .refused(.overloaded))
+        #expect(log.acquire(.named("b", value: [1, 2]), as: "client/b") == granted(3))
+        for (size, outcome) in [(5, .refused(.overloaded)), (1, .updated(claim: ClaimID(1)))] as [(Int, Outcome)] {
+            let update = Update(claim: ClaimReference(id: ClaimID(1)), value: Array(repeating: 0, count: size))
+            #expect(log.apply(.update(log.header(of: "client/a"), update)) == outcome)
+        }
+        #expect(log.acquire(.named("c", value: [1, 2, 3]), as: "client/a") == granted(6))
+    }
+
+    @Test func renewalRecordsALimitedNumberOfExpirations() {
+        var log = log { $0.expirationsPerEntry = 4 }
+        for index in 0..<30 {
+            log.acquireWithOptions("s\(index % 3)", 1, capacity: .max, ttl: .seconds(index < 3 ? 10 : 1))
+        }
+        log.now = .seconds(2)
+        #expect(log.renew(1, 2, 3, 30) == [holding(1), holding(2), holding(3), .ended(.expired)])
+        #expect(log.events.count == 4)
+        for _ in 0..<6 { log.pulse() }
+        #expect(log.machine.claimCount == 3 && log.violations == [])
+    }
+
+    @Test func grantsUnderBudgetsRecordALimitedNumberOfExpirations() {
+        var log = log()
+        log.checksInvariants = false
+        for service in ["a", "b"] {
+            for _ in 0..<2_000 { log.acquireWithOptions(service, 1, capacity: .max, ttl: .seconds(2)) }
+            log.acquire("drain/\(service)", ttl: .seconds(1))
+            log.acquire(.drain(of: service), as: "")
+        }
+        log.pulse(after: .seconds(3))
+        #expect(log.output.events.count == 2_001)
+        log.pulse()
+        #expect(log.machine.claimCount == 2 && log.machine.violations() == [])
+    }
+
+    @Test func requestsOfPrincipalsWithoutRightsAreNotStored() {
+        var log = log()
+        let claim = ClaimReference(id: ClaimID(9))
+        #expect(log.apply(.release(log.header(of: "cn/a"), claim)) == .refused(.claimUnknown))
+        #expect(log.apply(.update(log.header(of: "cn/b"), Update(claim: claim, value: []))) == .refused(.claimUnknown))
+        let outcome = log.apply(.cancel(log.header(of: "cn/c"), Cancel(target: .of(5, 1), name: "a")))
+        #expect(outcome == .refused(.denied(principal: "cn/c", .hold, name: "a")))
+        #expect(log.machine.instanceCount == 0)
+    }
+
+    @Test func budgetErrorHidesAServiceThatTheCallerMayNotRead() {
+        var log = log()
+        let rule = RightsRule(principal: "client/a", right: .hold, prefix: "drain/")
+        log.apply(.changeRights(log.header(of: "admin/ana"), .setRules([rule], replacing: 0)))
+        log.acquire(.drain(of: "secret"), as: "admin/ana")
+        for (principal, service) in [("client/a", ""), ("admin/ana", "secret")] {
+            let outcome = log.acquire(.named("drain/secret"), as: principal)
+            #expect(outcome == .refused(.budgetExceeded(service: service, available: 0, expected: 0)))
+        }
+    }
+
+    @Test func claimThatIsNotAppliedYetCannotBeRevokedAtOlderLevels() throws {
+        var log = log { $0.level = Settings.completionLevel }
+        let end = ForcedEnd(claim: ClaimReference(id: ClaimID(9)), mode: .revokedNow, by: "eve")
+        let bytes = Command.forceEnd(log.header(of: "client/a"), end).bytes
+        let error = log.machine.authorizationError(for: try CommandView(bytes.span.bytes))
+        #expect(error == .denied(principal: "client/a", .manage, name: ""))
+    }
+
+    // Takes too long in an unoptimised build.
+    #if DEBUG
+    @Test func successesOfOnePrincipalDoNotEvictOthers() throws {
+        var log = log()
+        log.checksInvariants = false
+        for index in 0...Limits.completions {
+            let principal = index == 0 ? "client/victim" : "client/a"
+            log.acquire(Acquire(name: "\(index)", holder: "h", ttl: .seconds(1), oncePer: .seconds(60)), as: principal)
+            log.apply(.complete(log.header(of: principal), ClaimReference(id: ClaimID(log.index))))
+            if index == 10 { log.machine = try StateMachine(snapshot: log.machine.snapshotBytes()) }
+        }
+        let isStored = ["0", "25000", "25001"].map {
+            log.machine.completion(ofLeaseNamed: Array($0.utf8).span.bytes) != nil
+        }
+        #expect(isStored == [true, true, false])
+    }
+    #endif
+}
+
+extension TestLog {
+    fileprivate mutating func header(of principal: String) -> RequestHeader {
+        var header = header()
+        header.principal = principal
+        return header
+    }
+
+    @discardableResult fileprivate mutating func acquire(_ acquire: Acquire, as principal: String) -> Outcome? {
+        apply(.acquire(header(of: principal), acquire))
+    }
+}
+
+extension Acquire {
+    fileprivate static func named(_ name: String, value: [UInt8] = []) -> Acquire {
+        Acquire(name: name, holder: "h", ttl: .seconds(10), value: value)
+    }
+
+    fileprivate static func drain(of service: String) -> Acquire {
+        Acquire(
+            name: "drain/\(service)", holder: "h", ttl: .seconds(10), wait: .forever,
+            budget: BudgetRule(of: service, .maxUnavailable(.count(1))))
+    }
+}

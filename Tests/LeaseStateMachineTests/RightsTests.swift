@@ -1,0 +1,247 @@
+import LeaseStateMachine
+import LeaseholdBase
+import Testing
+
+/// Rules that say who may do what.
+struct RightsTests {
+    private static let rules = [
+        RightsRule(principal: "client/worker-*", right: .hold, prefix: "jobs/"),
+        RightsRule(principal: "client/web", right: .read, prefix: "services/"),
+        RightsRule(principal: "client/boss", right: .manage, prefix: ""),
+        RightsRule(principal: "*", right: .read, prefix: "public/"),
+    ]
+
+    private func rights(_ rules: [RightsRule]) throws -> ClusterRights {
+        var rights = ClusterRights()
+        let isValid = rights.setRules(rules, version: 1)
+        try #require(isValid)
+        return rights
+    }
+
+    private func allows(_ rights: ClusterRights, _ principal: String, _ right: Right, _ name: String) -> Bool {
+        rights.allows(Array(principal.utf8).span.bytes, right, Array(name.utf8).span.bytes)
+    }
+
+    @Test func withoutRulesClientsHoldEverything() throws {
+        let rights = ClusterRights()
+        for (principal, highest) in [
+            ("", .administer), ("admin/ana", .administer), ("client/a", .hold), ("cn/a", nil), ("node/2", nil),
+            ("a", nil),
+        ] as [(String, Right?)] {
+            for right in Right.allCases {
+                #expect(allows(rights, principal, right, "jobs/a") == (highest.map { right <= $0 } ?? false))
+            }
+        }
+    }
+
+    @Test func rulesOnlyAllow() throws {
+        let rights = try rights(Self.rules)
+        let cases: [(String, Right, String, Bool)] = [
+            ("client/worker-1", .hold, "jobs/a", true), ("client/worker-1", .read, "jobs/a", true),
+            ("client/worker-1", .manage, "jobs/a", false), ("client/worker-1", .hold, "job", false),
+            ("client/worker-1", .read, "jobs", false), ("client/worker", .hold, "jobs/a", false),
+            ("client/web", .hold, "services/a", false), ("client/web", .read, "services/", true),
+            ("client/boss", .manage, "x", true), ("client/boss", .administer, "x", false),
+            ("cn/a", .read, "public/a", true), ("cn/a", .hold, "public/a", false), ("", .read, "public/a", true),
+            ("", .administer, "", false), ("", .read, "jobs/a", false), ("admin/ana", .administer, "", true),
+            ("node/2", .read, "public/a", false),
+        ]
+        for (principal, right, name, isAllowed) in cases {
+            #expect(allows(rights, principal, right, name) == isAllowed, "\(principal) \(right) \(name)")
+        }
+    }
+
+    @Test func refusedReadNamesWhatIsAllowed() throws {
+        var log = log()
+        _ = set(
+            Self.rules + [
+                RightsRule(principal: "client/w*", right: .read, prefix: "services/a/"),
+                RightsRule(principal: "client/web", right: .hold, prefix: "shop/"),
+            ], &log)
+        func readable(_ principal: String, _ name: String) -> [String]? {
+            let (who, name) = (Array(principal.utf8), Array(name.utf8))
+            let error = log.machine.readError(for: who.span.bytes, name: name.span.bytes)
+            guard case .denied(_, .read, _, let readable)? = error else { return nil }
+            return readable
+        }
+        #expect(readable("client/web", "") == ["public/", "services/", "shop/"])
+        #expect(readable("client/web", "s") == ["services/", "shop/"])
+        #expect(readable("client/web", "jobs/a") == ["public/", "services/", "shop/"])
+        #expect(readable("client/web", "services/b") == nil && readable("node/1", "") == [])
+        _ = log.apply(.changeRights(header(&log, "admin/ana"), .block("client/web")))
+        #expect(readable("client/web", "") == [])
+    }
+
+    @Test func impossibleRulesAreRefused() {
+        func isValid(_ rules: [RightsRule]) -> Bool {
+            var rights = ClusterRights()
+            return rights.setRules(rules, version: 1)
+        }
+        let rule = RightsRule(principal: "client/*", right: .hold, prefix: "")
+        #expect(isValid(Array(repeating: rule, count: 64)) && !isValid(Array(repeating: rule, count: 65)))
+        // The last rule matches only principals that all others match as well.
+        let exact = RightsRule(principal: "client/a", right: .hold, prefix: "")
+        #expect(!isValid(Array(repeating: rule, count: 64) + [exact]))
+        for pattern in ["", "client/*a", "**", "a\n", String(repeating: "a", count: 256)] {
+            #expect(!isValid([RightsRule(principal: pattern, right: .hold, prefix: "")]), "\(pattern)")
+        }
+        #expect(!isValid([RightsRule(principal: "a", right: .administer, prefix: "")]))
+        let others = (0..<1_001).map { RightsRule(principal: "client/\($0)", right: .hold, prefix: "") }
+        #expect(!isValid(others) && isValid(Array(others.dropLast())))
+    }
+
+    // MARK: The replicated state
+
+    private func log(expirationsPerEntry: UInt64 = 500) -> TestLog {
+        var settings = Settings.initial
+        settings.level = Settings.rightsLevel
+        settings.expirationsPerEntry = expirationsPerEntry
+        return TestLog(settings: settings)
+    }
+
+    private func header(_ log: inout TestLog, _ principal: String) -> RequestHeader {
+        var header = log.header(UInt64(principal.utf8.count) + 50)
+        header.principal = principal
+        return header
+    }
+
+    private func set(_ rules: [RightsRule], as principal: String = "admin/ana", _ log: inout TestLog) -> Outcome? {
+        let version = log.machine.rights.version
+        return log.apply(.changeRights(header(&log, principal), .setRules(rules, replacing: version)))
+    }
+
+    private func acquire(_ name: String, as principal: String, wait: Wait = .none, _ log: inout TestLog) -> Outcome? {
+        log.apply(
+            .acquire(header(&log, principal), Acquire(name: name, holder: "h", ttl: .seconds(10), wait: wait)))
+    }
+
+    @Test func commandsAreCheckedWhenTheyAreApplied() throws {
+        var log = log()
+        #expect(set(Self.rules, &log) == .rightsChanged(version: 1))
+        #expect(
+            acquire("other", as: "client/worker-1", &log)
+                == .refused(.denied(principal: "client/worker-1", .hold, name: "other")))
+        #expect(acquire("jobs/a", as: "client/worker-1", &log) == granted(3))
+        let claim = ClaimReference(id: ClaimID(3))
+        let end = ForcedEnd(claim: claim, mode: .revokedNow, by: "x")
+        #expect(
+            log.apply(.forceEnd(header(&log, "client/worker-2"), end))
+                == .refused(.denied(principal: "client/worker-2", .manage, name: "jobs/a")))
+        let setting = [SettingChange(.pulse, 250_000_000)]
+        for principal in ["", "client/boss"] {
+            #expect(
+                log.apply(.settings(header(&log, principal), setting))
+                    == .refused(.denied(principal: principal, .administer, name: "")))
+        }
+        #expect(log.apply(.settings(header(&log, "admin/ana"), setting)) == .settingsChanged)
+        #expect(log.apply(.release(header(&log, "client/worker-1"), claim)) == .released(claim: claim.id, .released))
+        #expect(log.violations == [])
+    }
+
+    @Test func onlyAdministratorsChangeRules() {
+        var log = log()
+        for principal in ["", "client/a", "node/1"] {
+            #expect(
+                set(Self.rules, as: principal, &log) == .refused(.denied(principal: principal, .administer, name: "")))
+        }
+        #expect(set(Self.rules, &log) == .rightsChanged(version: 4))
+        // Somebody else has changed the rules since version 0.
+        let outdated = Command.changeRights(header(&log, "admin/ben"), .setRules([], replacing: 0))
+        #expect(log.apply(outdated) == .rightsUnchanged(version: 4) && log.machine.rights.rules == Self.rules)
+    }
+
+    /// The next holder must not be granted early.
+    @Test func holderWithoutRightKeepsItsLeaseUntilItsDeadline() throws {
+        var log = log()
+        #expect(acquire("jobs/a", as: "client/a", &log) == granted(1))
+        #expect(acquire("jobs/a", as: "client/b", wait: .forever, &log) == queued(2, at: 1))
+        _ = set([RightsRule(principal: "client/c", right: .hold, prefix: "")], &log)
+        log.pulse(after: .seconds(4))
+        func renew(_ claim: UInt64, _ principal: String) -> ClaimStatus? {
+            log.apply(.renew([Renewal(claimID: ClaimID(claim), principal: principal)]))
+            return log.output.statuses.first
+        }
+        let note = EndNote(by: "rights", note: "no rule allows this principal to hold the lease any more")
+        #expect(renew(1, "client/a") == .ending(.revoked, validFor: .seconds(6), note: note))
+        #expect(renew(2, "client/b") == .ended(.revoked, note: note))
+        #expect(log.machine.leaseCount == 1)
+        log.pulse(after: .seconds(6))
+        #expect(acquire("jobs/a", as: "client/c", &log) == granted(log.index) && log.violations == [])
+    }
+
+    @Test func blockDeniesEverything() throws {
+        var log = log()
+        #expect(log.apply(.changeRights(header(&log, "admin/ana"), .block("admin/eve"))) == .rightsChanged(version: 0))
+        #expect(
+            acquire("a", as: "admin/eve", &log) == .refused(.denied(principal: "admin/eve", .hold, name: "a")))
+        #expect(set([], as: "admin/eve", &log) == .refused(.denied(principal: "admin/eve", .administer, name: "")))
+        _ = set(Self.rules, &log)
+        let loaded = try StateMachine(snapshot: log.machine.snapshotBytes())
+        #expect(loaded.rights == log.machine.rights && loaded.digest == log.machine.digest)
+        log.machine = loaded
+        #expect(
+            log.apply(.changeRights(header(&log, "admin/ana"), .unblock("admin/eve"))) == .rightsChanged(version: 4))
+        #expect(acquire("a", as: "admin/eve", &log) == granted(log.index) && log.violations == [])
+    }
+
+    // MARK: Waiters without a right
+
+    private func block(_ principal: String, _ log: inout TestLog) {
+        log.apply(.changeRights(header(&log, "admin/ana"), .block(principal)))
+    }
+
+    @Test func slotGoesToTheFirstWaiterWithTheRight() {
+        var log = log()
+        for principal in ["client/a", "client/b", "client/c"] {
+            _ = acquire("jobs/a", as: principal, wait: .forever, &log)
+        }
+        block("client/b", &log)
+        log.apply(.release(header(&log, "client/a"), ClaimReference(id: ClaimID(1))))
+        #expect(log.events == ["released jobs/a 1", "revoked jobs/a 2", "granted jobs/a 3"])
+        // The same after an expiration. No waiter is left, and so no lease.
+        _ = acquire("jobs/a", as: "client/d", wait: .forever, &log)
+        block("client/d", &log)
+        log.pulse(after: .seconds(10))
+        #expect(log.machine.leaseCount == 0 && log.violations == [])
+    }
+
+    /// A blocked principal may have thousands of claims in a queue.
+    @Test func entryEndsALimitedNumberOfWaiters() {
+        var log = log(expirationsPerEntry: 2)
+        #expect(acquire("jobs/a", as: "client/a", &log) == granted(1))
+        for _ in 0..<5 { _ = acquire("jobs/a", as: "client/b", wait: .forever, &log) }
+        _ = acquire("jobs/a", as: "client/c", wait: .forever, &log)
+        block("client/b", &log)
+        log.apply(.release(header(&log, "client/a"), ClaimReference(id: ClaimID(1))))
+        #expect(log.events == ["released jobs/a 1", "revoked jobs/a 2", "revoked jobs/a 3"])
+        #expect(log.machine.nextDue == .zero)
+        log.pulse()
+        #expect(log.events == ["revoked jobs/a 4", "revoked jobs/a 5"])
+        log.pulse()
+        #expect(log.events == ["revoked jobs/a 6", "granted jobs/a 7"] && log.violations == [])
+    }
+
+    @Test func leaseIsNotTransferredToAWaiterWithoutRight() {
+        var log = log()
+        for principal in ["client/a", "client/b"] { _ = acquire("jobs/a", as: principal, wait: .forever, &log) }
+        block("client/b", &log)
+        let transfer = LeaseTransfer(claim: ClaimReference(id: ClaimID(1)), successor: ClaimID(2))
+        #expect(log.apply(.transfer(header(&log, "client/a"), transfer)) == .refused(.notWaiting))
+        #expect(log.events == ["revoked jobs/a 2"])
+        #expect(log.machine.status(of: ClaimID(1)) == holding(1) && log.violations == [])
+    }
+
+    /// Without rules, clients of other CAs have no rights. That includes those that a former rule had allowed.
+    @Test func removalOfAllRulesEndsRights() {
+        var log = log()
+        _ = set([RightsRule(principal: "cn/*", right: .hold, prefix: "")], &log)
+        #expect(acquire("jobs/a", as: "cn/a", &log) == granted(2))
+        _ = set([], &log)
+        log.apply(.renew([Renewal(claimID: ClaimID(2), principal: "cn/a")]))
+        guard case .ending(.revoked, _, _)? = log.output.statuses.first else {
+            Issue.record("renewed without a right")
+            return
+        }
+        #expect(log.violations == [])
+    }
+}

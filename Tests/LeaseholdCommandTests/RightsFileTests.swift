@@ -1,0 +1,66 @@
+import CommandLineToolkit
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdCommand
+import LeaseholdWire
+import Testing
+
+struct RightsFileTests {
+    @Test func fileHasARuleInEachLine() throws {
+        let file = try RightsFile(
+            """
+            # principal           right    names that begin with
+            client/worker-*       hold     jobs/
+
+            client/web\tread\tmy services/\u{20}
+            *  read
+            """, path: "rules")
+        let rules = file.rules
+        #expect(
+            rules == [
+                RightsRule(principal: "client/worker-*", right: .hold, prefix: "jobs/"),
+                RightsRule(principal: "client/web", right: .read, prefix: "my services/"),
+                RightsRule(principal: "*", right: .read, prefix: ""),
+            ])
+        var rights = ClusterRights()
+        let isValid = rights.setRules(rules, version: 1)
+        #expect(isValid)
+        let shown = try RightsFile(rights.text, path: "output")
+        #expect(shown.rules == rules && shown.version == 1 && file.version == nil)
+    }
+
+    @Test(arguments: [
+        ("client/a", "line 1: a rule needs"), ("# x\nclient/a write x", "line 2: a right is read, hold or manage"),
+        ("client/*a hold", "* only at their end"), ("worker hold jobs/", "did you mean client/worker?"),
+        (String(repeating: "client/a hold\n", count: 65), "64 of them may match"),
+    ])
+    func mistakesAreExplained(text: String, words: String) {
+        let error = #expect(throws: CommandError.self) { try RightsFile(text, path: "rules") }
+        #expect(error?.message.contains(words) == true, "\(String(describing: error))")
+    }
+
+    @Test func holdersThatLoseTheirRightAreListed() throws {
+        let names = [("jobs/a", "client/a"), ("jobs/b", "client/b"), ("other", "client/a"), ("plain", "")]
+        let leases = names.enumerated().map { number, name in
+            let holder = LeaseView.Holder(
+                claimID: ClaimID(UInt64(number)), token: FencingToken(1), label: "h", value: [], ttl: .seconds(9),
+                remaining: .seconds(9))
+            return LeaseView(name: name.0, capacity: 1, holders: [holder], waiterCount: 0)
+        }
+        let page = LeasePageResponse(
+            preface: ReadMetadata(index: LogIndex(9)),
+            page: LeaseViewPage(leases: leases, hasMore: false, index: LogIndex(9)), principals: names.map(\.1))
+        func error(_ text: String) throws -> CommandError? {
+            var affected = AffectedHolders(
+                changing: ClusterRights(), to: try RightsFile(text, path: "rules").rules)
+            affected.add(page)
+            return affected.error
+        }
+        let found = try #require(try error("client/a hold jobs/"))
+        #expect(found.code == .losesHolders)
+        #expect(
+            found.message.contains(": jobs/b (client/b), other (client/a), plain (a client without an identity); add"))
+        #expect(found.json.text.contains(#""holder_count": 3, "holders": [{"name": "jobs/b", "claim": "1", "#))
+        #expect(try error("* hold") == nil && error("") == nil)
+    }
+}

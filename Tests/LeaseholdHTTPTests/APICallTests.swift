@@ -1,0 +1,97 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdClientCore
+import LeaseholdHTTP
+import LeaseholdWire
+import Testing
+
+@Suite struct APICallTests {
+    static let start = MonotonicTime(1_000_000_000_000)
+    static let lease = LeaseView(
+        name: "jobs/a", capacity: 1,
+        holders: [
+            LeaseView.Holder(
+                claimID: ClaimID(5), token: FencingToken(6), label: "h", value: [], ttl: .seconds(15),
+                remaining: .seconds(9))
+        ], waiterCount: 0)
+
+    var core = ClientCore(
+        configuration: ClientConfiguration(endpoints: ["127.0.0.1:1"]), instance: ClientInstance(1), seed: 1, now: start
+    )
+
+    /// Performs a call. Each result answers the request that the call has just made.
+    mutating func respond(_ request: APIRequest, _ results: [RequestResult]) -> (status: Int, text: String) {
+        var call = APICall(
+            request,
+            APICall.Context(
+                receivedAt: Self.start, endpoints: "127.0.0.1:1", timeout: .seconds(10), words: { $0.code }))
+        var response = call.begin(&core, now: Self.start)
+        for result in results {
+            guard response == nil, let handle = call.pending.first else { return (0, "no request is pending") }
+            response = call.handle(handle, result, &core, now: Self.start + .seconds(1))
+        }
+        return (response?.status.rawValue ?? 0, response.map { String(decoding: $0.body, as: UTF8.self) } ?? "")
+    }
+
+    func acquired(_ status: ClaimStatus, until end: Nanoseconds) -> RequestResult {
+        .done(
+            .acquired(
+                AcquiredClaim(claim: ClaimID(5), status: status, sentAt: Self.start, heldUntil: Self.start + end)))
+    }
+
+    /// The caller adds the validity to the time at which it has sent the request. After a long wait it exceeds the TTL.
+    @Test mutating func validityCountsFromTheRequest() {
+        let acquire = Acquire(name: "jobs/a", holder: "h", ttl: .seconds(15), wait: .forever)
+        let holding = ClaimStatus.holding(token: FencingToken(6), validFor: .seconds(15))
+        let granted = respond(.acquire(acquire), [acquired(holding, until: .seconds(60))])
+        #expect(
+            granted.text == #"{"name": "jobs/a", "claim": "5", "token": "6", "holder": "h", "ttl_ms": 15000, "#
+                + #""valid_ms_from_request": 59999}"# + "\n")
+        // The answer has arrived after the end of the validity.
+        let late = respond(.acquire(acquire), [acquired(holding, until: .milliseconds(900))])
+        #expect(late.status == 410 && late.text.contains(#""reason": "expired""#))
+        #expect(core.requestsInFlight == 3, "the late claim is released")
+    }
+
+    @Test(arguments: [
+        (
+            RequestResult.done(
+                .outcome(
+                    .refused(
+                        .held(
+                            LeaseError.CurrentHolder(name: "a", holder: "b", token: FencingToken(1), remaining: .zero)))
+                )),
+            409, "held"
+        ), (.done(.outcome(.refused(.denied(principal: "", .hold, name: "a")))), 403, "denied"),
+        (.notDone(.unreachable(nil)), 503, "unreachable"), (.unknown, 504, "outcome_unknown"),
+        (.notDone(.declined(.nameInvalid)), 400, "name_invalid"), (.done(.outcome(.settingsChanged)), 500, "internal"),
+    ])
+    mutating func failuresHaveTheirStatus(result: RequestResult, status: Int, code: String) {
+        let response = respond(.acquire(Acquire(name: "a", holder: "h", ttl: .seconds(15))), [result])
+        #expect(
+            response.status == status && response.text.hasPrefix(#"{"error": "\#(code)", "message": ""#), "\(response)")
+    }
+
+    @Test mutating func leasesAreReadWithTheirQueue() {
+        let read = APIRequest.lease(name: "jobs/a", after: ClaimID(0), stale: false, details: true)
+        let found = LeaseResponse(preface: ReadMetadata(index: LogIndex(9)), lease: Self.lease)
+        let queue = QueueResponse(
+            preface: ReadMetadata(index: LogIndex(9)),
+            waiters: [QueueView.Waiter(claimID: ClaimID(8), label: "w", remaining: .seconds(1))])
+        let response = respond(read, [.done(.lease(found)), .done(.queue(queue))])
+        #expect(
+            response.text
+                == #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "5", "token": "6", "holder": "h", "#
+                + #""value": null, "remaining_ms": 9000}], "waiter_count": 0, "index": 9, "last_success": null, "#
+                + #""queue": [{"claim": "8", "holder": "w", "remaining_ms": 1000}], "next": null}"# + "\n")
+    }
+
+    /// Without a claim ID, the only holder is meant.
+    @Test mutating func revokeFindsTheOnlyHolder() {
+        let end = ForcedEnd(claim: ClaimReference(id: ClaimID(0), name: "jobs/a"), mode: .revoked, by: "ana")
+        let found = LeaseResponse(preface: ReadMetadata(index: LogIndex(9)), lease: Self.lease)
+        let ended = Outcome.endForced(claim: ClaimID(5), .ending(.revoked, validFor: .seconds(2)))
+        let response = respond(.forceEnd(end), [.done(.lease(found)), .done(.outcome(ended))])
+        #expect(response.text == #"{"name": "jobs/a", "claim": "5", "ended": false, "remaining_ms": 2000}"# + "\n")
+    }
+}

@@ -1,0 +1,18 @@
+import LeaseholdBase
+import LeaseholdHTTP
+import LeaseholdWire
+import Testing
+
+struct CallerTableTests {
+    @Test func onlyUnusedClientsAreIdleTheLongestFirst() {
+        let identities = (0..<3).compactMap { Principal("client/\($0)") }.map(CallerIdentity.certificate)
+        var table = CallerTable(capacity: 3)
+        for (client, identity) in identities.enumerated() { table.add(identity, client: client, now: .zero) }
+        for client in [0, 1, 1] { table.beginUse(of: client) }
+        for client in [0, 1] { table.endUse(of: client, now: .zero + .seconds(5)) }
+        #expect(table.isFull && table.clients(idleFor: .zero, now: .zero + .seconds(9)) == [2, 0])
+        #expect(table.clients(idleFor: .seconds(5), now: .zero + .seconds(9)) == [2])
+        table.remove(2)
+        #expect(!table.isFull && identities.map(table.client) == [0, 1, nil])
+    }
+}

@@ -1,0 +1,58 @@
+import LeaseholdBase
+import LeaseholdHTTP
+import Testing
+
+@Suite struct ResponseTests {
+    static func text(_ body: (inout [UInt8]) -> Void) -> String {
+        var bytes: [UInt8] = []
+        body(&bytes)
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    static let time = WallTime(1_798_041_600_000_000_000)
+    static let common = """
+        Date: Wed, 23 Dec 2026 16:00:00 GMT\r
+        Content-Type: application/json\r
+        X-Content-Type-Options: nosniff\r
+        Cache-Control: no-store\r
+        Referrer-Policy: no-referrer\r
+
+        """
+
+    @Test func responsesAreComplete() {
+        let response = HTTPResponse(.object([("a", .null)]))
+        #expect(
+            Self.text { response.encode(into: &$0, time: Self.time) } == "HTTP/1.1 200 OK\r\n\(Self.common)"
+                + "Content-Length: 12\r\n\r\n{\"a\": null}\n")
+        let withoutBody = Self.text {
+            response.encode(into: &$0, hasBody: false, keepsConnection: false, time: Self.time)
+        }
+        #expect(withoutBody.hasSuffix("Content-Length: 12\r\nConnection: close\r\n\r\n"))
+    }
+
+    @Test func pageAllowsOnlyItsOwnScript() {
+        let text = Self.text { HTTPResponse.page.encode(into: &$0, time: Self.time) }
+        #expect(text.contains("\r\nContent-Security-Policy: default-src 'none'; "))
+        #expect(text.contains("script-src 'sha256-") && text.hasSuffix("</html>\n"))
+    }
+
+    @Test func errorsSayWhenToTryAgain() {
+        var error = HTTPError(.unavailable, "not_ready", "wait")
+        error.allowedMethods = [.get, .head]
+        let text = Self.text { HTTPResponse(error).encode(into: &$0, time: Self.time) }
+        #expect(text.contains("\r\nAllow: GET, HEAD\r\nRetry-After: 1\r\n"))
+        #expect(text.hasSuffix("{\"error\": \"not_ready\", \"message\": \"wait\"}\n"))
+    }
+
+    @Test func eventStreamsAreChunked() {
+        let value = JSON.object([("event", .string("granted"))])
+        let browser = HTTPEventStream(accept: "text/event-stream")
+        #expect(
+            Self.text { browser.encode([("7.1", value)], into: &$0, isChunked: true) }
+                == "24\r\nid: 7.1\ndata: {\"event\": \"granted\"}\n\n\r\n")
+        let program = HTTPEventStream(accept: "*/*")
+        #expect(
+            Self.text { program.encode([("7.1", value)], into: &$0, isChunked: false) } == "{\"event\": \"granted\"}\n")
+        #expect(Self.text { program.encodeHeartbeat(into: &$0, isChunked: true) } == "")
+    }
+}

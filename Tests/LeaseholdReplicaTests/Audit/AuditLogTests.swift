@@ -1,0 +1,68 @@
+import LeaseStateMachine
+import LeaseholdBase
+import Raft
+import Testing
+
+@testable import LeaseholdReplica
+
+struct AuditLogTests {
+    private func text(_ log: AuditLog) -> String { String(decoding: log.unwritten, as: UTF8.self) }
+
+    @Test func entriesReplacedByASnapshotAreAGap() {
+        var log = AuditLog(after: AuditPosition(index: 4))
+        log.recordSnapshot(at: LogIndex(4), .none)
+        #expect(text(log) == "")
+        log.recordSnapshot(at: LogIndex(90), .none)
+        log.markPosition()
+        #expect(text(log) == "{\"gap\":[5,90]}\n{\"through\":90}\n")
+        // Not all lines of the entry may have been written.
+        log = AuditLog(after: AuditPosition(index: 4, lineCount: 1))
+        log.recordSnapshot(at: LogIndex(4), .none)
+        #expect(text(log) == "{\"gap\":[4,4]}\n")
+    }
+
+    @Test func incompleteLineIsContinuedOrRepeatedInANewFile() {
+        var log = AuditLog(after: .start)
+        log.recordSnapshot(at: LogIndex(9), .none)
+        log.markPosition()
+        log.recordWritten(5)
+        #expect(text(log) == "\":[1,9]}\n{\"through\":9}\n" && log.violations() == [])
+        log.beginFile()
+        #expect(text(log) == "{\"through\":0}\n{\"gap\":[1,9]}\n{\"through\":9}\n")
+        log.recordWritten(log.unwritten.count)
+        log.beginFile()
+        #expect(text(log) == "{\"through\":9}\n" && log.violations() == [])
+    }
+
+    @Test(
+        arguments: [
+            ("", 0, nil), ("{\"time\":1}\n", 0, nil), ("{\"index\":7,", 0, nil), ("{\"index\":7,}\n", 7, 1),
+            ("{\"index\":6,}\n{\"index\":7,}\n{\"time\":1}\n{\"index\":7,}\n{\"index\":8,", 7, 2),
+            ("{\"index\":6,}\n{\"through\":12}\n", 12, nil), ("{\"gap\":[3,15]}\n", 15, nil),
+        ] as [(String, UInt64, Int?)]) func endOfAFileShowsItsPosition(text: String, index: UInt64, lineCount: Int?)
+    {
+        let position = AuditPosition(endOfFile: Array(text.utf8), isWholeFile: true)
+        #expect(position == AuditPosition(index: index, lineCount: lineCount))
+    }
+
+    /// The lines of an entry may begin before the part that was read.
+    @Test func partOfAFileMustShowAnEarlierEntry() {
+        let lines = Array("dex\":7,}\n{\"index\":7,}\n{\"index\":7,}\n".utf8)
+        #expect(AuditPosition(endOfFile: lines, isWholeFile: false) == nil)
+        let more = Array("dex\":5,}\n{\"index\":6,}\n{\"index\":7,}\n".utf8)
+        #expect(AuditPosition(endOfFile: more, isWholeFile: false) == AuditPosition(index: 7, lineCount: 1))
+    }
+
+    @Test func manyCallersShareALine() {
+        var refusals = AuditedRefusals()
+        var lines = AuditLineWriter()
+        for number in 0..<1_000 { refusals.record("connect", address: "10.0.0.\(number)", note: "unknown") }
+        refusals.write(to: &lines, now: TimeReading(monotonic: .zero, wall: .zero))
+        let text = String(decoding: lines.bytes, as: UTF8.self).split(separator: "\n")
+        #expect(text.count == AuditedRefusals.capacity + 1)
+        #expect(
+            text.last
+                == #"{"time":"1970-01-01T00:00:00.000Z","address":"others","action":"connect","note":"unknown","count":936}"#
+        )
+    }
+}

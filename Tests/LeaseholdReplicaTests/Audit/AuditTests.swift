@@ -1,0 +1,172 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdReplica
+import LeaseholdWire
+import Raft
+import Simulator
+import Testing
+
+/// What a node writes to its audit log.
+struct AuditTests {
+    private let connections = (
+        admin: ConnectionID(slot: 3, generation: 1), worker: ConnectionID(slot: 4, generation: 1)
+    )
+
+    /// A node with an audit log, an administrator and a client.
+    private func node(after position: AuditPosition = .start, on disk: SimulatedDisk = SimulatedDisk()) throws
+        -> SingleNode
+    {
+        var node = try SingleNode(on: disk) {
+            $0.knownLevel = Settings.rightsLevel
+            $0.auditPosition = position
+        }
+        for _ in 0..<200 where node.replica.machine.settings.level < Settings.rightsLevel {
+            node.time += 10_000_000
+            node.runTurn()
+        }
+        for (connection, name) in [(connections.admin, "admin/ana"), (connections.worker, "client/worker")] {
+            node.client = connection
+            node.connectClient(as: try #require(Principal(name)))
+        }
+        return node
+    }
+
+    private func lines(_ node: SingleNode) -> [String] {
+        String(decoding: node.replica.auditLines, as: UTF8.self).split(separator: "\n").map(String.init)
+    }
+
+    /// The new lines without their beginning, which has the index and the time.
+    private func takeLines(_ node: inout SingleNode) -> [String] {
+        defer { node.replica.auditLinesWritten(node.replica.auditLines.count) }
+        return lines(node).map { line in
+            line.firstRange(of: #"Z","#).map { "{" + line[$0.upperBound...] } ?? line
+        }
+    }
+
+    /// Sends a command with the identity of a connection.
+    @discardableResult private func send(
+        _ node: inout SingleNode, as principal: String, _ sequence: UInt64, _ command: (RequestHeader) -> Command
+    ) throws -> Outcome? {
+        let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
+        let header = RequestHeader(
+            request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
+            principal: principal)
+        node.client = principal.hasPrefix("admin/") ? connections.admin : connections.worker
+        node.receiveFromClient(node.frame(command(header), correlation: sequence))
+        node.runTurn()
+        let response = try node.takeResponses().first
+        return response?.header.kind == .outcome ? try response?.outcome().0 : nil
+    }
+
+    private func acquire(
+        _ node: inout SingleNode, _ name: String, _ sequence: UInt64, wait: Wait = .none
+    ) throws -> UInt64 {
+        let outcome = try send(&node, as: "client/worker", sequence) {
+            .acquire($0, Acquire(name: name, holder: "host:1", ttl: .seconds(9), wait: wait))
+        }
+        guard case .acquired(let claim, _) = outcome else { return 0 }
+        return claim.rawValue
+    }
+
+    @Test func linesNameTheLeaseAndWhoseItIs() throws {
+        var node = try node()
+        _ = takeLines(&node)
+        let first = try acquire(&node, "jobs/\"a\"", 1)
+        let second = try acquire(&node, "jobs/\"a\"", 2, wait: .forever)
+        let end = ForcedEnd(
+            claim: ClaimReference(id: ClaimID(first)), mode: .revokedNow, by: "Ana", note: "it is stuck")
+        try send(&node, as: "admin/ana", 1) { .forceEnd($0, end) }
+        let applied = node.replica.appliedIndex
+        let grace = ForcedEnd(claim: ClaimReference(id: ClaimID(second)), mode: .broken(grace: .zero), by: "admin/ana")
+        try send(&node, as: "admin/ana", 2) { .forceEnd($0, grace) }
+        try send(&node, as: "client/worker", 3) { .release($0, ClaimReference(id: ClaimID(second))) }
+        func line(_ action: String, _ claim: UInt64, token: UInt64? = nil, _ rest: String = "") -> String {
+            #"{"principal":"client/worker","action":"\#(action)","name":"jobs/\"a\"","claim":"\#(claim)","#
+                + #""token":"\#(token ?? claim)","holder":"host:1"\#(rest)}"#
+        }
+        #expect(
+            takeLines(&node) == [
+                line("grant", first),
+                line("revoke", first, #","by":"admin/ana","note":"Ana: it is stuck","outcome":"ended""#),
+                line("grant", second, token: applied.rawValue),
+                line("break", second, token: applied.rawValue, #","by":"admin/ana","outcome":"ending""#),
+                line("end", second, token: applied.rawValue, #","outcome":"released""#),
+            ])
+    }
+
+    @Test func linesSayWhatHasChangedAndWhoDidIt() throws {
+        var node = try node()
+        #expect(
+            takeLines(&node)
+                == [
+                    #"{"action":"add_member","subject":"1","note":"127.0.0.1:1","outcome":"voter"}"#,
+                    #"{"action":"set","subject":"level","outcome":"3"}"#,
+                ])
+        try send(&node, as: "admin/ana", 1) { .settings($0, [SettingChange(.ttlMinimum, 2_000_000_000)]) }
+        let rules = ["a", "b"].map { RightsRule(principal: "client/\($0)", right: .hold, prefix: "jobs/") }
+        for (sequence, list) in [[rules[0]], [rules[1]]].enumerated() {
+            let version = node.replica.machine.rights.version
+            try send(&node, as: "admin/ana", UInt64(sequence + 2)) {
+                .changeRights($0, .setRules(list, replacing: version))
+            }
+        }
+        try send(&node, as: "admin/ana", 4) { .changeRights($0, .block("client/b")) }
+        // A retry changes nothing.
+        try send(&node, as: "admin/ana", 4) { .changeRights($0, .block("client/b")) }
+        let second = Member(
+            id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
+        var body: [UInt8] = []
+        MembershipChangeRequest(.addLearner(second), supportedLevel: Settings.rightsLevel).encode(into: &body)
+        #expect(try node.request(.changeMembers, body)?.header.kind == .members)
+        let start = #"{"principal":"admin/ana","action":"#
+        #expect(
+            takeLines(&node) == [
+                start + #""set","subject":"ttl-minimum","outcome":"2s"}"#,
+                start + #""add_rule","subject":"client/a","name":"jobs/","note":"hold"}"#,
+                start + #""remove_rule","subject":"client/a","name":"jobs/","note":"hold"}"#,
+                start + #""add_rule","subject":"client/b","name":"jobs/","note":"hold"}"#,
+                start + #""block","subject":"client/b"}"#,
+                start + #""add_member","subject":"2","note":"127.0.0.1:3","outcome":"learner"}"#,
+            ])
+    }
+
+    @Test func refusalsOfACallerShareALine() throws {
+        var node = try node()
+        _ = takeLines(&node)
+        for sequence in 1...5 as ClosedRange<UInt64> {
+            let quota = Quota(prefix: "a", maxClaims: 1)
+            let outcome = try send(&node, as: "client/worker", sequence) { .quota($0, quota) }
+            #expect(outcome == nil)
+        }
+        node.replica.auditRefusedConnection(from: "10.0.0.9", reason: "unknown \u{1}")
+        node.time += 1_000_000_000
+        node.runTurn()
+        let denied = #"{"principal":"client/worker","action":"denied","name":"a","note":"manage","count":"#
+        #expect(
+            takeLines(&node) == [
+                denied + "1}", denied + "4}",
+                #"{"address":"10.0.0.9","action":"connect","note":"unknown \u0001","count":1}"#,
+            ])
+    }
+
+    /// Wherever the file ends when the node stops, the next start continues it exactly.
+    @Test func restartNeitherLosesNorRepeatsLines() throws {
+        var node = try node()
+        for number in 1...3 as ClosedRange<UInt64> {
+            let claim = try acquire(&node, "jobs/\(number)", number * 3)
+            _ = try acquire(&node, "jobs/\(number)", number * 3 + 1, wait: .forever)
+            // This entry has two lines.
+            try send(&node, as: "client/worker", number * 3 + 2) { .release($0, ClaimReference(id: ClaimID(claim))) }
+        }
+        let all = lines(node)
+        #expect(all.count > 10)
+        for count in 0...all.count {
+            let file = all.prefix(count).map { $0 + "\n" }.joined() + (count % 2 == 0 ? "" : #"{"index":"#)
+            let position = try #require(AuditPosition(endOfFile: Array(file.utf8), isWholeFile: true))
+            var disk = node.disk
+            disk.endProcess()
+            let after = try self.node(after: position, on: disk)
+            #expect(Array((all.prefix(count) + lines(after)).prefix(all.count)) == all, "\(count) lines")
+        }
+    }
+}

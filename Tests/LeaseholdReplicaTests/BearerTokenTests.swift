@@ -1,0 +1,159 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdReplica
+import LeaseholdWire
+import Raft
+import Testing
+
+/// How a node identifies clients by their credentials.
+@Suite struct BearerTokenTests {
+    private let administrator = ConnectionID(slot: 3, generation: 1)
+
+    /// A node whose cluster supports bearer tokens, with an administrator.
+    private func node() throws -> SingleNode {
+        var node = try SingleNode { $0.knownLevel = Settings.rightsLevel }
+        for _ in 0..<200 where node.replica.machine.settings.level < Settings.rightsLevel {
+            node.time += 10_000_000
+            node.runTurn()
+        }
+        node.client = administrator
+        node.connectClient(as: try #require(Principal("admin/ana")))
+        return node
+    }
+
+    private func hash(_ secret: UInt8) throws -> BearerTokenHash {
+        let bytes = [UInt8](repeating: secret, count: BearerTokenHash.byteCount)
+        let hash = BearerTokenHash(bytes.span.bytes)
+        return try #require(hash)
+    }
+
+    private func change(_ change: BearerTokenChange, sequence: UInt64, _ node: inout SingleNode) throws -> Outcome {
+        let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
+        let header = RequestHeader(
+            request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
+            principal: "admin/ana")
+        node.client = administrator
+        node.receiveFromClient(node.frame(.changeBearerTokens(header, change), correlation: 7))
+        node.runTurn()
+        return try #require(try node.takeResponses().first).outcome().0
+    }
+
+    /// What a client learns from the handshake.
+    private enum Answer: Equatable {
+        case identified(String)
+        case refused(ConnectionErrorCode?)
+        case nothing
+    }
+
+    /// Reads what was sent to the client.
+    private func answer(_ node: inout SingleNode) throws -> Answer {
+        node.otherFrames.removeAll()
+        _ = try node.takeResponses()
+        for (kind, body) in node.otherFrames {
+            if kind == .serverHello { return .identified(try ServerHello(decoding: body.span.bytes).principal) }
+            if kind == .connectionError {
+                return .refused(try ConnectionErrorMessage(decoding: body.span.bytes).code)
+            }
+        }
+        return .nothing
+    }
+
+    /// Connects a client with credentials.
+    private func connect(
+        _ slot: Int, _ method: AuthenticationMethod, _ credentials: [UInt8] = [], as principal: Principal? = .anonymous,
+        hash: BearerTokenHash? = nil, _ node: inout SingleNode
+    ) throws -> Answer {
+        node.client = ConnectionID(slot: slot, generation: 1)
+        node.received.removeAll()
+        if let principal {
+            node.replica.accepted(node.client, on: .client, as: principal, now: node.now)
+        } else {
+            node.replica.acceptedClient(node.client, withoutIdentity: "no certificate", now: node.now)
+        }
+        var hello: [UInt8] = []
+        ClientHello(instance: ClientInstance(UInt64(slot)), authentication: method, credentials: credentials)
+            .encodeFrame(into: &hello)
+        node.receiveFromClient(hello)
+        if let hash { node.replica.bearerTokenHashed(node.client, hash) }
+        node.runTurn()
+        return try answer(&node)
+    }
+
+    @Test func tokenIdentifiesItsClientUntilItIsRevoked() throws {
+        var node = try node()
+        guard
+            case .bearerToken(.created(let id)) = try change(
+                .create(try hash(1), principal: "client/worker", note: ""), sequence: 1, &node)
+        else {
+            Issue.record("no token was created")
+            return
+        }
+        #expect(try connect(5, .bearerToken, hash: hash(1), &node) == .identified("client/worker"))
+        #expect(try connect(6, .bearerToken, hash: hash(2), &node) == .refused(.authentication))
+        // The token takes precedence over the certificate, and replaces a missing one.
+        let other = try #require(Principal("client/other"))
+        #expect(try connect(7, .bearerToken, as: other, hash: hash(1), &node) == .identified("client/worker"))
+        #expect(try connect(8, .bearerToken, as: nil, hash: hash(1), &node) == .identified("client/worker"))
+        #expect(try connect(9, .none, as: nil, &node) == .refused(.authentication))
+        let before = node.replica.clientConnectionCount
+        guard case .bearerToken(.revoked) = try change(.revoke(id), sequence: 2, &node) else {
+            Issue.record("the token was not revoked")
+            return
+        }
+        #expect(node.replica.clientConnectionCount == before - 3)
+        #expect(try connect(10, .bearerToken, hash: hash(1), &node) == .refused(.authentication))
+    }
+
+    /// The node cannot tell whether the token is wrong or new.
+    @Test func withoutLeaderUnknownTokensAreNotCalledWrong() throws {
+        var node = try node()
+        let configuration = node.replica.configuration
+        node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
+        #expect(!node.replica.isLeader)
+        #expect(try connect(5, .bearerToken, hash: hash(1), &node) == .refused(.notReady))
+    }
+
+    @Test func laggingNodeCatchesUpBeforeItRefusesAToken() throws {
+        var scene = try ForwardingTests.Scene()
+        scene.sent.removeAll()
+        scene.follower.node.client = ConnectionID(slot: 30, generation: 1)
+        let client = scene.follower.node.client
+        scene.follower.node.replica.accepted(client, on: .client, as: .anonymous, now: scene.follower.node.now)
+        scene.give(client) {
+            ClientHello(instance: ClientInstance(3), credential: .bearerToken([1])).encodeFrame(into: &$0)
+        }
+        scene.follower.node.replica.bearerTokenHashed(client, try hash(1))
+        scene.turn()
+        let question = try #require(try scene.take().forwarded.first)
+        let request = try ForwardedRequest(decoding: question.body.span.bytes)
+        let (operation, correlation) = (request.operation, request.correlation)
+        #expect(operation == .readIndex)
+        let header = ResponseHeader(correlation: correlation, logTime: .zero, kind: .readIndex)
+        let next = scene.follower.node.replica.appliedIndex.next
+        scene.give(scene.link) {
+            let start = header.begin(in: &$0)
+            ReadMetadata(index: next).encode(into: &$0)
+            FrameWriter.finish(at: start, in: &$0)
+        }
+        scene.turn()
+        #expect(try answer(&scene.follower.node) == .nothing)
+        scene.follower.send(.empty, isCommitted: true)
+        #expect(scene.follower.node.replica.appliedIndex == next)
+        #expect(try answer(&scene.follower.node) == .refused(.authentication))
+    }
+
+    @Test func onlyMembersActForOthers() throws {
+        var node = try node()
+        let name = Array("client/browser".utf8)
+        let member = try #require(Principal("node/1"))
+        #expect(try connect(5, .member, name, as: member, &node) == .identified("client/browser"))
+        #expect(try connect(6, .member, [], as: member, &node) == .refused(.malformed))
+        // A lagging node may not know a new member yet.
+        #expect(try connect(19, .member, name, as: Principal("node/9"), &node) == .refused(.notReady))
+        for (slot, other) in ["client/worker", "admin/ana", ""].enumerated() {
+            let principal = try #require(Principal(other))
+            #expect(try connect(7 + slot, .member, name, as: principal, &node) == .refused(.authentication), "\(other)")
+        }
+        #expect(try connect(20, .member, name, as: nil, &node) == .refused(.authentication))
+    }
+}

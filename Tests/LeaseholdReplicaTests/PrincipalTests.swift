@@ -1,0 +1,194 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdWire
+import Raft
+import Testing
+
+@testable import LeaseholdReplica
+
+/// A node accepts no principal that it has not verified.
+struct PrincipalTests {
+    private let worker = Principal("client/worker") ?? .anonymous
+
+    private func header(_ node: SingleNode, as principal: String) -> RequestHeader {
+        let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(1))
+        return RequestHeader(
+            request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
+            principal: principal)
+    }
+
+    private func acquire(_ node: SingleNode, as principal: String) -> Command {
+        .acquire(header(node, as: principal), Acquire(name: "jobs/a", holder: "a:1", ttl: .seconds(9)))
+    }
+
+    private func respond(_ node: inout SingleNode, to command: Command) throws -> SingleNode.Response {
+        node.receiveFromClient(node.frame(command, correlation: 7))
+        node.runTurn()
+        return try #require(try node.takeResponses().first)
+    }
+
+    @Test func onePrincipalCannotUseAllConnections() throws {
+        var node = try SingleNode()
+        var slot = 10
+        /// Opens connections, and returns how many were accepted.
+        func open(_ count: Int, as principal: Principal) -> Int {
+            (0..<count).count { _ in
+                slot += 1
+                let connection = ConnectionID(slot: slot, generation: 1)
+                node.replica.accepted(connection, on: .client, as: principal, now: node.now)
+                return node.replica.sessions[connection] != nil
+            }
+        }
+        let administrator = try #require(Principal("admin/ana"))
+        let other = try #require(Principal("client/other"))
+        let limit = ReplicaLimits.connectionsPerPrincipal
+        #expect(open(limit + 1, as: worker) == limit)
+        #expect(open(1, as: other) == 1)
+        // Clients without an identity have no limit of their own. The node has a client, too.
+        let rest = ReplicaLimits.clientConnections - ReplicaLimits.reservedConnections - limit - 2
+        #expect(open(rest, as: .anonymous) == rest)
+        #expect(open(1, as: other) == 0)
+        #expect(open(ReplicaLimits.reservedConnections + 1, as: administrator) == ReplicaLimits.reservedConnections)
+    }
+
+    @Test(arguments: ["", "client/worker"]) func commandMustNameThePrincipalOfItsConnection(own: String) throws {
+        var node = try SingleNode()
+        node.client = ConnectionID(slot: 3, generation: 1)
+        node.connectClient(as: try #require(Principal(own)))
+        let last = node.replica.raft.lastIndex
+        for other in ["", "client/worker", "client/worke", "client/workers", "admin/ana"] where other != own {
+            let refused = [
+                acquire(node, as: other),
+                .renew([
+                    Renewal(claimID: ClaimID(1), principal: own), Renewal(claimID: ClaimID(2), principal: other),
+                ]),
+            ]
+            for command in refused {
+                let refusal = try respond(&node, to: command).refusal()
+                #expect(refusal.code == .denied && refusal.message.contains(own.isEmpty ? "no verified identity" : own))
+            }
+        }
+        #expect(node.replica.raft.lastIndex == last)
+        guard case .acquired(let claim, _) = try respond(&node, to: acquire(node, as: own)).outcome().0 else {
+            Issue.record("the client cannot act for itself")
+            return
+        }
+        let renewal = try respond(&node, to: .renew([Renewal(claimID: claim, principal: own)]))
+        guard case .holding? = try renewal.outcome().1.first else {
+            Issue.record("the client cannot renew its own claim")
+            return
+        }
+    }
+
+    @Test func welcomeTellsTheClientItsPrincipal() throws {
+        var node = try SingleNode()
+        let connection = ConnectionID(slot: 3, generation: 1)
+        node.client = connection
+        node.replica.accepted(connection, on: .client, as: worker, now: node.now)
+        var hello: [UInt8] = []
+        ClientHello(instance: ClientInstance(3)).encodeFrame(into: &hello)
+        node.receiveFromClient(hello)
+        node.runTurn()
+        _ = try node.takeResponses()
+        let welcome = try #require(node.otherFrames.last { $0.0 == .serverHello })
+        #expect(try ServerHello(decoding: welcome.1.span.bytes).principal == "client/worker")
+    }
+
+    // MARK: Peers
+
+    /// The code of the error with which a node refuses a peer, if it does.
+    private func refusal(
+        ofNode sender: UInt64, as principal: Principal, _ node: inout SingleNode
+    ) throws -> ConnectionErrorCode? {
+        let connection = ConnectionID(slot: 7, generation: 1)
+        node.client = connection
+        node.received.removeAll()
+        node.otherFrames.removeAll()
+        node.connectPeer(
+            NodeIdentity(node: NodeID(sender), incarnation: Incarnation(5)), over: connection, as: principal)
+        node.runTurn()
+        _ = try node.takeResponses()
+        let error = node.otherFrames.first { $0.0 == .connectionError }
+        #expect((error == nil) == node.otherFrames.contains { $0.0 == .peerHelloResponse })
+        return try error.flatMap { try ConnectionErrorMessage(decoding: $0.1.span.bytes).code }
+    }
+
+    @Test func nodeCanOnlyGreetAsItself() throws {
+        let second = try #require(Principal("node/2"))
+        for (sender, principal, code) in [
+            (2, .anonymous, nil), (2, second, nil), (3, second, .authentication), (2, worker, .authentication),
+            (2, try #require(Principal("admin/ana")), .authentication),
+        ] as [(UInt64, Principal, ConnectionErrorCode?)] {
+            var node = try SingleNode()
+            #expect(try refusal(ofNode: sender, as: principal, &node) == code, "\(sender) as \(principal)")
+        }
+    }
+
+    // MARK: Forwarded requests
+
+    @Test func followerForwardsThePrincipalThatItHasVerified() throws {
+        var scene = try ForwardingTests.Scene()
+        scene.follower.node.client = ConnectionID(slot: 30, generation: 1)
+        scene.follower.node.connectClient(as: worker)
+        scene.follower.sendHeartbeat()
+        scene.sent.removeAll()
+        scene.ask()
+        let forwarded = try #require(try scene.take().forwarded.first)
+        let request = try ForwardedRequest(decoding: forwarded.body.span.bytes)
+        #expect(request.principal.copiedBytes == worker.bytes)
+    }
+
+    /// A leader with a second member, and the response to a request that a node forwards to it.
+    private func respond(
+        toForwarded command: String, as principal: String, bearerToken: UInt64 = 0, from node: UInt64,
+        verifiedAs peer: Principal
+    ) throws -> SingleNode.Response {
+        var leader = try SingleNode()
+        let member = Member(
+            id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(5))
+        var change: [UInt8] = []
+        MembershipChangeRequest(.addLearner(member)).encode(into: &change)
+        #expect(try leader.request(.changeMembers, change)?.header.kind == .members)
+        let connection = ConnectionID(slot: 7, generation: 1)
+        leader.connectPeer(
+            NodeIdentity(node: NodeID(node), incarnation: Incarnation(5)), over: connection, as: peer)
+        leader.runTurn()
+        var (body, frame): ([UInt8], [UInt8]) = ([], [])
+        acquire(leader, as: command).encode(into: &body)
+        _ = ForwardedRequest.encodeFrame(
+            .command, body: body.span.bytes, as: Array(principal.utf8).span.bytes,
+            bearerToken: BearerTokenID(bearerToken), correlation: CorrelationID(9), timeout: .seconds(5), into: &frame)
+        _ = leader.replica.received(connection, frame.span.bytes, now: leader.now)
+        leader.client = connection
+        leader.runTurn()
+        return try #require(try leader.takeResponses().first)
+    }
+
+    @Test func memberVouchesForItsClients() throws {
+        let second = try #require(Principal("node/2"))
+        let accepted = try respond(
+            toForwarded: "client/worker", as: "client/worker", from: 2, verifiedAs: second)
+        guard case .acquired = try accepted.outcome().0 else {
+            Issue.record("a member's request was refused")
+            return
+        }
+        let foreign = try respond(toForwarded: "client/other", as: "client/worker", from: 2, verifiedAs: second)
+        #expect(try foreign.refusal().code == .denied)
+    }
+
+    /// The follower may not have applied the revocation.
+    @Test func leaderRefusesRevokedBearerTokens() throws {
+        let response = try respond(
+            toForwarded: "client/worker", as: "client/worker", bearerToken: 3, from: 2,
+            verifiedAs: try #require(Principal("node/2")))
+        #expect(try response.refusal().code == .unauthenticated)
+    }
+
+    @Test func otherNodesVouchForNobody() throws {
+        for (node, peer) in [(2, .anonymous), (3, try #require(Principal("node/3")))] as [(UInt64, Principal)] {
+            let response = try respond(
+                toForwarded: "client/worker", as: "client/worker", from: node, verifiedAs: peer)
+            #expect(try response.refusal().code == .denied)
+        }
+    }
+}

@@ -1,0 +1,171 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdReplica
+import LeaseholdWire
+import Raft
+import Testing
+
+/// What a node allows its clients.
+struct RightsTests {
+    private let connections = (
+        admin: ConnectionID(slot: 3, generation: 1), worker: ConnectionID(slot: 4, generation: 1)
+    )
+
+    /// A node whose cluster supports rights, with an administrator and a client. The client's frames are collected.
+    private func node() throws -> SingleNode {
+        var node = try SingleNode { $0.knownLevel = Settings.rightsLevel }
+        for _ in 0..<200 where node.replica.machine.settings.level < Settings.rightsLevel {
+            node.time += 10_000_000
+            node.runTurn()
+        }
+        for (connection, name) in [(connections.admin, "admin/ana"), (connections.worker, "client/worker")] {
+            node.client = connection
+            node.connectClient(as: try #require(Principal(name)))
+        }
+        return node
+    }
+
+    /// Changes the rights as the administrator.
+    private func change(_ change: RightsChange, _ node: inout SingleNode, sequence: UInt64) throws {
+        let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
+        let header = RequestHeader(
+            request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
+            principal: "admin/ana")
+        let frame = node.frame(.changeRights(header, change), correlation: 7)
+        _ = node.replica.received(connections.admin, frame.span.bytes, now: node.now)
+        node.runTurn()
+    }
+
+    private func denial(_ response: SingleNode.Response?) throws -> LeaseError {
+        let response = try #require(response)
+        #expect(response.header.kind == .invalidRequest)
+        var reader = ByteReader(response.body.span.bytes)
+        return try LeaseError(decoding: &reader)
+    }
+
+    private func list(_ prefix: String, wantsPrincipals: Bool = false) -> [UInt8] {
+        var body: [UInt8] = []
+        ListRequest.encode(
+            prefix: prefix, after: "", limit: 10, stale: true, wantsPrincipals: wantsPrincipals, into: &body)
+        return body
+    }
+
+    @Test func clientsDoNotAdminister() throws {
+        var node = try node()
+        let expected = LeaseError.denied(principal: "client/worker", .administer, name: "")
+        var (transfer, removal): ([UInt8], [UInt8]) = ([], [])
+        TransferRequest(target: nil).encode(into: &transfer)
+        MembershipChangeRequest(.remove(NodeID(1))).encode(into: &removal)
+        #expect(try denial(node.request(.transfer, transfer)) == expected)
+        #expect(try denial(node.request(.changeMembers, removal)) == expected)
+        #expect(try denial(node.request(.rights, [])) == expected)
+        #expect(try node.request(.members, [])?.header.kind == .members)
+    }
+
+    @Test func followersLeaveDenialsToTheLeader() throws {
+        var node = try node()
+        var configuration = ReplicaConfiguration(
+            id: NodeID(1),
+            listed: [ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")])
+        configuration.knownLevel = Settings.rightsLevel
+        node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
+        node.connectClient(as: try #require(Principal("client/worker")))
+        #expect(!node.replica.isLeader)
+        #expect(try node.request(.rights, [])?.header.kind == .notLeader)
+        // Every node serves snapshots from its own disk.
+        #expect(try denial(node.request(.snapshot, [])) == .denied(principal: "client/worker", .administer, name: ""))
+    }
+
+    @Test func readsNeedARightToAllNamesTheyCover() throws {
+        var node = try node()
+        #expect(try node.request(.list, list(""))?.header.kind == .page)
+        let rule = RightsRule(principal: "client/*", right: .read, prefix: "jobs/")
+        try change(.setRules([rule], replacing: 0), &node, sequence: 1)
+        #expect(node.replica.machine.rights.rules == [rule])
+        #expect(try node.request(.list, list("jobs/a"))?.header.kind == .page)
+        #expect(
+            try denial(node.request(.list, list("job")))
+                == .denied(principal: "client/worker", .read, name: "job", readable: ["jobs/"]))
+    }
+
+    @Test func quotasAndPrincipalsAreOnlyForThoseWhoMayReadThem() throws {
+        var node = try node()
+        func header(_ number: UInt64, _ principal: String) -> RequestHeader {
+            RequestHeader(
+                request: RequestID(instance: ClientInstance(9), sequence: RequestSequence(number)),
+                lowestUnanswered: RequestSequence(number), newestSeen: node.replica.appliedLogTime,
+                principal: principal)
+        }
+        for (number, prefix) in [(UInt64(1), "jobs/"), (2, "secret/")] {
+            let quota = Quota(prefix: prefix, maxClaims: 5)
+            let frame = node.frame(.quota(header(number, "admin/ana"), quota), correlation: number)
+            _ = node.replica.received(connections.admin, frame.span.bytes, now: node.now)
+            node.runTurn()
+        }
+        try change(
+            .setRules([RightsRule(principal: "client/*", right: .hold, prefix: "jobs/")], replacing: 0), &node,
+            sequence: 3)
+        let acquire = Acquire(name: "jobs/a", holder: "h", ttl: .seconds(9))
+        node.receiveFromClient(node.frame(.acquire(header(4, "client/worker"), acquire), correlation: 4))
+        node.runTurn()
+        _ = try node.takeResponses()
+        func read() throws -> (quotas: [String], principals: [String]) {
+            let settings = try #require(try node.request(.settings, []))
+            let page = try #require(try node.request(.list, list("jobs/", wantsPrincipals: true)))
+            return (
+                try SettingsResponse(decoding: settings.body.span.bytes).quotas.map(\.quota.prefix),
+                try LeasePageResponse(decoding: page.body.span.bytes).principals
+            )
+        }
+        let worker = try read()
+        #expect(worker.quotas == ["jobs/"] && worker.principals == [])
+        node.client = connections.admin
+        let admin = try read()
+        #expect(admin.quotas == ["jobs/", "secret/"] && admin.principals == ["client/worker"])
+    }
+
+    @Test func watchEndsWithTheRightToRead() throws {
+        var node = try node()
+        var body: [UInt8] = []
+        WatchRequest.encode(.prefix("jobs/"), after: nil, into: &body)
+        #expect(try node.request(.watch, body)?.header.kind == .watchStarted)
+        try change(
+            .setRules([RightsRule(principal: "client/*", right: .read, prefix: "other/")], replacing: 0), &node,
+            sequence: 1)
+        #expect(
+            try denial(node.takeResponses().first)
+                == .denied(principal: "client/worker", .read, name: "jobs/", readable: ["other/"]))
+        #expect(node.replica.watchCount == 0)
+    }
+
+    @Test func pausedReadNeedsItsRightUntilItIsAnswered() throws {
+        var node = try node()
+        node.replica.setBackpressure(on: node.client, true)
+        var body: [UInt8] = []
+        ListRequest.encode(prefix: "jobs/", after: "", limit: 10, stale: false, into: &body)
+        let early = try node.request(.list, body)
+        #expect(early == nil && node.replica.pendingReadCount == 1)
+        try change(
+            .setRules([RightsRule(principal: "client/*", right: .read, prefix: "other/")], replacing: 0), &node,
+            sequence: 1)
+        node.replica.setBackpressure(on: node.client, false)
+        node.runTurn()
+        #expect(
+            try denial(node.takeResponses().first) == .denied(principal: "client/worker", .read, name: "jobs/"))
+    }
+
+    @Test func blockEndsConnectionsAndRefusesNewOnes() throws {
+        var node = try node()
+        let before = node.replica.clientConnectionCount
+        try change(.block("client/worker"), &node, sequence: 1)
+        #expect(node.replica.clientConnectionCount == before - 1)
+        node.client = ConnectionID(slot: 5, generation: 1)
+        node.connectClient(as: try #require(Principal("client/worker")))
+        #expect(node.replica.clientConnectionCount == before - 1)
+        // A member that nobody listens to would be worse than a removed one.
+        try change(.block("node/1"), &node, sequence: 2)
+        // The administrator would not get the answer.
+        try change(.block("admin/ana"), &node, sequence: 3)
+        #expect(node.replica.machine.rights.blocked == ["client/worker"])
+    }
+}

@@ -1,0 +1,59 @@
+import LeaseholdBase
+import Testing
+
+@testable import LeaseholdSystem
+
+/// Which chains of certificates identify their owner, and as whom.
+struct CertificateIdentityTests {
+    static let authority = Certificate(isSelfIssued: true, uris: [Array("leasehold:authority".utf8)])
+    static let company = Certificate(isSelfIssued: true)
+    static let administrator = Certificate(commonName: "ana", uris: [Array("leasehold:admin/ana".utf8)])
+
+    @Test func onlyALeaseholdAuthorityMakesAdministrators() throws {
+        let own = try Certificate.principal(ofVerified: [Self.administrator, Self.authority])
+        #expect(own.description == "admin/ana" && own.kind == .administrator)
+        let other = try Certificate.principal(ofVerified: [Self.administrator, Self.company])
+        #expect(other.description == "leasehold:admin/ana" && other.kind == .other)
+    }
+
+    @Test func leaseholdAuthorityMustSignDirectly() {
+        // This one is not self-signed, so it is no authority.
+        let intermediate = Certificate(uris: Self.authority.uris)
+        for chain in [[Self.administrator, intermediate, Self.authority], [Self.authority], []] {
+            #expect(throws: UnclearIdentity.self) { try Certificate.principal(ofVerified: chain) }
+        }
+    }
+
+    @Test func chainsOfOtherAuthoritiesAreLimited() throws {
+        let chain = [Self.administrator] + Array(repeating: Self.company, count: 4)
+        #expect(throws: UnclearIdentity.self) { try Certificate.principal(ofVerified: chain) }
+        #expect(try Certificate.principal(ofVerified: chain.dropLast()).kind == .other)
+    }
+
+    @Test func mistakenFoldersAreExplained() throws {
+        let directory = try TemporaryDirectory()
+        let certs = "\(directory.path)/certs"
+        for name in ["admin-ana", "node-1"] {
+            try FileSystem.makeDirectory("\(certs)/\(name)")
+            try FileSystem.writeAll([], to: "\(certs)/\(name)/tls.crt")
+        }
+        try FileSystem.writeAll([], to: "\(certs)/ca.crt")
+        for (path, words) in [
+            ("\(certs)/admin-anna/", "the folder does not exist; in \(certs) there are admin-ana, node-1"),
+            (certs, "use one of the identities in \(certs): \(certs)/admin-ana, \(certs)/node-1"),
+            (directory.path + "/other", "the folder does not exist"),
+        ] {
+            let error = #expect(throws: TLSError.self) { try CertificateFolder(path, needsCertificate: false) }
+            #expect(error?.description.hasSuffix(words) == true, "\(String(describing: error))")
+        }
+    }
+
+    @Test func namesCannotAddExtensions() throws {
+        for uri in ["leasehold:client/a,URI:leasehold:admin/x", "leasehold:client/a\nb", "leasehold:client/é"] {
+            let request = CertificateRequest(role: .client, uri: uri, commonName: "a", lifetime: .seconds(60))
+            #expect(throws: TLSError.self) { try request.issue() }
+        }
+        for host in ["a,URI:leasehold:admin/x", "a b", "", "a/b"] { #expect(!CertificateRequest.isHost(host)) }
+        for host in ["leases.example.com", "10.0.0.7", "::1", "node-1"] { #expect(CertificateRequest.isHost(host)) }
+    }
+}

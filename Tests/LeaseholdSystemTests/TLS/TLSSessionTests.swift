@@ -1,0 +1,257 @@
+import Foundation
+import LeaseholdBase
+import Testing
+
+@testable import LeaseholdSystem
+
+struct TLSSessionTests {
+    @Test func bothSidesProveWhoTheyAre() throws {
+        let authority = try TestAuthority()
+        let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(2))
+        #expect(pair.handshake() == (.done, .done))
+        #expect(pair.server.identityOfClient() == .verified(try principal("client/worker")))
+        #expect(pair.client.refusalOfNode(nil, at: "elsewhere") == nil)
+        #expect(pair.client.refusalOfNode(2, at: "elsewhere") == nil)
+        #expect(pair.client.refusalOfNode(1, at: "elsewhere") != nil)
+    }
+
+    @Test func dataIsTransferredInBothDirections() throws {
+        let authority = try TestAuthority()
+        let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
+        #expect(pair.handshake() == (.done, .done))
+        // Several records, and a last one that is not full.
+        let bytes = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 &* 31 >> 3) }
+        #expect(pair.send(bytes, from: pair.client, to: pair.server) == bytes)
+        #expect(pair.send(bytes, from: pair.server, to: pair.client) == bytes)
+        pair.client.close()
+        pair.transfer()
+        var queue = ByteQueue(limit: 100)
+        #expect(pair.server.decrypt(into: &queue) == .closed)
+        #expect(pair.server.decrypt(into: &queue) == .closed)
+    }
+
+    @Test func fullQueueKeepsTheRest() throws {
+        let authority = try TestAuthority()
+        let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
+        #expect(pair.handshake() == (.done, .done))
+        let bytes = (0..<20_000).map { UInt8(truncatingIfNeeded: $0) }
+        encrypt(bytes, by: pair.client)
+        pair.transfer()
+        var queue = ByteQueue(limit: 7_000)
+        var received: [UInt8] = []
+        while pair.server.decrypt(into: &queue) == .needsSpace {
+            received.append(bytes: queue.readableBytes)
+            queue.consume(queue.count)
+        }
+        received.append(bytes: queue.readableBytes)
+        #expect(received == bytes)
+    }
+
+    /// The certificate decides, not the handshake. So the node can tell the client what is wrong.
+    @Test func clientWithoutValidCertificateProvesNothing() throws {
+        let (authority, other) = (try TestAuthority(), try TestAuthority(name: "other CA"))
+        let clients = [
+            (authority.anonymous, "no certificate"),
+            (try other.folder("leasehold:admin/eve", trusting: authority), "local issuer certificate"),
+            (try authority.folder("leasehold:client/old", lifetime: .seconds(-60)), "expired"),
+            (try authority.folder("leasehold:client/new", age: .seconds(-3_600)), "not yet valid"),
+            (try authority.folder(nil), "has no URI such as"),
+        ]
+        for (client, reason) in clients {
+            let pair = try SessionPair(client: client, server: authority.node(1))
+            #expect(pair.handshake() == (.done, .done))
+            guard case .unproved(let text) = pair.server.identityOfClient() else {
+                Issue.record("was accepted instead of: \(reason)")
+                continue
+            }
+            #expect(text.contains(reason), "\(text)")
+        }
+    }
+
+    @Test func clientEndsTheHandshakeWithAnUntrustedNode() throws {
+        let (authority, other) = (try TestAuthority(), try TestAuthority(name: "other CA"))
+        let client = try authority.folder("leasehold:client/worker")
+        for node in [
+            try other.folder("leasehold:node/1", role: .server, trusting: authority),
+            try authority.folder("leasehold:node/1", role: .server, lifetime: .seconds(-60)),
+            // Its certificate is not for servers.
+            try authority.folder("leasehold:client/eve"),
+        ] {
+            let pair = try SessionPair(client: client, server: node)
+            guard case .failed(.untrusted) = pair.handshake().client else {
+                Issue.record("the client trusts \(try Certificate.parse(node.certificates, path: ""))")
+                continue
+            }
+        }
+        // This one may accept connections, but it is not a node.
+        let poser = try authority.folder("leasehold:client/eve", role: .server)
+        let pair = try SessionPair(client: client, server: poser)
+        #expect(pair.handshake() == (.done, .done))
+        #expect(pair.client.refusalOfNode(nil, at: "localhost") != nil)
+    }
+
+    @Test func nodeOfAnotherCAIsRecognizedByItsHostName() throws {
+        let company = try TestAuthority(uri: nil)
+        let node = try company.folder(nil, role: .server, hosts: ["leases.example.com", "10.0.0.7"])
+        let pair = try SessionPair(client: company.folder("spiffe://example.com/worker"), server: node)
+        #expect(pair.handshake() == (.done, .done))
+        #expect(pair.server.identityOfClient() == .verified(try principal("spiffe://example.com/worker")))
+        #expect(pair.client.refusalOfNode(1, at: "leases.example.com") == nil)
+        #expect(pair.client.refusalOfNode(1, at: "10.0.0.7") == nil)
+        #expect(pair.client.refusalOfNode(1, at: "evil.example.com") != nil)
+    }
+
+    /// Otherwise everybody with a certificate of the company could pose as a node.
+    @Test func hostNameProvesNothingBesideALeaseholdAuthority() throws {
+        let (authority, company) = (try TestAuthority(), try TestAuthority(uri: nil, name: "company"))
+        let own = try authority.folder("leasehold:client/worker")
+        let client = CertificateFolder(
+            path: "test", authorities: own.authorities + company.issued.certificate, certificates: own.certificates,
+            key: own.key)
+        let node = try company.folder(nil, role: .server, hosts: ["leases.example.com"])
+        let pair = try SessionPair(client: client, server: node)
+        #expect(pair.handshake().client == .done)
+        #expect(pair.client.refusalOfNode(nil, at: "leases.example.com") != nil)
+    }
+
+    @Test func clientOfAnotherProtocolIsRefused() throws {
+        let authority = try TestAuthority()
+        let pair = try SessionPair(
+            client: authority.folder("leasehold:client/worker"), server: authority.node(1), clientProtocol: .peer)
+        let (client, server) = pair.handshake()
+        #expect(client == .failed(.refused("tlsv1 alert no application protocol")), "\(client)")
+        guard case .failed = server else { return #expect(server == .needsInput) }
+    }
+
+    @Test func plaintextIsRecognized() throws {
+        let authority = try TestAuthority()
+        let client = try #require(TLSSession(try TLSContext(authority.anonymous, .dialing, .client)))
+        #expect(client.continueHandshake() == .needsInput)
+        append([40, 0, 0, 0, 1, 2, 3, 4, 5], to: client)
+        #expect(client.continueHandshake() == .failed(.notSpoken))
+    }
+
+    @Test func damagedRecordsEndTheSession() throws {
+        let authority = try TestAuthority()
+        let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
+        #expect(pair.handshake() == (.done, .done))
+        encrypt([1, 2, 3], by: pair.client)
+        var record = pair.client.takeOutput()
+        record[record.count - 1] ^= 1
+        append(record, to: pair.server)
+        var queue = ByteQueue(limit: 100)
+        guard case .failed(.violation) = pair.server.decrypt(into: &queue) else {
+            Issue.record("the damage was not noticed")
+            return
+        }
+    }
+
+    /// A client could otherwise keep a node busy for as long as it likes.
+    @Test(arguments: [(30, true), (40, false)]) func keyUpdatesAreLimited(count: Int, areAccepted: Bool) throws {
+        let authority = try TestAuthority()
+        let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
+        #expect(pair.handshake() == (.done, .done))
+        let library = dlopen("libssl.so.3", RTLD_NOW)
+        typealias KeyUpdate = @convention(c) (OpaquePointer, CInt) -> CInt
+        let update = unsafeBitCast(try #require(dlsym(library, "SSL_key_update")), to: KeyUpdate.self)
+        // The first field of a session is that of OpenSSL.
+        let session = UnsafePointer<OpaquePointer>(pair.client.raw).pointee
+        for _ in 0..<count {
+            #expect(update(session, 0) == 1)
+            #expect(pair.client.continueHandshake() == .done)
+        }
+        encrypt([1, 2, 3], by: pair.client)
+        pair.transfer()
+        var queue = ByteQueue(limit: 100)
+        let outcome = pair.server.decrypt(into: &queue)
+        #expect(outcome == (areAccepted ? .needsInput : .failed(.violation("too many control messages"))))
+        #expect(queue.count == (areAccepted ? 3 : 0))
+    }
+
+    /// A record with one byte of text can have 16 KiB.
+    @Test func paddedRecordsAreDecrypted() throws {
+        let authority = try TestAuthority()
+        let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))
+        #expect(pair.handshake() == (.done, .done))
+        let library = dlopen("libssl.so.3", RTLD_NOW)
+        typealias BlockPadding = @convention(c) (OpaquePointer, Int) -> CInt
+        let pad = unsafeBitCast(try #require(dlsym(library, "SSL_set_block_padding")), to: BlockPadding.self)
+        // The first field of a session is that of OpenSSL.
+        #expect(pad(UnsafePointer<OpaquePointer>(pair.client.raw).pointee, 16_384) == 1)
+        for byte in 0..<100 as Range<UInt8> { encrypt([byte], by: pair.client) }
+        #expect(pair.client.outputCount > 100 * 16_000)
+        pair.transfer()
+        var queue = ByteQueue(limit: 1_000)
+        #expect(pair.server.decrypt(into: &queue) == .needsInput)
+        #expect(queue.count == 100)
+    }
+
+    /// Bytes from outside never trap, whatever they contain.
+    @Test func damagedHandshakesFail() throws {
+        let authority = try TestAuthority()
+        let (client, server) = (try authority.folder("leasehold:client/worker"), try authority.node(1))
+        let contexts = (try TLSContext(client, .dialing, .client), try TLSContext(server, .accepting, .client))
+        var (random, failures) = (SystemRandomNumberGenerator(), 0)
+        for _ in 0..<300 {
+            let near = try #require(TLSSession(contexts.0))
+            let far = try #require(TLSSession(contexts.1))
+            var results: [TLSSession.Handshake] = []
+            // The first, second or third flight is damaged.
+            let damagedFlight = Int.random(in: 0..<3, using: &random)
+            for (flight, (from, to)) in [(near, far), (far, near), (near, far)].enumerated() {
+                _ = from.continueHandshake()
+                var bytes = from.takeOutput()
+                if flight == damagedFlight, !bytes.isEmpty {
+                    for _ in 0..<Int.random(in: 1...4, using: &random) {
+                        bytes[Int.random(in: 0..<bytes.count, using: &random)] = UInt8.random(
+                            in: 0...255, using: &random)
+                    }
+                    if Bool.random(using: &random) { bytes.removeLast(Int.random(in: 0..<bytes.count, using: &random)) }
+                }
+                append(bytes, to: to)
+                results.append(to.continueHandshake())
+            }
+            if results.last != .done { failures += 1 } else { _ = far.identityOfClient() }
+        }
+        #expect(failures > 200)
+    }
+
+    @Test func damagedFilesAreReported() throws {
+        let authority = try TestAuthority()
+        let whole = try authority.node(1)
+        var random = SystemRandomNumberGenerator()
+        for _ in 0..<300 {
+            var files = [whole.authorities, whole.certificates, whole.key]
+            let index = Int.random(in: 0..<3, using: &random)
+            files[index][Int.random(in: 0..<files[index].count, using: &random)] = UInt8.random(
+                in: 0...255, using: &random)
+            let folder = CertificateFolder(path: "d", authorities: files[0], certificates: files[1], key: files[2])
+            // Some damage has no effect, such as that of a line end.
+            _ = try? TLSContext(folder, .accepting, .client)
+        }
+    }
+
+    @Test func unusableFilesAreNamed() throws {
+        let authority = try TestAuthority()
+        let (one, two) = (try authority.node(1), try authority.node(2))
+        let cases: [(CertificateFolder, String)] = [
+            (CertificateFolder(path: "d", authorities: [], certificates: one.certificates, key: one.key), "d/ca.crt"),
+            (
+                CertificateFolder(path: "d", authorities: one.authorities, certificates: Array("x".utf8), key: one.key),
+                "d/tls.crt"
+            ),
+            (
+                CertificateFolder(
+                    path: "d", authorities: one.authorities, certificates: one.certificates, key: two.key),
+                "d/tls.key"
+            ),
+        ]
+        for (folder, path) in cases {
+            let error = #expect(throws: TLSError.self) { _ = try TLSContext(folder, .accepting, .client) }
+            guard case .invalidFile(path, _) = error else {
+                Issue.record("\(path): \(String(describing: error))")
+                continue
+            }
+        }
+    }
+}

@@ -1,0 +1,176 @@
+import Leasehold
+import LeaseholdTesting
+import Testing
+
+/// The end of a client that other tasks still use.
+struct ShutdownTests {
+    let cluster = InMemoryCluster()
+
+    enum End: CaseIterable { case drain, stop }
+
+    private func end(_ client: LeaseClient, by end: End) async {
+        switch end {
+        case .drain: await client.drain()
+        case .stop: await client.stop()
+        }
+    }
+
+    @Test(arguments: End.allCases) func leaderReturnsWithoutAnError(end way: End) async throws {
+        let (client, other) = (cluster.client(), cluster.client())
+        let begun = Signal<Lease>()
+        let leader = Task {
+            try await client.lead("services/scheduler", ttl: .seconds(15)) { lease in
+                begun.send(lease)
+                try await Task.sleep(for: .seconds(3_600))
+                return 1
+            }
+        }
+        _ = await begun.next()
+        let candidate = Task { try await client.lead("services/scheduler", ttl: .seconds(15)) { _ in 2 } }
+        await end(client, by: way)
+        #expect(try await leader.value == nil)
+        #expect(try await candidate.value == nil)
+        #expect(client.isDraining)
+        // The lease was released, so that the time need not advance.
+        #expect(try await other.lead("services/scheduler", ttl: .seconds(15)) { _ in 3 } == 3)
+        // A client that was stopped does not lead any more.
+        #expect(try await client.lead("services/scheduler", ttl: .seconds(15)) { _ in 4 } == nil)
+        await client.stop()
+        await other.stop()
+    }
+
+    @Test(arguments: End.allCases) func sequencesEnd(end way: End) async throws {
+        let client = cluster.client()
+        let following = Signal<Void>()
+        let follower = Task {
+            for try await _ in client.leaderChanges(of: "services/scheduler") { following.send() }
+        }
+        let watcher = Task { for try await _ in client.watch(prefix: "") {} }
+        _ = await following.next()
+        await end(client, by: way)
+        try await follower.value
+        try await watcher.value
+        await client.stop()
+    }
+
+    /// The address disappears first, and then the server finishes its requests.
+    @Test(arguments: End.allCases) func registrationEndsBeforeItsBody(end way: End) async throws {
+        let (client, other) = (cluster.client(), cluster.client())
+        let (registered, drained) = (Signal<Void>(), Signal<Void>())
+        let server = Task {
+            try await client.register("services/api", value: "10.0.0.1:80".utf8, ttl: .seconds(15)) { member in
+                try await member.waitUntilRegistered()
+                registered.send()
+                _ = await drained.next()
+                return Task.isCancelled
+            }
+        }
+        _ = await registered.next()
+        #expect(try await other.members(of: "services/api").count == 1)
+        await end(client, by: way)
+        #expect(try await other.members(of: "services/api").isEmpty)
+        drained.send()
+        #expect(try await server.value == false)
+        await client.stop()
+        await other.stop()
+    }
+
+    /// The body is not cancelled, so that only the end of the client can end its wait.
+    @Test(arguments: End.allCases) func waitForTheFirstRegistrationEnds(end way: End) async throws {
+        let client = cluster.client()
+        cluster.isolate(client)
+        let begun = Signal<Void>()
+        let server = Task {
+            try await client.register("services/api", value: [], ttl: .seconds(15)) { member in
+                begun.send()
+                await #expect(throws: CancellationError.self) { try await member.waitUntilRegistered() }
+                return Task.isCancelled
+            }
+        }
+        _ = await begun.next()
+        let ending = Task { await end(client, by: way) }
+        #expect(try await server.value == false)
+        // An isolated client waits for answers before it stops.
+        await cluster.advance(by: .seconds(1))
+        await ending.value
+    }
+
+    @Test func drainingClientFinishesRequests() async throws {
+        let (client, other) = (cluster.client(), cluster.client())
+        let held = try await other.acquire("services/busy", ttl: .seconds(15))
+        let standby = Task { try await client.withLease("services/busy", ttl: .seconds(15), wait: .forever) { _ in } }
+        while try await other.waiters(for: "services/busy").isEmpty { await Task.yield() }
+        await client.drain()
+        await #expect(throws: LeaseholdError.self) { try await standby.value }
+        // A request that a server still handles can use leases.
+        let answer = try await client.withLease("jobs/request", ttl: .seconds(15)) { lease in
+            try await client.get(lease.name).isHeld
+        }
+        #expect(answer)
+        _ = try await held.release()
+        await client.stop()
+        await other.stop()
+    }
+
+    @Test func stoppingClientReadsButDoesNotAcquire() async throws {
+        let client = cluster.client()
+        let begun = Signal<Void>()
+        let working = Task {
+            try await client.withLease("jobs/nightly", ttl: .seconds(15)) { lease in
+                begun.send()
+                while !Task.isCancelled { await Task.yield() }
+                // Calls of the cancelled task would fail.
+                let other = Task {
+                    await #expect(throws: LeaseholdError.notDone(.stopped)) {
+                        _ = try await client.acquire("jobs/weekly", ttl: .seconds(15))
+                    }
+                    return try await client.get(lease.name).isHeld
+                }
+                return try await other.value
+            }
+        }
+        _ = await begun.next()
+        await client.stop()
+        #expect(try await working.value)
+        await #expect(throws: LeaseholdError.notDone(.stopped)) { _ = try await client.get("jobs/nightly") }
+    }
+
+    /// The time stands still, so that only the deadline of the lease can end the call.
+    @Test func stopWithoutClusterEndsWithTheLastLease() async throws {
+        let client = cluster.client()
+        let lease = try await client.acquire("cases/stop", ttl: .seconds(15))
+        cluster.isolate(client)
+        let stopping = Task { await client.stop(within: .seconds(3_600)) }
+        while !client.isDraining { await Task.yield() }
+        await cluster.advance(by: .seconds(16))
+        await stopping.value
+        #expect(!lease.isHeld)
+    }
+
+    @Test func cancelledCallsThrowCancellationErrors() async throws {
+        let (client, other) = (cluster.client(), cluster.client())
+        let held = try await other.acquire("jobs/held", ttl: .seconds(15))
+        cluster.isolate(client)
+        let calls: [@Sendable () async throws -> Void] = [
+            { _ = try await client.get("jobs/held") },
+            { _ = try await client.acquire("jobs/held", ttl: .seconds(15), wait: .forever) },
+            { try await client.withLease("jobs/held", ttl: .seconds(15), wait: .forever) { _ in } },
+            { try await client.lead("jobs/held", ttl: .seconds(15)) { _ in } },
+            {
+                try await client.register("services/api", value: [], ttl: .seconds(15)) { member in
+                    try await member.waitUntilRegistered()
+                }
+            },
+        ]
+        for call in calls {
+            let task = Task { try await call() }
+            await Task.yield()
+            task.cancel()
+            await #expect(throws: CancellationError.self) { try await task.value }
+        }
+        _ = try await held.release()
+        cluster.reconnect(client)
+        await client.stop()
+        await other.stop()
+    }
+}

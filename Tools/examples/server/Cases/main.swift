@@ -1,0 +1,64 @@
+import Foundation
+import Leasehold
+import Logging
+import ServiceLifecycle
+
+// Service groups in different orders, for `Tools/end-to-end/run swift-server`. Each must end with status 0 after SIGTERM.
+
+let endpoints = ProcessInfo.processInfo.environment["LEASE_ENDPOINTS"] ?? "127.0.0.1:7401"
+let client = try LeaseClient(endpoints: endpoints.split(separator: ",").map(String.init))
+
+// swift-format-ignore: AllPublicDeclarationsHaveDocumentation
+extension LeaseholdError: @retroactive LocalizedError { public var errorDescription: String? { description } }
+
+/// Writes a line without buffering.
+func report(_ text: String) { FileHandle.standardOutput.write(Data("\(text)\n".utf8)) }
+
+struct Job: Service {
+    func run() async throws {
+        try await client.lead("cases/shutdown", ttl: .seconds(3)) { leadership in
+            report("leads under token \(leadership.token)")
+            while true {
+                try leadership.ensureHeld()
+                try await Task.sleep(for: .milliseconds(100))
+            }
+        }
+    }
+}
+
+struct Standby: Service {
+    func run() async throws {
+        report("waits")
+        try await client.withLease("cases/shutdown", ttl: .seconds(3), wait: .forever) { _ in report("works") }
+    }
+}
+
+struct Follower: Service {
+    func run() async throws {
+        for try await change in client.leaderChanges(of: "cases/shutdown") {
+            report("leader: \(change.leader?.label ?? "none")")
+        }
+    }
+}
+
+struct Member: Service {
+    func run() async throws {
+        try await client.register("cases/members", value: [1], ttl: .seconds(3)) { _ in try await gracefulShutdown() }
+    }
+}
+
+let services: [any Service] =
+    switch CommandLine.arguments.last {
+    case "job-first": [Job(), Follower(), Member()]
+    case "job-last": [Member(), Follower(), Job()]
+    case "standby-first": [Standby(), Follower()]
+    default: [Follower(), Standby()]
+    }
+let logger = Logger(label: "shutdown")
+let group = ServiceGroup(
+    services: [LeaseServices(services, client: client, logger: logger)], gracefulShutdownSignals: [.sigterm],
+    logger: logger)
+do { try await group.run() } catch {
+    report("the group failed: \(error.localizedDescription)")
+    exit(1)
+}

@@ -1,0 +1,58 @@
+import Foundation
+import Hummingbird
+import Leasehold
+import Logging
+import ServiceLifecycle
+
+let environment = ProcessInfo.processInfo.environment
+let endpoints = environment["LEASE_ENDPOINTS"] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+let port = environment["PORT"].flatMap { Int($0) } ?? 8080
+let address = "127.0.0.1:\(port)"
+let logger = Logger(label: "shop")
+
+let client = try LeaseClient(
+    endpoints: endpoints.split(separator: ",").map(String.init), holder: address,
+    eventHandlers: [LeaseLogger(logger: logger), LeaseMetrics()])
+
+/// The instance that sends invoices, always at hand.
+let billing = try client.observe("shop/billing")
+
+/// Sends invoices on one instance at a time.
+struct Billing: Service {
+    func run() async throws {
+        try await client.lead("shop/billing", ttl: .seconds(3), value: address.utf8, onError: .retry()) { leadership in
+            logger.info("sends the invoices", metadata: ["token": "\(leadership.token)"])
+            while true {
+                try leadership.ensureHeld()
+                try await Task.sleep(for: .milliseconds(100))  // your work, with the token in every write
+            }
+        }
+    }
+}
+
+/// Serves requests, and can be found by others while it does.
+struct WebServer: Service {
+    func run() async throws {
+        let router = Router()
+        router.get("/") { _, _ in "billing runs on \(billing.leader?.valueString ?? "no instance")\n" }
+        // One import at a time, on all instances.
+        router.post("/import") { _, _ in
+            try await client.withLease("shop/import", ttl: .seconds(3), wait: .upTo(.seconds(20))) { lease in
+                try await Task.sleep(for: .seconds(2))  // your work
+                return "imported under token \(lease.token)\n"
+            }
+        }
+        let server = Application(
+            router: router, configuration: .init(address: .hostname("127.0.0.1", port: port)), logger: logger)
+        try await client.register("shop/web", value: address.utf8, ttl: .seconds(3)) { _ in
+            try await server.run()
+        }
+    }
+}
+
+let services = LeaseServices([WebServer(), Billing()], client: client, logger: logger)
+let group = ServiceGroup(services: [services], gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+do { try await group.run() } catch {
+    logger.critical("\(error)")
+    exit(1)
+}

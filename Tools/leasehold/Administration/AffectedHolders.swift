@@ -1,0 +1,69 @@
+package import CommandLineToolkit
+package import LeaseStateMachine
+internal import LeaseholdBase
+package import LeaseholdWire
+
+/// The live holders that lose the right to their leases by new rules.
+package struct AffectedHolders: Sendable {
+    private struct Holder {
+        let lease: String
+        let claim: ClaimID
+        let principal: String
+    }
+
+    private let old: ClusterRights
+    private let new: ClusterRights
+    /// The first ones, in the order of their leases.
+    private var holders: [Holder] = []
+    private var count = 0
+
+    /// More holders are only counted.
+    private static var maxListed: Int { 20 }
+
+    /// Creates an empty list for a change of the rules.
+    package init(changing current: ClusterRights, to rules: [RightsRule]) {
+        var changed = current
+        _ = changed.setRules(rules, version: current.version)
+        (old, new) = (current, changed)
+    }
+
+    /// Adds the affected holders of a page that was requested with principals.
+    package mutating func add(_ page: LeasePageResponse) {
+        let held = page.page.leases.flatMap { lease in lease.holders.map { (lease.name, $0.claimID) } }
+        for ((name, claim), principal) in zip(held, page.principals) {
+            let (who, lease) = (Array(principal.utf8), Array(name.utf8))
+            guard unsafe old.allows(who.span.bytes, .hold, lease.span.bytes),
+                unsafe !new.allows(who.span.bytes, .hold, lease.span.bytes)
+            else { continue }
+            count += 1
+            guard holders.count < Self.maxListed else { continue }
+            holders.append(Holder(lease: name, claim: claim, principal: principal))
+        }
+    }
+
+    /// The error that lists the holders. Nil if there are none.
+    package var error: CommandError? {
+        guard count > 0 else { return nil }
+        let list = holders.map { holder in
+            "\(holder.lease) (\(holder.principal.isEmpty ? "a client without an identity" : holder.principal))"
+        }
+        let more = count > holders.count ? " and \(count - holders.count) others" : ""
+        return CommandError(
+            .losesHolders,
+            "nothing was done: these live holders would lose the right to their leases: "
+                + "\(list.joined(separator: ", "))\(more); add rules for them, or use --force",
+            details: [
+                ("holder_count", .number(count)),
+                (
+                    "holders",
+                    .array(
+                        holders.map {
+                            .object([
+                                ("name", .string($0.lease)), ("claim", .decimalString($0.claim.rawValue)),
+                                ("principal", .string($0.principal)),
+                            ])
+                        })
+                ),
+            ])
+    }
+}

@@ -1,0 +1,195 @@
+internal import CommandLineToolkit
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+extension Subcommand {
+    /// Shows the rules and the blocked principals.
+    static let rightsShow = Subcommand(
+        name: "rights show",
+        flags: Flag.client,
+        summary: "Show who has which right to which leases, and who is blocked.",
+        details: """
+            The output is a valid file for leasehold rights set. Its first line names the version of the rules, so that set
+            can refuse the file if the rules have changed meanwhile.
+            """,
+        prerequisite: "while leasehold dev runs",
+        example: "leasehold rights show"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        var session = try ClientSession(arguments)
+        let rights = try session.readRights()
+        try arguments.output.write(rights.json) { rights.text }
+        return 0
+    }
+
+    /// Replaces the rules.
+    static let rightsSet = Subcommand(
+        name: "rights set",
+        parameters: [.required("FILE")],
+        flags: [.boolean("force", "also if live holders lose their leases, which then end at their deadlines")]
+            + Flag.client,
+        summary: "Replace the rules that say who has which right to which leases.",
+        details: """
+            Each line of the file has a principal, a right (read, hold or manage) and the beginning of the lease names.
+            A principal may end with *. Without the third column, a rule applies to all leases. Only administrators can
+            change rules.
+
+            Begin with the output of leasehold rights show. If the rules have changed since, the command refuses the file. A
+            file without the line that names the version replaces the rules of any version. The command also refuses rules
+            that take their leases from live holders, and lists them, unless you give --force.
+            """,
+        prerequisite: "as an administrator",
+        example: "leasehold rights set rules"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        let path = arguments.positionals[0]
+        let bytes: [UInt8]
+        do { bytes = try FileSystem.readAll(path) } catch { throw CommandError(.ioError, "\(path): \(error)") }
+        let file = try RightsFile(String(decoding: bytes, as: UTF8.self), path: path)
+        var session = try ClientSession(arguments)
+        let current = try session.readRights()
+        if let version = file.version, version != current.version {
+            throw CommandError(
+                .changeInProgress,
+                "nothing was done: \(path) was made from version \(version) of the rules, and they now have version "
+                    + "\(current.version); run leasehold rights show, and make your changes to its output")
+        }
+        // Without an identity, nobody can set rules, and the answer says so.
+        if !arguments.has("force"), DialCredentials.folder != nil {
+            try session.requireNoLosses(from: current, to: file.rules)
+        }
+        let version = try session.changeRights(.setRules(file.rules, replacing: current.version))
+        let result = JSON.object([("rules", .number(file.rules.count)), ("version", .number(version))])
+        try arguments.output.write(result, done: "there are \(file.rules.count) rules") {
+            fieldTable([("rules", "\(file.rules.count)"), ("version", "\(version)")])
+        }
+        return 0
+    }
+
+    /// Tells whether a principal has a right.
+    static let rightsCheck = Subcommand(
+        name: "rights check",
+        parameters: [.required("PRINCIPAL"), .required("RIGHT"), .required("NAME")],
+        flags: Flag.client,
+        summary: "Tell whether a principal may read, hold or manage a lease.",
+        details: "If it may not, the command exits with 77 (denied).",
+        prerequisite: "while leasehold dev runs",
+        example: "leasehold rights check client/worker hold jobs/nightly"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        let words = arguments.positionals
+        let right = try parseRight(words[1])
+        var session = try ClientSession(arguments)
+        let rights = try session.readRights()
+        let (principal, name) = (Array(words[0].utf8), Array(words[2].utf8))
+        guard unsafe rights.allows(principal.span.bytes, right, name.span.bytes) else {
+            throw CommandError(.denied(principal: words[0], right, name: words[2]))
+        }
+        let result = JSON.object([
+            ("principal", .string(words[0])), ("right", .string(right.name)), ("name", .string(words[2])),
+        ])
+        try arguments.output.write(result, done: "\(words[0]) may \(right.name) \(words[2])") {
+            "\(words[0]) may \(right.name) \(words[2])\n"
+        }
+        return 0
+    }
+
+    /// Blocks a principal.
+    static let rightsBlock = Subcommand(
+        name: "rights block",
+        parameters: [.required("PRINCIPAL")],
+        flags: Flag.client,
+        summary: "Deny everything to a principal, and end its connections.",
+        details: """
+            Use it when a certificate or its key was stolen. Leases of the principal end at their deadlines. The command waits
+            until all reachable nodes have ended the connections, and names the others. Bearer tokens that the principal has
+            created for others remain valid, so the command lists them.
+            """,
+        prerequisite: "as an administrator",
+        example: "leasehold rights block client/worker"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        let principal = try parsePrincipal(arguments.positionals[0])
+        var session = try ClientSession(arguments)
+        try session.changeRights(.block(principal))
+        let index = try session.get(principal, stale: false).preface.index
+        let nodes = try ClusterProbe.waitUntilApplied(index, from: try arguments.endpoints())
+        let tokens = try session.readBearerTokens().filter { $0.creator == principal }.map(\.id.description)
+        let result = JSON.object([
+            ("principal", .string(principal)), ("blocked", .bool(true)),
+            ("applied", .array(nodes.applied.map { .number($0.rawValue) })),
+            ("missing", .array(nodes.missing.map { .number($0.rawValue) })),
+            ("created_tokens", .array(tokens.map { .string($0) })),
+        ])
+        try arguments.output.write(result, done: "\(principal) is blocked") {
+            var fields = [
+                ("principal", principal), ("blocked", "yes"),
+                ("connections ended", "by node \(nodes.applied.map(\.description).joined(separator: ", "))"),
+            ]
+            if !nodes.missing.isEmpty {
+                let missing = nodes.missing.map(\.description).joined(separator: ", ")
+                fields.append(("not reached", "node \(missing), which follows when it is connected to the leader"))
+            }
+            if !tokens.isEmpty {
+                fields.append(("tokens created", "\(tokens.joined(separator: ", ")); see leasehold token list"))
+            }
+            return fieldTable(fields)
+        }
+        return 0
+    }
+
+    /// Ends the block of a principal.
+    static let rightsUnblock = Subcommand(
+        name: "rights unblock",
+        parameters: [.required("PRINCIPAL")],
+        flags: Flag.client,
+        summary: "End the block of a principal.",
+        prerequisite: "as an administrator",
+        example: "leasehold rights unblock client/worker"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        let principal = try parsePrincipal(arguments.positionals[0])
+        var session = try ClientSession(arguments)
+        try session.changeRights(.unblock(principal))
+        let result = JSON.object([("principal", .string(principal)), ("blocked", .bool(false))])
+        try arguments.output.write(result, done: "\(principal) is not blocked") {
+            fieldTable([("principal", principal), ("blocked", "no")])
+        }
+        return 0
+    }
+}
+
+extension ClientSession {
+    fileprivate mutating func readRights() throws(CommandError) -> ClusterRights {
+        let answer = try perform { (core, now) throws(SubmissionError) in try core.getRights(now: now) }
+        guard case .rights(let rights) = answer else { throw Self.unexpectedAnswerError(answer) }
+        return rights
+    }
+
+    /// Throws if live holders would lose the right to their leases by these rules.
+    fileprivate mutating func requireNoLosses(
+        from current: ClusterRights, to rules: [RightsRule]
+    ) throws(CommandError) {
+        var affected = AffectedHolders(changing: current, to: rules)
+        var after = ""
+        while true {
+            resetDeadline()
+            let answer = try list("", after: after, stale: false, wantsPrincipals: true)
+            affected.add(answer)
+            guard answer.page.hasMore, let last = answer.page.leases.last else { break }
+            after = last.name
+        }
+        if let error = affected.error { throw error }
+    }
+
+    /// Changes the rights, and returns the version of the rules.
+    @discardableResult
+    fileprivate mutating func changeRights(_ change: RightsChange) throws(CommandError) -> UInt64 {
+        verificationCommand = "leasehold rights show"
+        let answer = try perform { (core, now) throws(SubmissionError) in try core.changeRights(change, now: now) }
+        if case .outcome(.rightsUnchanged) = answer {
+            throw CommandError(
+                .changeInProgress, "nothing was done: somebody else has changed the rules meanwhile; try again")
+        }
+        guard case .outcome(.rightsChanged(let version)) = answer else { throw Self.unexpectedAnswerError(answer) }
+        return version
+    }
+}

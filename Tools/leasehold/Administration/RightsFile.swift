@@ -1,0 +1,109 @@
+package import CommandLineToolkit
+package import LeaseStateMachine
+package import LeaseholdBase
+
+/// Parses a right that rules can grant.
+package func parseRight(_ text: String) throws(CommandError) -> Right {
+    guard let right = Right.allCases.first(where: { $0.name == text && $0 < .administer }) else {
+        throw CommandError(.usage, "a right is read, hold or manage, not '\(text)'")
+    }
+    return right
+}
+
+/// Whether a pattern can match a principal: `client/…`, `admin/…`, `cn/…`, a URI, or everybody. Without its kind, the name
+/// of a client would match nobody, and the first such rule would lock out all clients.
+private func namesKind(_ pattern: Substring) -> Bool {
+    pattern == "*" || pattern.utf8.contains(UInt8(ascii: "/")) || pattern.utf8.contains(UInt8(ascii: ":"))
+}
+
+/// Checks that a principal can exist.
+package func parsePrincipal(_ text: String) throws(CommandError) -> String {
+    guard Principal(text) != nil, namesKind(text[...]) else {
+        throw CommandError(.usage, "'\(text)' is no principal, such as client/worker or admin/ana")
+    }
+    return text
+}
+
+/// A file of rules.
+package struct RightsFile: Hashable, Sendable {
+    /// The rules, in their order.
+    package let rules: [RightsRule]
+    /// The version of the rules that the file was made from. Nil if the file does not name it.
+    package private(set) var version: UInt64?
+
+    /// Parses a file. Empty lines and lines that begin with # are ignored, except for the one that names the version.
+    package init(_ text: String, path: String) throws(CommandError) {
+        var rules: [RightsRule] = []
+        for (number, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
+            let words = line.split(maxSplits: 2) { $0 == " " || $0 == "\t" || $0 == "\r" }
+            guard let principal = words.first, !principal.hasPrefix("#") else {
+                if words.count == 3, words[0] == "#", words[1] == "version",
+                    let number = words[2].split(separator: " ").first.flatMap({ UInt64($0) })
+                {
+                    version = number
+                }
+                continue
+            }
+            let place = "\(path), line \(number + 1)"
+            guard words.count > 1 else {
+                throw CommandError(
+                    .usage, "\(place): a rule needs a principal, a right and the beginning of the lease names")
+            }
+            var prefix = words.count > 2 ? words[2].drop { $0 == " " || $0 == "\t" } : ""
+            while let last = prefix.last, last == " " || last == "\t" || last == "\r" { prefix.removeLast() }
+            let right: Right
+            do { right = try parseRight(String(words[1])) } catch {
+                throw CommandError(.usage, "\(place): \(error.message)")
+            }
+            let rule = RightsRule(principal: String(principal), right: right, prefix: String(prefix))
+            guard rule.isValid else {
+                throw CommandError(
+                    .usage, "\(place): names have up to 255 bytes without control characters, and * only at their end")
+            }
+            guard namesKind(principal) else {
+                throw CommandError(
+                    .usage, "\(place): no client is called '\(principal)'; did you mean client/\(principal)?")
+            }
+            rules.append(rule)
+        }
+        var rights = ClusterRights()
+        guard rights.setRules(rules, version: 1) else {
+            throw CommandError(
+                .usage,
+                "\(path): there can be \(Limits.rules) rules with \(Limits.ruleBytes >> 10) KiB of text, and "
+                    + "\(Limits.rulesPerPrincipal) of them may match one principal")
+        }
+        self.rules = rules
+    }
+}
+
+extension ClusterRights {
+    /// The JSON form.
+    package var json: JSON {
+        .object([
+            ("rules", .array(jsonRules)), ("blocked", .array(blocked.map { .string($0) })),
+            ("version", .number(version)),
+        ])
+    }
+
+    /// The rules in JSON.
+    var jsonRules: [JSON] {
+        rules.map {
+            .object([
+                ("principal", .string($0.principal)), ("right", .string($0.right.name)), ("prefix", .string($0.prefix)),
+            ])
+        }
+    }
+
+    /// The form for people, which is also the form of a file.
+    package var text: String {
+        "# version \(version) of the rules; leasehold rights set refuses this file if they have changed since\n"
+            + (rules.isEmpty ? "# there are no rules: every client can hold all leases\n" : "") + list
+    }
+
+    /// The rules and blocks, in the form of a file.
+    package var list: String {
+        let lines = rules.map { "\($0.principal) \($0.right.name) \($0.prefix)" }
+        return (lines + blocked.map { "# blocked: \($0)" }).map { $0 + "\n" }.joined()
+    }
+}

@@ -1,0 +1,101 @@
+package import CommandLineToolkit
+package import LeaseholdBase
+package import LeaseholdSystem
+
+/// An identity for which `leasehold cert` makes certificates.
+package struct CertificateIdentity: Hashable, Sendable {
+    /// What the identity may do.
+    package enum Kind: String, CaseIterable, Sendable {
+        case node, client, admin
+    }
+
+    /// What the identity may do.
+    package let kind: Kind
+    /// Its name; for a node, its ID.
+    package let name: String
+    /// The host names and IP addresses of its certificate.
+    package let hosts: [String]
+
+    /// Creates an identity, with checked names.
+    package init(_ kind: Kind, _ name: String, hosts: [String] = []) throws(CommandError) {
+        guard CertificateRequest.isPlainName(name),
+            Principal("\(kind.rawValue)/\(name)") != nil
+        else {
+            let rule = kind == .node ? "a node has an ID such as 4" : "a name consists of letters, digits and . - _ /"
+            throw CommandError(.usage, "\(rule), unlike '\(name)'")
+        }
+        for host in hosts where !CertificateRequest.isHost(host) {
+            throw CommandError(.usage, "--host takes host names and IP addresses, not '\(host)'")
+        }
+        self.kind = kind
+        self.name = name
+        // Everyone can reach a node of their own machine.
+        let local = kind == .node ? ["localhost", "127.0.0.1", "::1"] : []
+        self.hosts = local + hosts.filter { !local.contains($0) }
+    }
+
+    /// The identity of a certificate, for its renewal.
+    init(_ certificate: Certificate, path: String) throws(CommandError) {
+        let prefix = "leasehold:"
+        let uri = certificate.uris.map { String(decoding: $0, as: UTF8.self) }.first { $0.hasPrefix(prefix) }
+        let parts = (uri ?? "").dropFirst(prefix.count).split(separator: "/", maxSplits: 1).map(String.init)
+        guard parts.count == 2, let kind = Kind(rawValue: parts[0]) else {
+            throw CommandError(.certificateInvalid, "\(path) contains no certificate that leasehold cert has made")
+        }
+        // Both forms of the loopback address are added again.
+        let hosts = certificate.hosts.filter { kind != .node || $0 != "0:0:0:0:0:0:0:1" }
+        try self.init(kind, parts[1], hosts: hosts)
+    }
+
+    /// The name of the verified identity.
+    package var principal: String { "\(kind.rawValue)/\(name)" }
+
+    /// The name of its folder.
+    package var folderName: String { "\(kind.rawValue)-" + name.map { $0 == "/" ? "-" : String($0) }.joined() }
+
+    /// The certificate to create.
+    /// - Parameters:
+    ///   - days: The lifetime in days. Nil: 5 years for nodes, 1 year for others.
+    ///   - authorityEnds: How long the CA is still valid.
+    package func request(lifetime days: Int?, authorityEnds: Nanoseconds) -> CertificateRequest {
+        let days = days ?? (kind == .node ? 5 * 365 : 365)
+        let lifetime = Nanoseconds.seconds(Int64(days - stagger(days)) * 86_400)
+        return CertificateRequest(
+            role: kind == .node || !hosts.isEmpty ? .server : .client, uri: "leasehold:\(principal)",
+            commonName: principal, hosts: hosts, lifetime: min(lifetime, authorityEnds))
+    }
+
+    /// How many days earlier than others the certificate of a node expires. The first expiration then costs one node, and
+    /// not the cluster.
+    private func stagger(_ days: Int) -> Int {
+        guard kind == .node, let id = UInt64(name) else { return 0 }
+        return min(30, days / 24) * Int(id % 12)
+    }
+}
+
+/// An identity in a folder, with its certificate.
+package struct SignedIdentity: Sendable {
+    /// The path of its folder.
+    package let path: String
+    /// The identity.
+    package let identity: CertificateIdentity
+    /// The certificate.
+    package let certificate: Certificate
+
+    /// When a certificate counts as about to expire.
+    package static let warningTime: Nanoseconds = .seconds(30 * 86_400)
+
+    /// Reads the folder of an identity.
+    init(at path: String) throws(CommandError) {
+        let file = "\(path)/\(CertificateFolder.certificatesName)"
+        do throws(TLSError) {
+            try TLSLibrary.load()
+            certificate = try Certificate.parse(try CertificateFolder(path).certificates, path: file)[0]
+        } catch { throw CommandError(error) }
+        self.path = path
+        identity = try CertificateIdentity(certificate, path: file)
+    }
+
+    /// How long the certificate is still valid. Negative if it has expired.
+    func remaining(at now: WallTime) -> Nanoseconds { certificate.validUntil - now }
+}

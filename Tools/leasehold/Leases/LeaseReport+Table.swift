@@ -1,0 +1,59 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+package import LeaseholdReports
+internal import LeaseholdWire
+
+extension LeaseReport {
+    /// The text form of a single lease.
+    package var table: String {
+        var members = [
+            ("name", lease.name), ("held", lease.holders.isEmpty ? "no" : "yes"), ("index", "\(index)"),
+        ]
+        if let staleness { members.append(("age", formatRemaining(staleness))) }
+        if lease.capacity != 1 {
+            members.append(("capacity", lease.capacity == Limits.unlimited ? "unlimited" : "\(lease.capacity)"))
+        }
+        if lease.waiterCount > 0 { members.append(("waiting", "\(lease.waiterCount)")) }
+        if let recent = lastSuccess ?? nil {
+            let completion = recent.completion
+            members.append(
+                (
+                    "last success",
+                    "by \(completion.holder) at \(calendarTime(completion.endedAt)) UTC; not again for "
+                        + formatRemaining(recent.remaining)
+                ))
+        }
+        var text = fieldTable(members)
+        if !lease.holders.isEmpty {
+            var table = Table(Self.columns)
+            for row in rows { table.append(Array(row.dropFirst())) }
+            text += "\n" + table.text
+        }
+        if let queue, !queue.isEmpty {
+            var table = Table([.text("waits"), .number("claim"), .number("remaining")])
+            for waiter in queue {
+                table.append([waiter.label, "\(waiter.claimID)", formatRemaining(waiter.remaining)])
+            }
+            text += "\n" + table.text
+        }
+        return text
+    }
+
+    private static let columns: [Table.Column] = [
+        .text("holder"), .number("token"), .number("claim"), .number("remaining"), .text("value"),
+    ]
+
+    /// The columns of a list.
+    package static let listColumns: [Table.Column] = [.text("name")] + columns
+
+    /// The lease's rows in a list, one per holder.
+    package var rows: [[String]] {
+        lease.holders.map { holder in
+            [
+                lease.name, holder.label, "\(holder.token)", "\(holder.claimID)",
+                formatRemaining(holder.remaining),
+                Self.text(holder.value) ?? "base64:" + base64(holder.value),
+            ]
+        }
+    }
+}

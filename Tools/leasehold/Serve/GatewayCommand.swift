@@ -1,0 +1,41 @@
+internal import CommandLineToolkit
+internal import LeaseholdGateway
+internal import LeaseholdSystem
+
+extension Subcommand {
+    /// Serves HTTP clients in a process of its own.
+    static let gateway = Subcommand(
+        name: "gateway",
+        flags: [
+            .value("listen-http", "ADDRESS", "the address for HTTP clients"), .httpHost, .httpCORS,
+            .boolean("insecure", "listen without TLS at an address that other machines can reach"),
+        ] + Flag.client.filter { $0.name != Flag.bearerTokenFile.name },
+        summary: "Serve HTTP clients of a cluster, as serve --listen-http does inside a node.",
+        details: """
+            Run it next to an application that cannot connect to the nodes, or to keep HTTP load away from them. SIGTERM
+            cancels the acquires of waiting callers, and exits with 0.
+            """,
+        prerequisite: "while leasehold dev runs",
+        example: "leasehold gateway --endpoints 127.0.0.1:7401,7402,7403 --listen-http 127.0.0.1:7700"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        guard let endpoint = try arguments.endpoint("listen-http") else {
+            throw CommandError(.usage, "--listen-http is missing")
+        }
+        let cluster = try arguments.endpoints()
+        var configuration = GatewayConfiguration(endpoint: endpoint, cluster: cluster, version: Dispatcher.version)
+        configuration.certificateFolder = DialCredentials.folder
+        configuration.requestTimeout = try arguments.timeout()
+        configuration.hosts = httpHosts(arguments, cluster + [endpoint])
+        configuration.trustedOrigin = try trustedOrigin(arguments)
+        configuration.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
+        if configuration.certificateFolder == nil { _ = try isUnprotected([endpoint], arguments) }
+        var gateway: Gateway
+        do throws(GatewayError) { gateway = try Gateway(configuration) } catch { throw CommandError(error) }
+        do throws(SystemError) {
+            let signals = try SignalQueue([.interrupt, .terminate])
+            try gateway.watch(signals)
+            try gateway.run { () throws(SystemError) in try signals.next() == nil }
+        } catch { throw CommandError(error) }
+        return 0
+    }
+}

@@ -1,0 +1,139 @@
+internal import CommandLineToolkit
+internal import LeaseholdBase
+internal import LeaseholdGateway
+internal import LeaseholdReplica
+internal import LeaseholdServer
+internal import LeaseholdSystem
+
+/// Serves HTTP clients in the process of a node, on a thread of its own.
+struct HTTPThread {
+    private let thread: SystemThread
+    private let isRunning: Monitor<Bool>
+    private let wakeUp: WakeUp
+
+    /// Older metrics are left out, because a node that is stuck would otherwise look healthy.
+    private static var maxMetricsAge: Nanoseconds { .seconds(5) }
+
+    /// Opens the port, and starts the thread. HTTP clients get responses from now on, also while the node reads its data.
+    init(_ http: GatewayConfiguration, for configuration: inout ServerConfiguration) throws(CommandError) {
+        var http = http
+        http.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
+        configuration.reservedDescriptors = http.neededDescriptors
+        http.node = Self.observe(&configuration)
+        // The thread creates the gateway, which cannot move to another thread, and reports whether the port is open.
+        let started = Monitor<Result<Void, GatewayError>?>(nil)
+        isRunning = Monitor(true)
+        do throws(SystemError) {
+            wakeUp = try WakeUp()
+            thread = try SystemThread(name: "lease-http") { [http, isRunning, wakeUp] in
+                Self.run(http, started, isRunning, wakeUp)
+            }
+        } catch { throw CommandError(error) }
+        do throws(GatewayError) { try started.wait { $0 }.get() } catch { throw CommandError(error) }
+    }
+
+    /// Cancels the acquires of waiting callers through the other nodes, and ends the thread. Takes about a second at most.
+    func stop() {
+        isRunning.withLock { $0 = false }
+        wakeUp.signal()
+        thread.join()
+    }
+
+    /// Lets the node report its state to the gateway.
+    private static func observe(_ configuration: inout ServerConfiguration) -> GatewayConfiguration.Node {
+        let isServing = Monitor(false)
+        let metrics = Monitor((page: MetricsPage(), expiresAt: MonotonicTime.zero))
+        configuration.whenServing = { isServing.withLock { $0 = true } }
+        configuration.publishMetrics = { page in
+            metrics.withLock { $0 = (page, SystemClocks.monotonic + maxMetricsAge) }
+        }
+        return GatewayConfiguration.Node(
+            isReady: { isServing.withLock { $0 } },
+            metrics: { metrics.withLock { SystemClocks.monotonic < $0.expiresAt ? $0.page : nil } })
+    }
+
+    private static func run(
+        _ http: GatewayConfiguration, _ started: Monitor<Result<Void, GatewayError>?>, _ isRunning: Monitor<Bool>,
+        _ wakeUp: WakeUp
+    ) {
+        var gateway: Gateway
+        do throws(GatewayError) { gateway = try Gateway(http) } catch {
+            return started.withLockAndNotify { $0 = .failure(error) }
+        }
+        started.withLockAndNotify { $0 = .success(()) }
+        do throws(SystemError) {
+            try gateway.watch(wakeUp)
+            try gateway.run { () throws(SystemError) in
+                if isRunning.withLock({ $0 }) { return true }
+                wakeUp.clear()
+                return false
+            }
+        } catch {
+            EventLogWriter().write(LogLine(.error, "http_failed", "HTTP clients are no longer served: \(error)"))
+        }
+    }
+}
+
+extension CommandError {
+    /// The gateway could not start.
+    init(_ error: GatewayError) {
+        self.init(CommandErrorCode(rawValue: error.code) ?? .internal, error.description)
+    }
+}
+
+extension Subcommand {
+    /// The configuration for `--listen-http`; nil without it.
+    static func httpConfiguration(
+        for node: ServerConfiguration, _ arguments: Arguments
+    ) throws(CommandError) -> GatewayConfiguration? {
+        guard let endpoint = try arguments.endpoint("listen-http") else {
+            for flag in [Flag.httpHost, .httpCORS] where arguments.text(flag.name) != nil {
+                throw CommandError(.usage, "--\(flag.name) needs --listen-http")
+            }
+            return nil
+        }
+        let listed = node.replica.listed.flatMap { [$0.clientAddress, $0.peerAddress] }.compactMap { Endpoint($0) }
+        // With port 0, only the system knows the port.
+        let own = node.clientEndpoint.port == 0 && !node.clientEndpoint.isUnixSocket ? nil : node.clientEndpoint
+        let others = node.replica.listed.compactMap { Endpoint($0.clientAddress) }.filter { $0 != own }
+        var http = GatewayConfiguration(
+            endpoint: endpoint, cluster: [own].compactMap { $0 } + others, version: Dispatcher.version)
+        http.trustedOrigin = try trustedOrigin(arguments)
+        http.certificateFolder = node.certificateFolder
+        http.hosts = httpHosts(arguments, listed + [endpoint])
+        return http
+    }
+
+    /// The origin in `--http-cors`; nil without it.
+    static func trustedOrigin(_ arguments: Arguments) throws(CommandError) -> String? {
+        guard let origin = arguments.text(Flag.httpCORS.name) else { return nil }
+        let host = ["https://", "http://"].first { origin.hasPrefix($0) }.map { origin.dropFirst($0.count) } ?? ""
+        guard !host.isEmpty, host.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || ".-:[]".contains($0)) })
+        else {
+            throw CommandError(.usage, "--http-cors needs one origin without a path, such as https://ops.example.com")
+        }
+        return origin
+    }
+
+    /// The host names in `--http-host` and in these endpoints.
+    static func httpHosts(_ arguments: Arguments, _ endpoints: [Endpoint]) -> [String] {
+        let given = (arguments.text("http-host") ?? "").split(separator: ",").map(String.init)
+        return given
+            + endpoints.compactMap { endpoint in
+                if case .internet(let host, _) = endpoint { host } else { nil }
+            }
+    }
+}
+
+extension Endpoint {
+    fileprivate var isUnixSocket: Bool { if case .unixSocket = self { true } else { false } }
+}
+
+extension Flag {
+    /// Names under which browsers and other HTTP clients reach the server.
+    static let httpHost = Flag.value(
+        "http-host", "NAME,…", "host names that HTTP clients use, beside those in the other addresses")
+    /// Another site whose pages may use the server.
+    static let httpCORS = Flag.value(
+        "http-cors", "ORIGIN", "let pages of this origin send requests with a bearer token (default: none)")
+}

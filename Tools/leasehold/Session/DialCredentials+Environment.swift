@@ -1,0 +1,45 @@
+internal import CommandLineToolkit
+internal import LeaseholdSystem
+
+/// How the commands of this program prove who they are.
+///
+/// `--tls DIR` sets the variable `LEASE_TLS` of this process. So its child processes use the same identity, and no function
+/// on the way to a connection can forget to pass it on.
+extension DialCredentials {
+    static var variable: String { "LEASE_TLS" }
+
+    /// The folder that `--tls` or `LEASE_TLS` names. Nil: none.
+    static var folder: String? { CurrentProcess.environment(variable).flatMap { $0.isEmpty ? nil : $0 } }
+
+    /// The credentials in ``folder``. Nil: connect without TLS.
+    static func ofEnvironment() throws(TLSError) -> DialCredentials? {
+        guard let folder else { return nil }
+        return try DialCredentials(folder: folder)
+    }
+
+    /// Like ``ofEnvironment()``, for functions that report only system errors. The dispatcher has reported any other
+    /// problem before. A connection without TLS is never the answer to one.
+    static func required() throws(SystemError) -> DialCredentials? {
+        do throws(TLSError) { return try ofEnvironment() } catch { throw SystemError(call: .open, code: .ioError) }
+    }
+}
+
+/// How the commands of this program use a bearer token. `--bearer-token-file FILE` sets the variable.
+extension BearerTokenFile {
+    static var variable: String { "LEASE_BEARER_TOKEN_FILE" }
+
+    /// The file that `--bearer-token-file` or `LEASE_BEARER_TOKEN_FILE` names. Nil: none.
+    static var path: String? { CurrentProcess.environment(variable).flatMap { $0.isEmpty ? nil : $0 } }
+
+    /// The token in the file at ``path``. Nil: use a certificate, or nothing.
+    static func ofEnvironment() throws(TLSError) -> BearerTokenFile? {
+        guard let path else { return nil }
+        return try BearerTokenFile(path)
+    }
+
+    /// Like ``ofEnvironment()``, for functions that report only system errors. The dispatcher has reported any other
+    /// problem before.
+    static func required() throws(SystemError) -> BearerTokenFile? {
+        do throws(TLSError) { return try ofEnvironment() } catch { throw SystemError(call: .open, code: .ioError) }
+    }
+}

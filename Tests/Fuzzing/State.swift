@@ -1,0 +1,130 @@
+import LeaseStateMachine
+import LeaseholdBase
+
+extension FuzzTarget {
+    /// A state at the newest level, with claims, requests, quotas and rights.
+    static let state: TestLog = {
+        var log = TestLog.varied
+        for level in 2...Settings.knownLevel {
+            log.apply(Settings.raiseLevel(to: level, newestSeen: log.machine.logTime))
+        }
+        let rules = [
+            RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
+            RightsRule(principal: "*", right: .manage, prefix: ""),
+        ]
+        log.apply(.changeRights(log.header(), .setRules(rules, replacing: 0)))
+        log.apply(.changeRights(log.header(), .block("client/eve")))
+        return log
+    }()
+
+    private static func machine(hashSeed: UInt64) -> StateMachine {
+        guard let machine = try? StateMachine(snapshot: state.machine.snapshotBytes(), hashSeed: hashSeed) else {
+            fatalError("the snapshot of a state cannot be loaded")
+        }
+        return machine
+    }
+
+    private static let machines = (machine(hashSeed: 1), machine(hashSeed: 2))
+
+    /// Log entries. Each has the time since the one before, and its bytes. All nodes must do the same.
+    static let commands = FuzzTarget(
+        name: "commands",
+        seeds: {
+            let commands = Fixtures.commands.map { [1] + Scenario.field($0.bytes) }
+            return commands + [commands.prefix(9).flatMap(\.self), commands.suffix(9).flatMap(\.self)]
+        },
+        run: { input in
+            var (steps, machines, output) = (Scenario(input), machines, ApplyOutput())
+            var (index, time) = (machines.0.appliedIndex, machines.0.logTime)
+            for _ in 0..<64 where !steps.isAtEnd {
+                time = time + .milliseconds(Int64(steps.byte()) * 100)
+                index = index.next
+                let bytes = steps.field()
+                checkDecoding(bytes)
+                let stamp = EntryStamp(index: index, logTime: time, wallTime: WallTime(time.rawValue))
+                do {
+                    try machines.0.apply(bytes.span.bytes, at: stamp, into: &output)
+                } catch {
+                    // A node stops here.
+                    require(
+                        (try? machines.1.apply(bytes.span.bytes, at: stamp, into: &output)) == nil,
+                        "all nodes know the same commands")
+                    break
+                }
+                _ = try? machines.1.apply(bytes.span.bytes, at: stamp, into: &output)
+                require(machines.0.digest == machines.1.digest, "all nodes have the same state")
+            }
+            let violations = machines.0.violations()
+            require(violations.isEmpty, "\(violations)")
+        })
+
+    /// Decoding replaces invalid text. After that, encoding a command and decoding it again changes nothing.
+    private static func checkDecoding(_ bytes: [UInt8]) {
+        guard let command = try? Command(decoding: bytes.span.bytes),
+            let again = try? Command(decoding: command.bytes.span.bytes)
+        else { return }
+        require((try? Command(decoding: again.bytes.span.bytes)) == again, "\(again) can be decoded again")
+    }
+
+    /// Snapshots of the state.
+    static let snapshots = FuzzTarget(
+        name: "snapshots",
+        seeds: { [state.machine.snapshotBytes(), TestLog().machine.snapshotBytes(), LevelOneSnapshot.bytes] },
+        run: { input in
+            var loader = SnapshotLoader(hashSeed: 3)
+            let middle = input.count / 2
+            do {
+                try loader.load(input.span.bytes.extracting(0..<middle))
+                try loader.load(input.span.bytes.extracting(middle..<input.count))
+                let machine = try loader.finish()
+                let violations = machine.violations()
+                require(violations.isEmpty, "\(violations)")
+                let again = try? StateMachine(snapshot: machine.snapshotBytes())
+                require(again?.digest == machine.digest, "a loaded state can be saved and loaded again")
+            } catch {}
+        })
+
+    /// Encoded rights, then a principal, a right and a name.
+    static let rights = FuzzTarget(
+        name: "rights",
+        seeds: {
+            let rights = bytes { state.machine.rights.encode(into: &$0) }
+            return ["client/a", "client/eve", "admin/a", "node/2", "", "cn/a"].map {
+                Scenario.field(rights) + Scenario.field(Array($0.utf8)) + [2] + Array("jobs/a".utf8)
+            }
+        },
+        run: { input in
+            var steps = Scenario(input)
+            let encoded = steps.field()
+            var reader = ByteReader(encoded.span.bytes)
+            guard let rights = try? ClusterRights(decoding: &reader) else { return }
+            let principal = steps.field()
+            guard let right = Right(rawValue: steps.byte() % 5) else { return }
+            let name = steps.rest()
+            require(
+                rights.allows(principal.span.bytes, right, name.span.bytes)
+                    == isAllowed(principal, right, name, by: rights), "\(principal) \(right) \(name) \(rights.rules)")
+            let again = bytes { rights.encode(into: &$0) }
+            reader = ByteReader(again.span.bytes)
+            require((try? ClusterRights(decoding: &reader)) == rights, "\(rights) can be decoded again")
+        })
+
+    /// Decides like ``ClusterRights/allows(_:_:_:)``, one rule after the other.
+    private static func isAllowed(
+        _ principal: [UInt8], _ right: Right, _ name: [UInt8], by rights: ClusterRights
+    ) -> Bool {
+        if principal.isEmpty, rights.rules.isEmpty { return true }
+        guard let kind = Principal(principal.span.bytes)?.kind,
+            !rights.blocked.contains(where: { Array($0.utf8) == principal })
+        else { return false }
+        if kind == .administrator { return true }
+        if case .node = kind { return false }
+        if kind == .client, rights.rules.isEmpty { return right <= .hold }
+        return right < .administer
+            && rights.rules.contains { rule in
+                let pattern = Array(rule.principal.utf8)
+                let isMatch = pattern.last == 0x2A ? principal.starts(with: pattern.dropLast()) : principal == pattern
+                return isMatch && rule.right >= right && name.starts(with: Array(rule.prefix.utf8))
+            }
+    }
+}

@@ -1,0 +1,82 @@
+# Each alert is silent for 20 healthy minutes, and fires after them. Run: promtool test rules alerts-test.yml
+rule_files: [alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="leasehold"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x19 0x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdNoLeader, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdNoLeader", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="leasehold"}', values: 1x40}
+      - {series: 'leasehold_raft_term{job="leasehold"}', values: 2x19 stale}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdNodeDown, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdNodeDown", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_raft_commit_index{job="leasehold"}', values: 0+100x40}
+      - {series: 'leasehold_raft_applied_index{job="leasehold"}', values: 0+100x19 1900x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdNodeBehind, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdNodeBehind", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_raft_leader_changes_total{job="leasehold"}', values: 1x19 2+1x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdFrequentLeaderChanges, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdFrequentLeaderChanges", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_journal_sync_seconds_bucket{job="leasehold", le="0.1"}', values: 0+60x19 1140x20}
+      - {series: 'leasehold_journal_sync_seconds_bucket{job="leasehold", le="0.25"}', values: 0+60x40}
+      - {series: 'leasehold_journal_sync_seconds_bucket{job="leasehold", le="+Inf"}', values: 0+60x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdSlowDisk, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdSlowDisk", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_disk_free_bytes{job="leasehold"}', values: 9000000000x19 900000000x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdDiskAlmostFull, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdDiskAlmostFull", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_renewal_margin_seconds_bucket{job="leasehold", le="0.25"}', values: 0x19 0+6x20}
+      - {series: 'leasehold_renewal_margin_seconds_bucket{job="leasehold", le="10.0"}', values: 0+60x40}
+      - {series: 'leasehold_renewal_margin_seconds_bucket{job="leasehold", le="+Inf"}', values: 0+60x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdLateRenewals, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdLateRenewals", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_refusals_total{job="leasehold", code="overloaded"}', values: 0x19 0+5x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdLimitReached, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdLimitReached", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_certificate_expiry_timestamp_seconds{job="leasehold"}', values: 2593200x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdCertificateExpires, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdCertificateExpires", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]

@@ -1,0 +1,67 @@
+# Alert rules for Prometheus. They expect one job for the nodes of each cluster, with a name that begins with "leasehold".
+groups:
+  - name: leasehold
+    rules:
+      - alert: LeaseholdNoLeader
+        expr: max by (job) (up{job=~"leasehold.*"}) unless max by (job) (leasehold_raft_is_leader) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No node leads, so no lease is granted or renewed."
+          description: "Run leasehold status, and start or reconnect a majority of the nodes."
+      - alert: LeaseholdNodeDown
+        expr: up{job=~"leasehold.*"} unless leasehold_raft_term
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is down or stuck."
+          description: "Read its log and start it. The next failure can stop the cluster."
+      - alert: LeaseholdNodeBehind
+        expr: leasehold_raft_applied_index < on (job) group_left max by (job) (leasehold_raft_commit_index offset 2m)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is more than two minutes behind."
+          description: "Look for apply_stalled and peer_unreachable in its log."
+      - alert: LeaseholdFrequentLeaderChanges
+        expr: max by (job) (increase(leasehold_raft_leader_changes_total[15m])) > 5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader changes again and again."
+          description: "Look for disk_slow in the logs, and for overloaded machines."
+      - alert: LeaseholdSlowDisk
+        expr: histogram_quantile(0.99, rate(leasehold_journal_sync_seconds_bucket[5m])) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Syncs at {{ $labels.instance }} take more than 100 ms."
+          description: "Give the node a faster disk, or a disk of its own."
+      - alert: LeaseholdDiskAlmostFull
+        expr: leasehold_disk_free_bytes < 1024 * 1024 * 1024
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has less than 1 GiB of free disk space."
+          description: "Free some space. New leases are refused when a majority has none."
+      - alert: LeaseholdLateRenewals
+        expr: histogram_quantile(0.01, sum by (job, le) (rate(leasehold_renewal_margin_seconds_bucket[5m]))) < 0.25
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1 % of the renewals arrive in the last 250 ms."
+          description: "Leases are about to be lost. Raise their TTL, or find what delays clients or commits."
+      - alert: LeaseholdLimitReached
+        expr: sum by (job, code) (rate(leasehold_refusals_total{code=~"overloaded|disk_low|quota_exceeded"}[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests are refused with {{ $labels.code }}."
+          description: "Compare the load with leasehold settings and leasehold quota show."
+      - alert: LeaseholdCertificateExpires
+        expr: leasehold_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.instance }} expires within 30 days."
+          description: "Run leasehold cert renew, and copy the folder to the node."

@@ -1,6 +1,8 @@
 """A client of the binary protocol: a single connection, and a client that finds the leader and retries."""
+import os
 import random
 import socket
+import ssl
 
 import wire
 from proof import Contradiction, boot_time
@@ -22,10 +24,31 @@ class ConnectionRefusedByNode(Exception):
         self.code = error["code"]
 
 
-class Connection:
-    """One connection to one node, without retries."""
+def tls_context(folder, protocol="leasehold-client"):
+    """The TLS settings of a client with the identity in a certificate folder."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(f"{folder}/ca.crt")
+    if os.path.exists(f"{folder}/tls.crt"):
+        context.load_cert_chain(f"{folder}/tls.crt", f"{folder}/tls.key")
+    if protocol:
+        context.set_alpn_protocols([protocol])
+    return context
 
-    def __init__(self, address, instance=None, greet=True, timeout=2.0):
+
+def secure(plain, host, identity, protocol="leasehold-client"):
+    """Starts TLS on a socket. The identity is a certificate folder, or the result of `tls_context`."""
+    context = identity if isinstance(identity, ssl.SSLContext) else tls_context(identity, protocol)
+    return context.wrap_socket(plain, server_hostname=host)
+
+
+class Connection:
+    """One connection to one node, without retries.
+
+    With `tls`, a certificate folder, it is encrypted. With `token`, a bearer token identifies the client.
+    """
+
+    def __init__(
+            self, address, instance=None, greet=True, timeout=2.0, tls=None, protocol="leasehold-client", token=None):
         self.instance = instance or random.getrandbits(63) | 1
         self.received = bytearray()
         self.correlation = 0
@@ -34,9 +57,11 @@ class Connection:
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = secure(self.socket, host, tls, protocol)
         if greet:
             try:
-                self.send(wire.client_hello(self.instance))
+                self.send(wire.client_hello(self.instance, method=1 if token else 0, credentials=token or b""))
                 self.read_welcome(timeout)
             except BaseException:
                 self.close()

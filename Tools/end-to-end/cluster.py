@@ -17,14 +17,15 @@ FAILURE_LINE = re.compile(r'^leasehold: .* \(\w+\)$|^\{"error": "\w+", "message"
 
 #: Runs at the same time use different ports: each has 1,000 from here on.
 FIRST_PORT = int(os.environ.get("END_TO_END_PORTS", "9000"))
-#: Base ports. Clients connect at the base plus the node's ID, other nodes at 100 more.
+#: Base ports. Clients connect at the base plus the node's ID, other nodes at 100 more, and HTTP clients at 200 more, which a
+#: later cluster may use too.
 _bases = iter([hundred + ten for hundred in range(FIRST_PORT, FIRST_PORT + 1000, 200) for ten in range(0, 100, 10)])
 
 
 def free_base():
     """Returns an unused base port. Returns each one only once."""
     for base in _bases:
-        if all(_is_free(base + offset + node) for offset in (0, 100) for node in range(1, 10)):
+        if all(_is_free(base + offset + node) for offset in (0, 100, 200) for node in range(1, 10)):
             return base
     raise Contradiction(f"no free ports between {FIRST_PORT} and {FIRST_PORT + 1000}")
 
@@ -46,6 +47,7 @@ class Node:
         self.cluster, self.id = cluster, number
         self.client_address = f"127.0.0.1:{cluster.base + number}"
         self.peer_address = f"127.0.0.1:{cluster.base + 100 + number}"
+        self.http_address = f"127.0.0.1:{cluster.base + 200 + number}"
         self.data = f"{cluster.directory}/{number}"
         self.log = f"{cluster.directory}/{number}.log"
         #: The address of the cluster to join; None for the first members.
@@ -63,11 +65,15 @@ class Node:
         if self.join:
             del words["cluster"]
             words["join"] = self.join
+        if self.cluster.http:
+            words["listen-http"] = self.http_address
         words.update(self.cluster.options)
         words.update({key.replace("_", "-"): value for key, value in other.items()})
         command = [self.cluster.binary, "serve"]
         for key, value in words.items():
-            command += [f"--{key}", str(value)]
+            if value is not None:
+                # Each node has a certificate folder of its own.
+                command += [f"--{key}"] if value is True else [f"--{key}", str(value).replace("{id}", str(self.id))]
         return command
 
     def start(self, before=(), **other):
@@ -112,7 +118,7 @@ class Node:
     def status(self, timeout=0.5):
         """The node's status; None if it does not answer."""
         try:
-            connection = Connection(self.client_address, timeout=timeout)
+            connection = Connection(self.client_address, timeout=timeout, tls=self.cluster.identity)
         except (OSError, Closed, Late, ConnectionRefusedByNode):
             return None
         try:
@@ -125,9 +131,13 @@ class Node:
 
 
 class Cluster:
-    """A cluster with its own directory and ports. Keyword arguments are flags of `serve` for every node."""
+    """A cluster with its own directory and ports. Keyword arguments are flags of `serve` for every node.
 
-    def __init__(self, stage, name, nodes=3, **options):
+    With `identity`, a certificate folder, its statuses are read over TLS. With `http`, its nodes serve HTTP.
+    """
+
+    def __init__(self, stage, name, nodes=3, identity=None, http=False, **options):
+        self.identity, self.http = identity, http
         self.binary = stage.binary
         self.options = {key.replace("_", "-"): value for key, value in options.items()}
         self.base = free_base()

@@ -5,7 +5,7 @@ import socket
 import struct
 
 import wire
-from proof import Contradiction, boot_time, expect
+from proof import Contradiction, Timeout, boot_time, expect
 
 
 class Worker:
@@ -52,7 +52,10 @@ class Worker:
                 elif outcome == b"\x01\x03":
                     self.claim = None
                 else:
-                    raise Contradiction(f"unexpected answer to the load: {wire.read_answer(body)}")
+                    answer = wire.read_answer(body)
+                    # A leader that gets too little processor time is replaced.
+                    kind = Timeout if answer["kind"] == "notLeader" else Contradiction
+                    raise kind(f"unexpected answer to the load: {answer}")
                 self.send()
 
 

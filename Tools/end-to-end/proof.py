@@ -8,6 +8,10 @@ class Contradiction(Exception):
     """An expectation failed."""
 
 
+class Timeout(Contradiction):
+    """Something did not happen in time. On a busy machine, this does not prove a fault."""
+
+
 def expect(condition, message):
     """Fails with the message unless the condition is true."""
     if not condition:
@@ -38,7 +42,7 @@ def wait_for(condition, seconds, what, interval=0.02):
         if answer:
             return answer
         if boot_time() >= end:
-            raise Contradiction(f"timeout after {seconds:g} s: {what}")
+            raise Timeout(f"timeout after {seconds:g} s: {what}")
         time.sleep(interval)
 
 
@@ -47,7 +51,7 @@ def time_limit(seconds, what):
     """Fails if the block takes longer. Works only in the main thread."""
 
     def expired(_signal, _frame):
-        raise Contradiction(f"{what} took longer than {seconds:g} s")
+        raise Timeout(f"{what} took longer than {seconds:g} s")
 
     previous = signal.signal(signal.SIGALRM, expired)
     signal.setitimer(signal.ITIMER_REAL, seconds)

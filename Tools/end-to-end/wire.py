@@ -4,7 +4,7 @@ Shares no code with the product. So a mistake on either side makes a scenario fa
 """
 import struct
 
-CONNECTION_ERROR, PEER_HELLO, PEER_HELLO_ANSWER, RAFT, RAFT_APPEND, BIRTH = 1, 2, 3, 4, 5, 6
+CONNECTION_ERROR, PEER_HELLO, PEER_HELLO_ANSWER, RAFT, RAFT_APPEND, BIRTH, SNAPSHOT = 1, 2, 3, 4, 5, 6, 7
 CLIENT_HELLO, WELCOME, AUTHENTICATE, REQUEST, ANSWER, PING, PONG, LEADER, PUSH = 32, 33, 34, 35, 36, 37, 38, 39, 40
 
 COMMAND, GET, LIST, STATUS, SETTINGS = 1, 2, 3, 4, 5
@@ -17,7 +17,7 @@ CONNECTION_ERRORS = {
     1: "frame_length", 2: "checksum", 3: "format_unknown", 4: "kind_unknown", 5: "malformed", 6: "handshake_expected",
     7: "handshake_timeout", 8: "frame_timeout", 9: "protocol_unsupported", 10: "wrong_cluster", 11: "wrong_node",
     12: "disk_rolled_back", 13: "too_many_connections", 14: "slow_reader", 15: "shutting_down", 16: "authentication",
-    17: "group_unknown",
+    17: "group_unknown", 18: "level_unsupported", 19: "tls_required", 20: "tls_unavailable", 21: "not_ready",
 }
 REFUSALS = {
     1: "overloaded", 2: "disk_low", 3: "not_ready", 4: "shutting_down", 5: "deadline_passed", 6: "denied",
@@ -103,9 +103,9 @@ class Reader:
 
 # Messages of clients
 
-def client_hello(instance, oldest=1, newest=1, cluster=bytes(16), method=0):
-    body = struct.pack("<HHQ", oldest, newest, 0) + cluster + struct.pack("<QBHH", instance, method, 0, 0)
-    return frame(CLIENT_HELLO, body)
+def client_hello(instance, oldest=1, newest=1, cluster=bytes(16), method=0, credentials=b""):
+    body = struct.pack("<HHQ", oldest, newest, 0) + cluster + struct.pack("<QBH", instance, method, len(credentials))
+    return frame(CLIENT_HELLO, body + credentials + bytes(2))
 
 
 def ping(correlation):
@@ -127,25 +127,27 @@ def list_body(prefix=b"", after=b"", limit=0, stale=False):
     )
 
 
-def _head(kind, instance, sequence, newest_seen, format_number=1, lowest=None):
+def _head(kind, instance, sequence, newest_seen, format_number=1, lowest=None, principal=b""):
     lowest = sequence if lowest is None else lowest
-    return struct.pack("<BBHQQQQH", format_number, kind, 0, instance, sequence, lowest, newest_seen, 0)
+    fields = struct.pack("<BBHQQQQH", format_number, kind, 0, instance, sequence, lowest, newest_seen, len(principal))
+    return fields + principal
 
 
 def acquire(instance, sequence, newest_seen, name, ttl_ns, holder=b"end-to-end", value=b"", capacity=1, wait=0,
-            lock_delay=0, format_number=1, kind=1):
+            lock_delay=0, format_number=1, kind=1, principal=b""):
     return (
-        _head(kind, instance, sequence, newest_seen, format_number)
+        _head(kind, instance, sequence, newest_seen, format_number, principal=principal)
         + struct.pack("<QQQIBHHI", ttl_ns, wait, lock_delay, capacity, 0, len(name), len(holder), len(value))
         + name + holder + value
     )
 
 
 def renew(claims):
-    """Encodes a renewal of claims, given as pairs of ID and name."""
+    """Encodes a renewal of claims, given as ID, name and optionally the principal."""
     body = struct.pack("<BBHH", 1, 2, 0, len(claims))
-    for claim, name in claims:
-        body += struct.pack("<QHH", claim, len(name), 0) + name
+    for claim, name, *optional in claims:
+        principal = b"".join(optional)
+        body += struct.pack("<QHH", claim, len(name), len(principal)) + name + principal
     return body
 
 
@@ -159,7 +161,31 @@ def update(instance, sequence, newest_seen, claim, name, value):
     )
 
 
+def cancel(instance, sequence, newest_seen, target, name, principal):
+    """Encodes a cancel of the request `target`, a pair of instance and sequence."""
+    return _head(4, instance, sequence, newest_seen, principal=principal) + struct.pack("<QQH", *target, len(name)) + name
+
+
+def transfer(instance, sequence, newest_seen, claim, successor, principal):
+    return _head(8, instance, sequence, newest_seen, principal=principal) + struct.pack("<QQH", claim, successor, 0)
+
+
+def create_token(instance, sequence, newest_seen, secret_hash, owner, principal):
+    return (
+        _head(14, instance, sequence, newest_seen, principal=principal) + b"\x01" + secret_hash
+        + struct.pack("<HH", len(owner), 0) + owner
+    )
+
+
 # Messages of nodes
+
+def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=1, newest=1, batch=0, levels=(3, 2)):
+    """Encodes the handshake of a node. The levels are the supported command level and the level in force."""
+    return frame(
+        PEER_HELLO,
+        struct.pack("<HHQ", oldest, newest, 0) + cluster + struct.pack("<QQQQQ", sender, incarnation, receiver, meant, batch)
+        + b"\x0b127.0.0.1:1" * 2 + struct.pack("<HQQ", 16, *levels))
+
 
 def _leader(reader):
     node, term = reader.number(8), reader.number(8)

@@ -1,8 +1,9 @@
 """All scenarios by name, in the order of a complete run."""
 from scenarios import (
-    all_killed, backups, bad_input, commands, data_directory, disk, distant, examples, forwarding, full_disk, kills,
-    members, moving, never_early, outages, queue, rolling, schedule, snapshots, stopped_leader, syncs, trouble,
-    under_lease, watching)
+    all_killed, attacks, audit, backups, bad_input, commands, data_directory, disk, distant, examples, floods, forgeries,
+    forwarding, full_disk, http, http_identities, insiders, kills, live_page, members, monitoring, moving, never_early,
+    outages, python_client, queue, rights, rolling, schedule, security, slow_name, snapshots, soak, stopped_leader,
+    swift_server, syncs, tokens, trouble, under_lease, watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -11,11 +12,15 @@ SCENARIOS = {
     "all-killed": all_killed.all_killed,
     "stopped-leader": stopped_leader.stopped_leader,
     "never-early": never_early.never_early,
+    "python-client": python_client.python_client,
     "under-lease": under_lease.under_lease,
     "schedule": schedule.schedule,
     "queue": queue.queue,
     "forwarding": forwarding.forwarding,
     "watching": watching.watching,
+    "http": http.http_interface,
+    "http-identities": http_identities.http_identities,
+    "monitoring": monitoring.monitoring,
     "examples": examples.examples,
     "rolling": rolling.rolling,
     "snapshots": snapshots.snapshots,
@@ -29,6 +34,23 @@ SCENARIOS = {
     "full-disk": full_disk.full_disk,
     "trouble": trouble.trouble,
     "syncs": syncs.syncs,
+    "security": security.security,
+    "certificates": security.certificates,
+    "tls-migration": security.migration,
+    "attacks": attacks.attacks,
+    "forgeries": forgeries.forgeries,
+    "insiders": insiders.insiders,
+    "floods": floods.floods,
+    "rights": rights.rights,
+    "audit": audit.audit,
+    "tokens": tokens.tokens,
     "bad-input": bad_input.bad_input,
     "outages": outages.outages,
+    "slow-name": slow_name.slow_name,
 }
+
+#: Scenarios that always use a real disk: they test it, or run programs from it.
+DISK_SCENARIOS = {"all-killed", "disk", "data-directory", "full-disk", "syncs", "slow-name"}
+
+#: Scenarios that run only if they are named, because they take minutes.
+LONG_SCENARIOS = {"soak": soak.soak, "swift-server": swift_server.swift_server, "live-page": live_page.live_page}

@@ -58,9 +58,11 @@ def restored(stage, line, file, number, held, last):
     cluster = Cluster(stage, f"restored-{number}", nodes=1)
     node = cluster.nodes[1]
     line.value(None, "snapshot", "restore", file, "--data", node.data, "--id", "1", "--cluster", cluster.members,
-               "--no-quarantine")
+               "--no-quarantine", "--block", "client/stolen")
     node.start()
     cluster.ready()
+    blocked = CommandLine(stage.binary, cluster.endpoints).value(None, "rights", "show")["blocked"]
+    expect_equal(blocked, ["client/stolen"], "principals that the restore has blocked")
     client = cluster.client()
     name, (claim, _) = next(iter(held.items()))
     statuses = client.renew([(claim, name)])
@@ -72,6 +74,8 @@ def restored(stage, line, file, number, held, last):
             expect(time.monotonic() < end, f"node {other} of the restored cluster was not promoted")
             time.sleep(0.2)
     cluster.ready()
+    # Any of the three nodes may lead by now.
+    client = cluster.client()
     tokens = []
     for name in list(held)[:50]:
         # Other names than in the backup, because those are still held until their TTL has passed.

@@ -176,10 +176,10 @@ def bad_frames(address):
         (wire.frame(wire.CLIENT_HELLO, body[:-1]), "malformed", "a truncated hello"),
         (wire.frame(wire.CLIENT_HELLO, body + b"\0"), "malformed", "a hello that is too long"),
         (wire.frame(wire.CLIENT_HELLO, b""), "malformed", "an empty hello"),
-        (b"GET / HTTP/1.1\r\n\r\n", "frame_length", "a request of another protocol"),
     ]
     for data, code, what in greetings:
         check_end(address, data, code, what, greet=False)
+    check_http(address)
     # A frame of the maximum length is valid.
     connection = Connection(address)
     request = wire.request(1, wire.COMMAND, bytes(wire.FRAME_BYTES_MAX - wire.HEADER_BYTES - 13))
@@ -187,17 +187,20 @@ def bad_frames(address):
     connection.send(request)
     expect(connection.answer(1, 5)["kind"] in ("refused", "notLeader"), "unexpected answer to a frame of 1 MiB")
     connection.close()
-    return len(cases) + len(greetings)
+    return len(cases) + len(greetings) + 1
 
 
-def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=1, newest=1):
-    addresses = b"\x0b127.0.0.1:1" * 2
-    return wire.frame(
-        wire.PEER_HELLO,
-        struct.pack("<HHQ", oldest, newest, 0) + cluster
-        + struct.pack("<QQQQQ", sender, incarnation, receiver, meant, 0) + addresses
-        # The supported command level and the level in force.
-        + struct.pack("<HQQ", 16, 2, 2))
+def check_http(address):
+    """Sends an HTTP request. The node answers in HTTP, so that people can read it, and closes the connection."""
+    connection = Connection(address, greet=False)
+    try:
+        connection.send(b"GET / HTTP/1.1\r\n\r\n")
+        answer = b""
+        while data := connection.socket.recv(1 << 16):
+            answer += data
+        expect(answer.startswith(b"HTTP/1.1 400 "), f"unexpected answer to an HTTP request: {answer[:200]!r}")
+    finally:
+        connection.close()
 
 
 def bad_peers(cluster, node, chance):
@@ -211,11 +214,11 @@ def bad_peers(cluster, node, chance):
         (b"\xff" * 64, "frame_length", "a length of 4 GiB at a peer's port"),
         (wire.frame(200), "kind_unknown", "an unknown kind at a peer's port"),
         (wire.frame(wire.PEER_HELLO, bytes(10)), "malformed", "a truncated hello at a peer's port"),
-        (peer_hello(other, node.id, own, oldest=2, newest=3), "protocol_unsupported", "a peer of version 2"),
-        (peer_hello(other, other, own), "wrong_node", "a hello to another node"),
-        (peer_hello(other, node.id, own, meant=77), "wrong_node", "a hello to another directory"),
-        (peer_hello(other, node.id, own), "wrong_node", "a hello from another directory of a member"),
-        (peer_hello(other, node.id, b"\x01" * 16), "wrong_cluster", "a hello from another cluster"),
+        (wire.peer_hello(other, node.id, own, oldest=2, newest=3), "protocol_unsupported", "a peer of version 2"),
+        (wire.peer_hello(other, other, own), "wrong_node", "a hello to another node"),
+        (wire.peer_hello(other, node.id, own, meant=77), "wrong_node", "a hello to another directory"),
+        (wire.peer_hello(other, node.id, own), "wrong_node", "a hello from another directory of a member"),
+        (wire.peer_hello(other, node.id, b"\x01" * 16), "wrong_cluster", "a hello from another cluster"),
     ]
     for data, code, what in cases:
         check_end(address, data, code, what, greet=False)
@@ -223,7 +226,7 @@ def bad_peers(cluster, node, chance):
     for kind in (wire.RAFT, wire.RAFT_APPEND, wire.BIRTH):
         for _ in range(5):
             connection = Connection(address, greet=False)
-            connection.send(peer_hello(99, node.id, own))
+            connection.send(wire.peer_hello(99, node.id, own))
             greeting, _ = connection.receive(3)
             expect_equal(greeting, wire.PEER_HELLO_ANSWER, "answer to a node that is not a member")
             connection.send(wire.frame(kind, chance.randbytes(chance.randrange(0, 39))))

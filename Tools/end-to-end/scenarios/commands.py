@@ -217,14 +217,19 @@ def unknown_outcome(line, dev):
     say("an acquire without a quorum exits with 76, and can be cancelled")
 
 
-def documented(stage, line):
-    """The documentation lists exactly the JSON keys that commands write."""
+def documented_keys():
+    """The JSON keys of each command in the documentation."""
     page = open(f"{TOP}/Sources/Leasehold/Leasehold.docc/JSONOutput.md", encoding="utf-8").read()
-    documented_keys = {}
+    keys_of = {}
     for row in re.findall(r"^\| `.*$", page[:page.index("\n## Values\n")], re.MULTILINE):
         _, names, keys, *_ = row.split("|")
         for name in re.findall(r"`([a-z -]+)`", names):
-            documented_keys[name] = set(re.findall(r"`([a-z0-9_]+)`", keys))
+            keys_of[name] = set(re.findall(r"`([a-z0-9_]+)`", keys))
+    return keys_of
+
+
+def check_documented(line, name, *words):
+    """Runs a command that must write exactly the documented JSON keys. Returns its result."""
 
     def found(value):
         if isinstance(value, list):
@@ -233,12 +238,18 @@ def documented(stage, line):
             return set(value).union(*map(found, value.values()))
         return set()
 
+    status, output, error = line.run(*name.split(), *words, "-o", "json")
+    expect_equal(status, 0, f"exit status of {name} {words} ({error.strip()})")
+    value = json.loads(output.splitlines()[0] if name in ("watch", "lead observe") else output)
+    expect_equal(sorted(found(value)), sorted(documented_keys()[name]), f"keys of {name} and in the documentation")
+    return value
+
+
+def documented(stage, line):
+    """The documentation lists exactly the JSON keys that commands write."""
+
     def check(name, *words):
-        status, output, error = line.run(*name.split(), *words, "-o", "json")
-        expect_equal(status, 0, f"exit status of {name} {words} ({error.strip()})")
-        value = json.loads(output.splitlines()[0] if name in ("watch", "lead observe") else output)
-        expect_equal(sorted(found(value)), sorted(documented_keys[name]), f"keys of {name} and in the documentation")
-        return value
+        return check_documented(line, name, *words)
 
     claim = check("acquire", "documented", "--ttl", "60s", "--value", "x")["claim"]
     token = check("renew", "documented", "--claim", claim)["token"]
@@ -257,12 +268,13 @@ def documented(stage, line):
     check("quota set", "documented/", "5")
     check("quota show")
     check("quota set", "documented/", "unlimited")
+    check("rights check", "client/worker", "hold", "documented")
     check("status")
     check("member list")
     check("snapshot save", f"{stage.directory}/documented.snapshot")
     check("snapshot inspect", f"{stage.directory}/documented.snapshot")
     check("bench", "--workload", "read", "--seconds", "1")
-    say(f"the JSON keys of {len(documented_keys)} commands are documented")
+    say(f"the JSON keys of {len(documented_keys())} commands are documented")
 
 
 def examples(stage, line, dev):
@@ -271,6 +283,8 @@ def examples(stage, line, dev):
     os.makedirs(folder)
     os.symlink(stage.binary, f"{folder}/leasehold")
     environment = dict(line.environment, PATH=f"{folder}:{os.environ['PATH']}")
+    with open(f"{stage.directory}/rules", "w", encoding="utf-8") as file:
+        file.write("client/worker hold jobs/\n")
     _, overview, _ = line.run("--help")
     names = re.findall(r"^  ([a-z-]+(?: [a-z]+)?)  ", overview, re.MULTILINE)
     expect(len(names) >= 11, f"too few commands in the help: {names}")
@@ -280,12 +294,14 @@ def examples(stage, line, dev):
         heading = re.search(r"^Example(?:, (.*))?:$", text, re.MULTILINE)
         expect(heading, f"the help of {name} has no example")
         example = "\n".join(part.strip() for part in text[heading.end() + 1:].splitlines())
-        # These run until they are stopped, use fixed ports, or need a fourth node.
-        if name in ("dev", "serve") or "node 4" in (heading[1] or "") or name == "member remove":
+        # These run until they are stopped, use fixed ports, or need a fourth node or the ID of a token.
+        if name in ("dev", "serve", "gateway", "token revoke") or "node 4" in (heading[1] or "") or name == "member remove":
             continue
         example = example.replace("127.0.0.1:7401", dev.endpoints.split(",")[0]).replace("/tmp/", f"{stage.directory}/")
-        status, _, error = processes.run(["bash", "-ec", example], 20, env=environment)
-        expect_equal(status, 0, f"exit status of the example of {name}: {example!r} ({error.strip()})")
+        status, _, error = processes.run(["bash", "-ec", example], 20, env=environment, cwd=stage.directory)
+        # Without TLS, nobody is an administrator. The scenario `rights` runs these commands as one.
+        expected = 77 if heading[1] == "as an administrator" else 0
+        expect_equal(status, expected, f"exit status of the example of {name}: {example!r} ({error.strip()})")
         played.append(name)
     say(f"examples that work as printed: {', '.join(played)}")
     if "bench" in names:

@@ -1,0 +1,240 @@
+"""Hostile peers at the ports of a cluster with TLS. OpenSSL and Python's `ssl` act as these peers."""
+import contextlib
+import datetime
+import os
+import shutil
+import socket
+import ssl
+import threading
+
+import processes
+from client import Closed, Connection, ConnectionRefusedByNode, secure
+from cluster import Cluster
+from command_line import CommandLine
+from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
+from scenarios.security import add, create, sign
+
+#: How long the certificate of node 1 is valid, in seconds.
+VALIDITY = 30
+#: More than the port for nodes accepts at the same time.
+STRANGERS = 150
+
+
+def attacks(stage):
+    """Strangers, expensive certificates, broken streams and expired nodes do not disturb a cluster."""
+    folder = create(stage, "certs")
+    identity = add(stage, folder, "client", "worker")
+    end = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=VALIDITY)
+    names = "leasehold:node/1,IP:127.0.0.1"
+    sign(folder, f"{folder}/node-1", names, "20200101000000Z", end.strftime("%Y%m%d%H%M%SZ"), "serverAuth,clientAuth")
+    cluster = Cluster(stage, "attacked", identity=identity, tls=f"{folder}/node-{{id}}")
+    cluster.start()
+    expect(" warning certificate_expires " in cluster.nodes[1].said(), "node 1 does not warn that its certificate expires")
+    line = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity)
+    tenure = line.value(None, "acquire", "kept", "--ttl", "300s")
+    leader = cluster.leader()
+    term = leader.status()["term"]
+    expensive_certificates(stage, cluster, folder)
+    broken_streams(cluster, identity)
+    impostor(stage, cluster, identity)
+    strangers(cluster, identity)
+    administrators(stage, cluster, folder)
+    status = leader.status()
+    expect_equal((status["role"], status["term"]), ("leader", term), "role and term of the leader after the attacks")
+    expired_node(cluster, line, end)
+    expect_equal(line.value(None, "release", "kept", "--claim", tenure["claim"])["released"], True, "release")
+    no_secrets(cluster, folder)
+
+
+# Certificates that nobody could sign, in DER (X.690)
+
+def der(tag, *parts):
+    """Encodes a value."""
+    content = b"".join(parts)
+    length = len(content)
+    if length < 128:
+        return bytes([tag, length]) + content
+    size = (length.bit_length() + 7) // 8
+    return bytes([tag, 128 | size]) + length.to_bytes(size, "big") + content
+
+
+def fake_authority(name, issuer):
+    """A CA with an RSA key of 16,384 bits, in PEM format. Key and signature are random."""
+
+    def named(text):
+        return der(0x30, der(0x31, der(0x30, b"\x06\x03\x55\x04\x03", der(0x0C, text.encode()))))
+
+    number = b"\x00\xff" + os.urandom(2046) + b"\x01"
+    algorithm = der(0x30, b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x0b\x05\x00")
+    key = der(
+        0x30, der(0x30, b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01\x05\x00"),
+        der(0x03, b"\x00", der(0x30, der(0x02, number), der(0x02, number))))
+    constraints = der(0xA3, der(0x30, der(0x30, b"\x06\x03\x55\x1d\x13", der(0x04, der(0x30, b"\x01\x01\xff")))))
+    certificate = der(
+        0x30, b"\xa0\x03\x02\x01\x02\x02\x01\x05", algorithm, named(issuer),
+        der(0x30, der(0x17, b"200101000000Z"), der(0x17, b"490101000000Z")), named(name), key, constraints)
+    return ssl.DER_cert_to_PEM_cert(der(0x30, certificate, algorithm, der(0x03, b"\x00", number)))
+
+
+def refusal(connect):
+    """How a connection is refused: the code of the node's error, or `closed` without one."""
+    try:
+        connect().close()
+    except ConnectionRefusedByNode as error:
+        return error.code
+    except (Closed, OSError):
+        return "closed"
+    return "accepted"
+
+
+def expensive_certificates(stage, cluster, folder):
+    """Keys and chains that would take long to check are refused without checking them."""
+    other = create(stage, "strangers", "--nodes", "1")
+    stranger = f"{stage.directory}/expensive"
+    shutil.copytree(f"{other}/admin-ana", stranger)
+    shutil.copy(f"{folder}/ca.crt", stranger)
+    address = cluster.leader().client_address
+    with open(f"{other}/admin-ana/tls.crt", encoding="utf-8") as file:
+        own = file.read()
+    times = {}
+    for count, expected in ((0, "authentication"), (2, "authentication"), (20, "closed")):
+        with open(f"{stranger}/tls.crt", "w", encoding="utf-8") as file:
+            file.write(own + "".join(fake_authority(f"CA {index}", f"CA {index + 1}") for index in range(count)))
+        began = boot_time()
+        for _ in range(20):
+            expect_equal(refusal(lambda: Connection(address, tls=stranger)), expected, f"refusal with {count} fake CAs")
+        times[count] = boot_time() - began
+    # An explanation would need a signature check with the key of the stranger.
+    status, _, error = processes.run(
+        ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=a", "-keyout", f"{stranger}/tls.key",
+         "-out", f"{stranger}/tls.crt"], 20)
+    expect_equal(status, 0, f"exit status of openssl req ({error})")
+    expect_equal(refusal(lambda: Connection(address, tls=stranger)), "closed", "refusal of an unknown RSA key")
+    say(f"20 refusals of a stranger take {milliseconds(times[0])}, and with 80 KB of fake CAs {milliseconds(times[20])}")
+
+
+def broken_streams(cluster, identity):
+    """Cut streams, damaged records and half records end their own connection at most."""
+    address = cluster.addresses[1]
+    for data in (b"", b"\x17\x03\x03\x00\x20" + os.urandom(32), b"\x17\x03\x03\x40\x00" + os.urandom(50), os.urandom(500)):
+        connection = Connection(address, tls=identity)
+        # The socket below TLS. Nothing announces the end of the stream.
+        plain = socket.socket(fileno=connection.socket.detach())
+        plain.settimeout(3)
+        plain.sendall(data)
+        plain.shutdown(socket.SHUT_WR)
+        while True:
+            try:
+                if not plain.recv(1 << 16):
+                    break
+            except ConnectionResetError:
+                break
+        plain.close()
+    Connection(address, tls=identity).close()
+
+
+class Impostor:
+    """A TLS server with any identity. Records what its clients send."""
+
+    def __init__(self, identity, address="127.0.0.1:0", protocol="leasehold-client"):
+        host, port = address.split(":")
+        self._listener = socket.create_server((host, int(port)))
+        self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self._context.load_cert_chain(f"{identity}/tls.crt", f"{identity}/tls.key")
+        self._context.set_alpn_protocols([protocol])
+        self.address = f"{host}:{self._listener.getsockname()[1]}"
+        self.received = b""
+
+    def __enter__(self):
+        threading.Thread(target=self._serve, daemon=True).start()
+        return self
+
+    def __exit__(self, *_):
+        self._listener.shutdown(socket.SHUT_RDWR)
+        self._listener.close()
+
+    def _serve(self):
+        while True:
+            try:
+                plain, _ = self._listener.accept()
+            except OSError:
+                return
+            # A client that rejects the certificate may reset the connection.
+            with contextlib.suppress(OSError), self._context.wrap_socket(plain, server_side=True) as client:
+                self.received += client.recv(100)
+
+
+def impostor(stage, cluster, identity):
+    """A client does not talk to a server that another CA has signed, and finds the others."""
+    with Impostor(f"{stage.directory}/strangers/node-1") as server:
+        CommandLine(stage.binary, server.address, LEASE_TLS=identity).failure(78, "untrusted_node", "get", "kept")
+        line = CommandLine(stage.binary, f"{server.address},{cluster.endpoints}", LEASE_TLS=identity)
+        expect_equal(len(line.value(None, "get", "kept")["holders"]), 1, "number of holders")
+    expect_equal(server.received, b"", "what a client has sent to an impostor")
+    say("clients send nothing to an impostor, and use the other nodes")
+
+
+def strangers(cluster, identity):
+    """Refused connections that stay open do not keep a member out."""
+    member = next(node for node in cluster.running if node is not cluster.leader() and node.id != 1)
+    member.kill()
+    held = []
+    for _ in range(STRANGERS):
+        for node in cluster.running:
+            host, port = node.peer_address.split(":")
+            try:
+                held.append(secure(socket.create_connection((host, int(port)), 2), host, identity, "leasehold-peer"))
+            except OSError:
+                pass
+    began = boot_time()
+    member.start()
+    cluster.ready()
+    for connection in held:
+        connection.close()
+    say(f"a member was back after {milliseconds(boot_time() - began)}, next to {len(held)} refused connections")
+
+
+def administrators(stage, cluster, folder):
+    """The owner of the CA key can always make another administrator. Nodes are no clients."""
+    CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=f"{folder}/node-2").failure(77, "denied", "acquire", "a")
+    first = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=f"{folder}/admin-ana")
+    wait_for(lambda: all(node["level"] >= 3 for node in first.value(None, "status")["nodes"]), 10, "the level of rights")
+    second = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=add(stage, folder, "admin", "bea"))
+    second.value(None, "rights", "block", "admin/ana")
+    first.failure(77, "unauthenticated", "rights", "show")
+    third = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=add(stage, folder, "admin", "cid"))
+    third.value(None, "rights", "unblock", "admin/ana")
+    wait_for(lambda: first.run("rights", "show")[0] == 0, 5, "an answer to the administrator that was blocked")
+
+
+def expired_node(cluster, line, end):
+    """Established connections survive the end of a certificate, and so does the cluster without its leader."""
+    left = (end - datetime.datetime.now(datetime.timezone.utc)).total_seconds()
+    wait_for(lambda: datetime.datetime.now(datetime.timezone.utc) > end, max(left, 0) + 5, "the end of a certificate")
+    # Node 1 may lead, but no new connection can ask it.
+    leader = cluster.nodes[wait_for(lambda: (cluster.nodes[2].status() or {}).get("leader"), 15, "a leader")]
+    leader.kill()
+    began = boot_time()
+    line.value(None, "acquire", "after", "--ttl", "5s")
+    say(f"with an expired node, the next leader granted a lease after {milliseconds(boot_time() - began)}")
+    if leader.id == 1:
+        leader.start()
+        expect_equal(leader.exit_within(5), 78, "exit status of a node whose certificate has expired")
+
+
+def no_secrets(cluster, folder):
+    """No log and no data file contains a private key."""
+    keys = []
+    for name in os.listdir(folder):
+        path = f"{folder}/{name}/tls.key"
+        if os.path.exists(path):
+            with open(path, "rb") as file:
+                keys.append(file.read().splitlines()[1])
+    for directory, _, names in os.walk(cluster.directory):
+        for name in names:
+            with open(f"{directory}/{name}", "rb") as file:
+                content = file.read()
+            expect(b"PRIVATE KEY" not in content and not any(key in content for key in keys), f"{name} contains a key")
+
+
+attacks.seconds = 180

@@ -1,0 +1,138 @@
+"""The audit logs of all nodes have the same lines, whatever happens to the nodes."""
+import json
+import os
+import signal
+import subprocess
+
+import processes
+from cluster import Cluster
+from command_line import CommandLine
+from proof import expect, expect_equal, say, wait_for
+from scenarios.security import add, create
+
+#: The level of commands that introduced verified identities in the history.
+RIGHTS_LEVEL = 3
+
+
+def audit(stage):
+    """Three nodes write equal audit logs, through failovers, restarts, changes of members and log rotation."""
+    folder = create(stage, "certs", "--nodes", "4")
+    worker_identity = add(stage, folder, "client", "worker")
+    cluster = Cluster(
+        stage, "audited", identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}", audit=f"{stage.directory}/{{id}}.audit")
+    cluster.start()
+    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
+    worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=worker_identity)
+    wait_for(
+        lambda: all(node["level"] >= RIGHTS_LEVEL for node in admin.value(None, "status")["nodes"]), 10,
+        "the level that introduced rights")
+    leases(admin, worker)
+    leader = cluster.leader()
+    leader.kill()
+    cluster.leader(other_than=leader.id)
+    changes(stage, admin, worker)
+    rotate(stage, cluster, worker)
+    leader.start()
+    cluster.ready()
+    members(cluster, admin)
+    worker.value(None, "acquire", "jobs/last", "--ttl", "60s")
+    cluster.agree()
+    compare(stage, cluster)
+
+
+def leases(admin, worker):
+    """Grants, ends, breaks, revokes and transfers leases."""
+    claim = worker.value(None, "acquire", "jobs/a", "--ttl", "60s")["claim"]
+    worker.value(None, "renew", "jobs/a", "--claim", claim)
+    worker.value(None, "release", "jobs/a", "--claim", claim)
+    worker.value(None, "acquire", "jobs/revoked", "--ttl", "60s")
+    admin.value(None, "revoke", "jobs/revoked", "--now", "--note", "it is stuck")
+    expect_equal(
+        [admin.value(None, "history", "jobs/revoked")[0][key] for key in ("principal", "by", "note")],
+        ["client/worker", "admin/ana", "it is stuck"], "identities in the history")
+    worker.value(None, "acquire", "jobs/broken", "--ttl", "60s")
+    admin.value(None, "break", "jobs/broken", "--grace", "1s", "--by", "Ana")
+    transfer(worker)
+    worker.failure(77, "denied", "quota", "set", "jobs/", "5")
+
+
+def transfer(worker):
+    """Transfers a lease to a client that waits for it."""
+    claim = worker.value(None, "acquire", "jobs/moved", "--ttl", "60s")["claim"]
+    waiting = processes.start(
+        [worker.binary, "acquire", "jobs/moved", "--ttl", "60s", "--wait", "30s"], env=worker.environment,
+        stdout=subprocess.DEVNULL)
+    successor = wait_for(
+        lambda: worker.value(None, "get", "jobs/moved", "--details")["queue"], 10, "a client that waits")[0]["claim"]
+    worker.value(None, "transfer", "jobs/moved", "--claim", claim, "--to", successor)
+    expect_equal(waiting.wait(timeout=10), 0, "exit status of the client that got the lease")
+    processes.forget(waiting)
+
+
+def changes(stage, admin, worker):
+    """Changes settings and rights without the node that was killed."""
+    wait_for(lambda: worker.run("acquire", "jobs/after", "--ttl", "60s")[0] == 0, 10, "a grant by the next leader")
+    admin.value(None, "settings", "set", "tenures-per-lease", "32")
+    path = f"{stage.directory}/rules"
+    with open(path, "w", encoding="utf-8") as file:
+        file.write("client/worker hold jobs/\n")
+    admin.value(None, "rights", "set", path)
+    admin.value(None, "rights", "block", "client/eve")
+
+
+def rotate(stage, cluster, worker):
+    """After a rename and SIGHUP, a node continues in a new file."""
+    node = cluster.running[0]
+    path = f"{stage.directory}/{node.id}.audit"
+    os.rename(path, f"{path}.1")
+    node.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: os.path.exists(path) and os.path.getsize(path) > 0, 5, "a new audit log after SIGHUP")
+    worker.value(None, "acquire", "jobs/rotated", "--ttl", "60s")
+    wait_for(lambda: "jobs/rotated" in open(path, encoding="utf-8").read(), 5, "a line in the new audit log")
+    expect(node.is_running, "SIGHUP has stopped the node")
+
+
+def members(cluster, admin):
+    """Adds a fourth node, and removes it."""
+    node = cluster.join(4)
+    wait_for(lambda: len(admin.value(None, "member", "list")["members"]) == 4, 15, "the fourth member")
+    admin.value(None, "member", "remove", "4")
+    cluster.forget(node)
+
+
+def compare(stage, cluster):
+    """Compares the lines of all nodes, and checks that they name what has happened."""
+    logs = {}
+    for node in cluster.nodes.values():
+        path = f"{stage.directory}/{node.id}.audit"
+        text = ""
+        for name in (f"{path}.1", path):
+            if os.path.exists(name):
+                with open(name, encoding="utf-8") as file:
+                    text += file.read()
+        lines = text.splitlines()
+        logs[node.id] = [line for line in lines if line.startswith('{"index":')]
+        expect(not any("gap" in line for line in lines), f"node {node.id} reports a gap: {lines}")
+    first = logs[min(logs)]
+    for number, lines in logs.items():
+        expect_equal(len(lines), len(first), f"number of audit lines of node {number}")
+        for line, other in zip(lines, first):
+            expect_equal(line, other, f"audit line of node {number}")
+    entries = [json.loads(line) for line in first]
+    expect_equal([entry["index"] for entry in entries], sorted(entry["index"] for entry in entries), "order of the lines")
+    # Only lines about leases have a token.
+    found = {
+        (entry["action"], entry["name"] if "token" in entry else entry.get("subject"), entry.get("outcome"))
+        for entry in entries}
+    for expected in (
+            ("add_member", "1", "voter"), ("grant", "jobs/a", None), ("end", "jobs/a", "released"),
+            ("revoke", "jobs/revoked", "ended"), ("break", "jobs/broken", "ending"),
+            ("transfer", "jobs/moved", None), ("set", "tenures-per-lease", "32"),
+            ("add_rule", "client/worker", None), ("block", "client/eve", None), ("add_member", "4", "learner"),
+            ("remove_member", "4", None), ("grant", "jobs/last", None)):
+        expect(expected in found, f"no audit line says {expected}: {sorted(map(str, found))}")
+    expect(not any(entry["action"] == "renew" for entry in entries), "a renewal was audited")
+    say(f"{len(first)} audit lines are equal on {len(logs)} nodes")
+
+
+audit.seconds = 90

@@ -1,0 +1,141 @@
+"""Clients try to use up the connections, the handshakes and the time of a node with TLS."""
+import contextlib
+import resource
+import select
+import socket
+import ssl
+import subprocess
+import threading
+
+import wire
+from client import Connection, ConnectionRefusedByNode, tls_context
+from cluster import Cluster
+from command_line import CommandLine
+from proof import boot_time, expect, expect_equal, say
+from scenarios.rights import wait_for_rights
+from scenarios.security import add, create
+from scenarios.tokens import WRONG, new_token, refusal
+
+HANDSHAKE_SLOTS = 1_024
+CONNECTIONS_PER_PRINCIPAL = 2_500
+RESERVED_CONNECTIONS = 64
+#: The node may open this many files. So it is full with fewer than its usual 10,000 connections.
+DESCRIPTORS = 3_300
+
+
+def floods(stage):
+    """One address or principal cannot keep others out, and administrators always get in."""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    folder = create(stage, "certs", "--nodes", "1")
+    greedy, modest = (add(stage, folder, "client", name) for name in ("greedy", "modest"))
+    cluster = Cluster(stage, "flooded", nodes=1, identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}")
+    cluster.nodes[1].start(before=["prlimit", f"--nofile={DESCRIPTORS}"])
+    node = cluster.ready()
+    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
+    wait_for_rights(admin)
+    wasteful_records(node, greedy)
+    slow_hello(node, modest)
+    full_handshake_slots(node, modest)
+    wrong_tokens(node, admin, modest)
+    full_node(node, folder, greedy, modest)
+
+
+def connect(node, source="127.0.0.1"):
+    host, port = node.client_address.split(":")
+    return socket.create_connection((host, int(port)), 5, (source, 0))
+
+
+def peak_memory(node):
+    """The most memory that a node has used, in KiB."""
+    with open(f"/proc/{node.pid}/status", encoding="utf-8") as file:
+        return next(int(line.split()[1]) for line in file if line.startswith("VmHWM"))
+
+
+def wasteful_records(node, identity):
+    """Records with one byte in 16 KiB of padding, and key updates without data, take no memory."""
+    before = peak_memory(node)
+    client = ["openssl", "s_client", "-connect", node.client_address, "-alpn", "leasehold-client", "-cert",
+              f"{identity}/tls.crt", "-key", f"{identity}/tls.key"]
+    frames = wire.client_hello(7) + b"".join(wire.ping(number) for number in range(80))
+    for flags, pieces, evidence in (
+            (["-record_padding", "16384", "-nocommands", "-msg"], [bytes([byte]) for byte in frames], b"17 03 03 40 10"),
+            ([], [b"K\n"] * 2_000, b"KEYUPDATE")):
+        # Each message on this socket is one read of OpenSSL, and so becomes one record.
+        near, far = socket.socketpair(type=socket.SOCK_SEQPACKET)
+        with open(f"{identity}/output", "w+b") as output:
+            with subprocess.Popen(client + flags, stdin=far, stdout=output, stderr=output), near:
+                far.close()
+                with contextlib.suppress(OSError):
+                    for piece in pieces:
+                        near.send(piece)
+            output.seek(0)
+            expect(output.read().count(evidence) > 30, f"OpenSSL has not sent what {flags} should make it send")
+        expect_equal(refusal(node.client_address, tls=identity), None, "refusal after wasteful records")
+    growth = peak_memory(node) - before
+    expect(growth < 8_192, f"wasteful records took {growth} KiB")
+    say(f"30 MB of padding and endless key updates took {growth} KiB")
+
+
+def slow_hello(node, identity):
+    """A hello that arrives byte by byte does not extend the time for a handshake."""
+    hello = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        tls_context(identity).wrap_bio(ssl.MemoryBIO(), hello, server_hostname="localhost").do_handshake()
+    began = boot_time()
+    with connect(node) as slow:
+        while not select.select([slow], [], [], 0.2)[0]:
+            expect(boot_time() - began < 10, "a slow handshake has not ended")
+            slow.send(hello.read(1))
+            expect_equal(refusal(node.client_address, tls=identity), None, "refusal beside a slow handshake")
+
+
+def full_handshake_slots(node, identity):
+    """The address with the most handshakes loses its oldest ones."""
+    with connect(node) as early, contextlib.ExitStack() as stack:
+        silent = [stack.enter_context(connect(node, "127.0.9.2")) for _ in range(HANDSHAKE_SLOTS + 50)]
+        expect_equal(silent[0].recv(1), b"", "response to the oldest handshake of a flood")
+        tls_context(identity).wrap_socket(early, server_hostname="localhost").close()
+        expect_equal(refusal(node.client_address, tls=identity), None, "refusal while another address fills the slots")
+
+
+def wrong_tokens(node, admin, identity):
+    """Guessing locks out neither the address nor the tokens that the node knows."""
+    _, secret = new_token(admin)
+    options, codes, end = {"tls": tls_context(identity), "timeout": 5}, [], boot_time() + 1
+
+    def guess():
+        while boot_time() < end:
+            codes.append(refusal(node.client_address, token=WRONG.encode(), **options))
+
+    threads = [threading.Thread(target=guess) for _ in range(16)]
+    for thread in threads:
+        thread.start()
+    while any(thread.is_alive() for thread in threads):
+        expect_equal(refusal(node.client_address, token=secret.encode(), **options), None, "refusal of a valid token")
+    expect_equal(set(codes), {"authentication"}, "refusals of wrong tokens")
+    say(f"a valid token works beside {len(codes)} wrong ones")
+
+
+def full_node(node, folder, greedy, modest):
+    """A principal has a limit of its own. The last connections are for administrators and nodes."""
+    held = []
+
+    def fill(identity):
+        context, before = tls_context(identity), len(held)
+        while True:
+            try:
+                held.append(Connection(node.client_address, tls=context, timeout=5))
+            except ConnectionRefusedByNode as error:
+                expect_equal(error.code, "too_many_connections", f"code of the refusal of {identity}")
+                return len(held) - before
+
+    expect_equal(fill(greedy), CONNECTIONS_PER_PRINCIPAL, "number of connections of one principal")
+    expect(fill(modest) > 0, "one principal keeps another one out")
+    held.append(Connection(node.client_address, tls=f"{folder}/node-1"))
+    held += [Connection(node.client_address, tls=f"{folder}/admin-ana") for _ in range(RESERVED_CONNECTIONS - 1)]
+    for connection in held:
+        connection.close()
+    say(f"of {len(held)} connections, one client got {CONNECTIONS_PER_PRINCIPAL}, and {RESERVED_CONNECTIONS} were reserved")
+
+
+floods.seconds = 120

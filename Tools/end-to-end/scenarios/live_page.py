@@ -1,0 +1,176 @@
+"""The live page in a real browser. It needs Chromium, and packages from PyPI, so `Tools/nightly` runs it."""
+import pathlib
+import shutil
+import site
+import subprocess
+import time
+import venv
+
+from cluster import Cluster
+from command_line import CommandLine
+from proof import Timeout, expect, expect_equal, say, wait_for
+from scenarios.rights import wait_for_rights
+from scenarios.security import create
+from scenarios.tokens import new_token
+
+PACKAGES = ["playwright==1.66.1", "axe-playwright-python==0.1.8"]
+#: A name that is HTML, and one that reverses the text after it.
+HOSTILE = ("jobs/<img src=x onerror=alert(1)>", "jobs/\u202egnp.exe")
+
+
+def load_packages():
+    """Installs the packages below `.build`, and makes them available here."""
+    folder = pathlib.Path(__file__).resolve().parents[3] / ".build/browser"
+    if not (folder / "ready").exists():
+        venv.create(folder, with_pip=True, clear=True)
+        subprocess.run([folder / "bin/pip", "install", "--quiet", *PACKAGES], check=True)
+        (folder / "ready").touch()
+    for packages in folder.glob("lib/python*/site-packages"):
+        site.addsitedir(str(packages))
+
+
+def live_page(stage):
+    """A person reads leases, breaks one, and loses the leader and the node, without a reload."""
+    load_packages()
+    from playwright.sync_api import sync_playwright
+    chromium = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
+    expect(chromium, "a browser: install chromium")
+    cluster = Cluster(stage, "page", http=True)
+    cluster.start()
+    client = cluster.client()
+    for name in ("jobs/nightly", "services/web", *HOSTILE):
+        client.acquire(name, 3600.0, holder="worker")
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox"])
+        page = new_page(browser)
+        errors = []
+        page.on("pageerror", lambda error: errors.append(str(error)))
+        page.on("dialog", lambda dialog: errors.append(f"a dialog: {dialog.message}"))
+        look(cluster, client, page)
+        outages(cluster, page)
+        expect_equal(errors, [], "errors of the script")
+        accessible(cluster, browser)
+        login(stage, browser)
+        browser.close()
+
+
+def login(stage, browser):
+    """With TLS, the page needs a bearer token. It forgets the token at a reload."""
+    folder = create(stage, "certs", "--nodes", "1")
+    cluster = Cluster(stage, "secure", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-1")
+    node = cluster.start()
+    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
+    wait_for_rights(admin)
+    page = new_page(browser, ignore_https_errors=True)
+    page.goto(f"https://{node.http_address}/")
+    page.fill("#secret", new_token(admin)[1])
+    page.press("#secret", "Enter")
+    page.wait_for_selector("#main")
+    admin.value(None, "acquire", "jobs/secure", "--ttl", "60s")
+    shows(page, "#main", "jobs/secure")
+    page.reload()
+    page.wait_for_selector("#login")
+    say("with TLS, the page shows leases after a login, and asks again after a reload")
+
+
+def new_page(browser, **options):
+    return browser.new_context(**options).new_page()
+
+
+def text(page, place):
+    return page.locator(place).inner_text()
+
+
+def shows(page, place, words, seconds=10):
+    """Waits until a part of the page contains the words."""
+    try:
+        wait_for(lambda: words in text(page, place), seconds, "")
+    except Timeout:
+        raise Timeout(f"{place} does not show {words!r} within {seconds} s, but {text(page, place)!r}") from None
+
+
+def address(cluster, number):
+    return f"http://127.0.0.1:{cluster.base + 200 + number}/"
+
+
+def look(cluster, client, page):
+    """Names are text, events appear, and a lease is broken with a reason."""
+    page.goto(address(cluster, 1))
+    shows(page, "#health", "Healthy")
+    shows(page, "#rows", HOSTILE[0].removeprefix("jobs/"))
+    expect("\u202e" not in text(page, "#rows"), "a character that reverses text is replaced")
+    client.acquire("jobs/new", 3600.0, holder="somebody")
+    shows(page, "#events", "jobs/new")
+    shows(page, "#rows", "somebody")
+    page.keyboard.press("/")
+    page.keyboard.type("jobs/n")
+    wait_for(lambda: page.locator(".row:visible").count() == 2, 5, "the leases with the prefix")
+    page.locator("#leases").focus()
+    page.keyboard.press("End")
+    page.keyboard.press("Enter")
+    shows(page, "#detail-name", "jobs/nightly")
+    page.get_by_text("Revoke…").click()
+    page.keyboard.type("a <b>reason</b>")
+    page.locator("#now").check()
+    page.locator("#ending-confirm").click()
+    shows(page, "#detail-body", "a <b>reason</b>")
+    expect_equal(client.get("jobs/nightly")["holders"], [], "holders after revoke")
+    say("leases and events appear as they happen, and a lease was revoked with a reason")
+
+
+def outages(cluster, page):
+    """The page survives what happens to nodes, and says what it knows."""
+    leader = cluster.leader()
+    if leader.id == 1:
+        # The page is served by node 1, which has to survive.
+        wait_for(lambda: cluster.leader().id != 1 or move_leader(cluster), 10, "another leader")
+        leader = cluster.leader()
+    leader.kill()
+    shows(page, "#nodes", "does not answer")
+    shows(page, "#health", "2 of 3 nodes")
+    [other] = [node for node in cluster.running if node.id != 1]
+    other.kill()
+    shows(page, "#health", "No leader", 15)
+    shows(page, "#rows", "somebody")
+    leader.start()
+    other.start()
+    shows(page, "#health", "Healthy", 20)
+    cluster.nodes[1].kill()
+    shows(page, "#health", "Disconnected")
+    expect_equal(page.locator("#notice a").count(), 2, "links to the other nodes")
+    cluster.nodes[1].start()
+    shows(page, "#health", "Healthy", 20)
+    client = cluster.client()
+    client.acquire("jobs/north", 3600.0, holder="after the outages")
+    shows(page, "#rows", "after the outages")
+    say("without a reload, the page showed a lost leader, a lost majority, a lost node, and their return")
+
+
+def move_leader(cluster):
+    """Restarts node 1, so that another one leads."""
+    cluster.nodes[1].kill()
+    cluster.leader(other_than=1)
+    cluster.nodes[1].start()
+    cluster.ready()
+    return True
+
+
+def accessible(cluster, browser):
+    """An automatic check of accessibility finds nothing, on any screen."""
+    from axe_playwright_python.sync_playwright import Axe
+    for size in ((1280, 800), (390, 844)):
+        for scheme in ("light", "dark"):
+            # The check adds a script of its own.
+            page = new_page(
+                browser, viewport={"width": size[0], "height": size[1]}, color_scheme=scheme, bypass_csp=True)
+            page.goto(address(cluster, 2))
+            shows(page, "#rows", "somebody")
+            page.locator(".row:visible").first.click()
+            time.sleep(0.5)
+            found = [violation["id"] for violation in Axe().run(page).response["violations"]]
+            expect_equal(found, [], f"violations at {size} {scheme}")
+            page.close()
+    say("axe found no problem, on a phone and a desktop, light and dark")
+
+
+live_page.seconds = 180

@@ -1,0 +1,118 @@
+"""The Python client, while nodes are killed."""
+import json
+import os
+import pathlib
+import random
+import signal
+import sys
+import time
+
+import processes
+from cluster import Cluster
+from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
+
+CLIENT = pathlib.Path(__file__).resolve().parents[2] / "clients/python"
+TTL = 3.0
+KILLS = 5
+
+#: Writes a line for each tenure, with the time in which it was certain to hold the lease.
+PROGRAM = """
+import json, signal, sys, time
+import leasehold
+
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+client = leasehold.Client(sys.argv[1])
+
+def work(lease):
+    started = seen = client._clock.now()
+    reason = None
+    try:
+        while True:
+            now = client._clock.now()
+            lease.check()
+            # The lease was held at least until the time before the check.
+            seen = now
+            time.sleep(0.005)
+    except leasehold.LeaseLostError as error:
+        reason = error.reason
+        raise
+    finally:
+        print(json.dumps([lease.token, started, seen, reason]), flush=True)
+
+client.lead("python/leader", work, ttl=%s)
+""" % TTL
+
+
+class Worker:
+    """A process that leads or waits."""
+
+    def __init__(self, cluster, endpoints):
+        self.path = f"{cluster.directory}/worker-{time.monotonic_ns()}"
+        with open(self.path, "wb") as output, open(f"{self.path}.log", "wb") as log:
+            self.process = processes.start(
+                [sys.executable, "-B", "-c", PROGRAM, endpoints], stdout=output, stderr=log,
+                env=dict(os.environ, PYTHONPATH=str(CLIENT)))
+
+    @property
+    def tenures(self):
+        with open(self.path, encoding="utf-8") as file:
+            return [json.loads(line) for line in file]
+
+    def end(self, number=signal.SIGTERM):
+        """Sends a signal, and waits for the end of the process."""
+        self.process.send_signal(number)
+        status = self.process.wait(timeout=15)
+        processes.forget(self.process)
+        expect_equal(status, 0 if number == signal.SIGTERM else -number, f"exit status of a worker ({self.path}.log)")
+
+
+def python_client(stage):
+    """One of three Python processes leads. It keeps its lease when nodes are killed, and passes it on when it stops."""
+    cluster = Cluster(stage, "python")
+    # The base is a multiple of ten, and the ID of a node has one digit.
+    cluster.options["listen-http"] = f"127.0.0.1:{(cluster.base + 200) // 10}{{id}}"
+    endpoints = ",".join(f"http://127.0.0.1:{cluster.base + 200 + number}" for number in cluster.nodes)
+    cluster.start()
+    workers = [Worker(cluster, endpoints) for _ in range(3)]
+    client = cluster.client()
+
+    def leader(other_than=None):
+        """The process ID of the worker that leads."""
+        holders = client.get("python/leader")["holders"]
+        pid = holders and int(holders[0]["holder"].rsplit(":", 1)[1])
+        return pid if pid and pid != other_than else None
+
+    first = wait_for(leader, 10, "a leading worker")
+    for _ in range(KILLS):
+        time.sleep(random.uniform(0.1, 0.5))
+        victim = cluster.leader()
+        victim.kill()
+        cluster.leader(other_than=victim.id)
+        victim.start()
+        cluster.ready()
+    time.sleep(TTL)
+    expect_equal(leader(), first, "the leading worker after all kills")
+    say(f"a Python process kept its lease of {TTL:g} s while {KILLS} leaders of the cluster were killed")
+
+    # SIGTERM passes the lease on at once, SIGSTOP after the TTL, and the old leader notices its loss.
+    by_pid = {worker.process.pid: worker for worker in workers}
+    began = boot_time()
+    by_pid.pop(first).end()
+    second = wait_for(lambda: leader(other_than=first), 5, "the next leading worker")
+    took = boot_time() - began
+    expect(took < 1.5, f"the next worker leads within 1.5 s, not after {took:.2f} s")
+    by_pid[second].process.send_signal(signal.SIGSTOP)
+    wait_for(lambda: leader(other_than=second), TTL + 3, "another leading worker after SIGSTOP")
+    by_pid[second].process.send_signal(signal.SIGCONT)
+    wait_for(lambda: by_pid[second].tenures, 5, "the end of the tenure of the stopped worker")
+    expect_equal(by_pid[second].tenures[0][3], "expired_locally", "reason for the loss")
+    for worker in by_pid.values():
+        worker.end()
+    tenures = sorted(tenure for worker in workers for tenure in worker.tenures)
+    expect_equal(len(tenures), 3, f"number of tenures ({tenures})")
+    for (token, _, seen, _), (_, started, _, _) in zip(tenures, tenures[1:]):
+        expect(seen < started, f"the holder of token {token} still worked when the next one began")
+    say(f"SIGTERM: the next process leads after {milliseconds(took)}; no two ever led at the same time")
+
+
+python_client.seconds = 90

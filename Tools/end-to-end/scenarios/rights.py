@@ -1,0 +1,282 @@
+"""Rules say who may read, hold and manage which leases."""
+import os
+import shutil
+import subprocess
+
+import processes
+from client import Closed, Connection, ConnectionRefusedByNode
+from cluster import Cluster
+from command_line import CommandLine
+from proof import expect, expect_equal, say, wait_for
+from scenarios.commands import check_documented
+from scenarios.security import add, create
+
+#: The level of commands that introduced rights.
+RIGHTS_LEVEL = 3
+RULES = """
+# principal      right  names that begin with
+client/worker    hold   jobs/
+client/w*        hold   shared/
+client/web       read   jobs/public/
+spiffe://company/* hold billing/
+"""
+
+
+def rights(stage):
+    """Clients have exactly the rights that the rules give them, through every node and after a failover."""
+    folder = create(stage, "certs", "--nodes", "3")
+    identities = {name: add(stage, folder, "client", name) for name in ("worker", "web")}
+    company = foreign_identity(stage, folder)
+    cluster = Cluster(stage, "restricted", identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}")
+    cluster.start()
+    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
+    worker, web = (CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity) for identity in identities.values())
+    wait_for_rights(admin)
+    without_rules(worker, web)
+    billing = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=company)
+    billing.failure(77, "denied", "get", "billing/a")
+    set_rules(stage, admin, RULES)
+    shown = check_documented(admin, "rights show")
+    expect_equal(len(shown["rules"]), RULES.count("\n") - 2, "number of rules")
+    billing.value(None, "acquire", "billing/a")
+    billing.failure(77, "denied", "acquire", "jobs/a")
+    web.failure(77, "denied", "acquire", "jobs/public/a")
+    foreign = web.value(None, "acquire", "shared/web", "--ttl", "60s")["claim"]
+    for address in cluster.addresses:
+        restricted(CommandLine(stage.binary, address, LEASE_TLS=identities["worker"]), foreign)
+    expect_equal(web.value(None, "renew", "shared/web", "--claim", foreign)["claim"], foreign, "claim that was attacked")
+    say("a restricted client can hold jobs/, and is denied everything else through all nodes")
+    checked(admin, worker)
+    blocked(cluster, admin, worker, identities["worker"])
+    lost_right(stage, admin, worker)
+    lost_wait(stage, admin, worker)
+    outdated_file(stage, admin)
+    invalid_rules(stage, admin)
+    failover(stage, cluster, admin, worker)
+    restored(stage, cluster, admin, folder)
+
+
+def wait_for_rights(admin):
+    """Waits until a new cluster has raised its level of commands."""
+    wait_for(
+        lambda: all(node["level"] >= RIGHTS_LEVEL for node in admin.value(None, "status")["nodes"]), 10,
+        "the level that introduced rights")
+
+
+def foreign_identity(stage, folder):
+    """Lets another CA sign a client that calls itself an administrator, and adds the CA to all nodes. Returns the folder
+    of the client."""
+    identity = f"{stage.directory}/company"
+    os.makedirs(identity)
+    with open(f"{identity}/extensions", "w", encoding="utf-8") as file:
+        file.write("subjectAltName=URI:spiffe://company/billing\nextendedKeyUsage=clientAuth\n")
+    key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
+    for words in (
+            ["req", "-x509", *key, "-keyout", "other.key", "-out", "other.crt", "-subj", "/CN=Company", "-days", "30"],
+            ["req", "-new", *key, "-keyout", "tls.key", "-out", "request", "-subj", "/CN=admin\\/ana"],
+            ["x509", "-req", "-in", "request", "-CA", "other.crt", "-CAkey", "other.key", "-CAcreateserial", "-days", "30",
+             "-extfile", "extensions", "-out", "tls.crt"]):
+        status, _, error = processes.run(["openssl", *words], 10, cwd=identity)
+        expect_equal(status, 0, f"exit status of openssl {words[0]} ({error})")
+    shutil.copy(f"{folder}/ca.crt", identity)
+    with open(f"{identity}/other.crt", encoding="utf-8") as file:
+        authority = file.read()
+    for number in (1, 2, 3):
+        with open(f"{folder}/node-{number}/ca.crt", "a", encoding="utf-8") as file:
+            file.write(authority)
+    return identity
+
+
+def write_rules(stage, text):
+    """Writes a file of rules, and returns its path."""
+    path = f"{stage.directory}/rules"
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(text)
+    return path
+
+
+def set_rules(stage, admin, text, *flags):
+    """Replaces the rules."""
+    check_documented(admin, "rights set", write_rules(stage, text), *flags)
+
+
+def without_rules(worker, web):
+    """Without rules, every client can hold all leases, and only administrators administer."""
+    claim = web.value(None, "acquire", "services/a", "--ttl", "60s")["claim"]
+    expect_equal(worker.value(None, "get", "services/a")["holders"][0]["claim"], claim, "claim that another client reads")
+    for words in (
+            ["rights", "show"], ["rights", "block", "client/web"], ["settings", "set", "ttl-minimum", "1s"],
+            ["revoke", "services/a"], ["quota", "set", "services/", "1"], ["transfer-leader"], ["member", "remove", "1"]):
+        worker.failure(77, "denied", *words)
+    expect_equal(web.value(None, "release", "services/a", "--claim", claim)["released"], True, "release")
+    say("without rules, clients can hold all leases, and cannot administer")
+
+
+def restricted(worker, foreign):
+    """A client that may hold jobs/ and shared/ can do nothing else."""
+    claim = worker.value(None, "acquire", "jobs/nightly", "--ttl", "60s")["claim"]
+    worker.value(None, "renew", "jobs/nightly", "--claim", claim)
+    expect_equal([lease["name"] for lease in worker.value(None, "list", "jobs/")], ["jobs/nightly"], "listed leases")
+    worker.value(None, "watch", "jobs/", "--from", "1", "--count", "1")
+    worker.value(None, "history", "jobs/nightly")
+    expect_equal(worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"], True, "release")
+    for words in (
+            ["acquire", "services/a"], ["acquire", "job"], ["get", "services/a"], ["get", "services/a", "--stale"],
+            ["list"], ["list", "job"], ["list", "services/"], ["watch", "services/"], ["watch"], ["history", "services/a"],
+            ["check", "services/a", "--token", "1"], ["lead", "observe", "services/a"], ["service", "lookup", "services/a"],
+            ["revoke", "shared/web"], ["break", "shared/web"], ["quota", "set", "jobs/", "1"]):
+        error = worker.failure(77, "denied", *words)
+        if words[0] in ("list", "watch", "get"):
+            expect("but it may read jobs/" in error["message"], f"{words} does not name what is allowed: {error['message']}")
+    # A claim of another client does not exist for this one.
+    for words in (["renew"], ["release"], ["update", "--value", "mine"]):
+        worker.failure(79, "claim_unknown", words[0], "shared/web", "--claim", foreign, *words[1:])
+
+
+def checked(admin, worker):
+    """`rights check` answers like the cluster does."""
+    for allowed, words in (
+            (True, ["client/worker", "hold", "jobs/a"]), (True, ["client/worker", "read", "jobs/"]),
+            (False, ["client/worker", "hold", "job"]), (False, ["client/worker", "manage", "jobs/a"]),
+            (False, ["client/web", "hold", "jobs/public/a"]), (True, ["client/web", "read", "jobs/public/a"]),
+            (True, ["admin/ana", "manage", "services/a"]), (False, ["client/other", "read", "jobs/a"])):
+        if allowed:
+            check_documented(admin, "rights check", *words)
+        else:
+            admin.failure(77, "denied", "rights", "check", *words)
+    worker.failure(77, "denied", "rights", "check", "client/worker", "hold", "jobs/a")
+
+
+def watch(line, name, *words):
+    """Starts a watch in the background, and waits for its first event."""
+    watching = processes.start(
+        [line.binary, "watch", name, "--from", "1", "-o", "jsonl", *words], stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE, text=True, env=line.environment)
+    expect('"granted"' in watching.stdout.readline(), f"the watch of {name} does not begin with a grant")
+    return watching
+
+
+def blocked(cluster, admin, worker, identity):
+    """A block ends the connections of a client on all nodes, and lasts until an administrator ends it."""
+    claim = worker.value(None, "acquire", "jobs/kept", "--ttl", "60s")["claim"]
+    # The Swift library connects again by itself.
+    watching = watch(worker, "jobs/kept", "--count", "2")
+    connections = [Connection(address, tls=identity) for address in cluster.addresses]
+    block = check_documented(admin, "rights block", "client/worker")
+    expect_equal((block["applied"], block["missing"]), ([1, 2, 3], []), "nodes that have ended the connections, and others")
+    for connection in connections:
+        try:
+            while True:
+                connection.receive(5)
+        except Closed:
+            connection.close()
+    for address in cluster.addresses:
+        try:
+            Connection(address, tls=identity).close()
+            expect(False, f"{address} accepts a blocked client")
+        except ConnectionRefusedByNode as refusal:
+            expect_equal(refusal.code, "authentication", "code of the refusal of a blocked client")
+    error = worker.failure(77, "unauthenticated", "get", "jobs/kept")
+    expect("is blocked; " in error["message"], f"the message does not say that the client is blocked: {error['message']}")
+    expect_equal(check_documented(admin, "rights show")["blocked"], ["client/worker"], "blocked principals")
+    for principal in ("node/1", "admin/ana"):
+        admin.failure(77, "denied", "rights", "block", principal)
+    check_documented(admin, "rights unblock", "client/worker")
+    wait_for(lambda: worker.run("get", "jobs/kept")[0] == 0, 5, "an answer to the client that is no longer blocked")
+    expect_equal(worker.value(None, "renew", "jobs/kept", "--claim", claim)["claim"], claim, "claim after the block")
+    expect_equal(worker.value(None, "release", "jobs/kept", "--claim", claim)["released"], True, "release")
+    output, error = watching.communicate(timeout=20)
+    processes.forget(watching)
+    expect("released" in output, f"a watch has not continued after the block: {output!r} {error!r}")
+    say("a block ends all connections of a client, which can return afterwards")
+
+
+def lost_right(stage, admin, worker):
+    """A holder that loses its right keeps the lease until its deadline, but cannot extend it."""
+    claim = worker.value(None, "acquire", "jobs/lost", "--ttl", "60s")["claim"]
+    watching = watch(worker, "jobs/")
+    rules = "client/web read jobs/\n"
+    losses = admin.failure(
+        69, "loses_holders", "rights", "set", write_rules(stage, rules), keys=["holder_count", "holders"])["holders"]
+    expect({"name": "jobs/lost", "claim": claim, "principal": "client/worker"} in losses, f"no warning of a loss: {losses}")
+    set_rules(stage, admin, rules, "--force")
+    _, error = watching.communicate(timeout=10)
+    processes.forget(watching)
+    expect_equal(watching.returncode, 77, f"exit status of a watch whose client lost its right ({error.strip()})")
+    worker.failure(79, "ended", "renew", "jobs/lost", "--claim", claim, keys=["reason", "remaining_ms"])
+    expect_equal(admin.value(None, "get", "jobs/lost")["holders"][0]["claim"], claim, "holder before its deadline")
+    released = worker.value(None, "release", "jobs/lost", "--claim", claim)["released"]
+    expect_equal(released, True, "release without a right")
+    set_rules(stage, admin, RULES)
+    say("a holder that loses its right keeps the lease until its deadline")
+
+
+def lost_wait(stage, admin, worker):
+    """A client that loses its right leaves the queue."""
+    admin.value(None, "acquire", "jobs/taken", "--ttl", "60s")
+    waiting = processes.start(
+        [worker.binary, "acquire", "jobs/taken", "--ttl", "3s", "--wait", "60s"], stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE, text=True, env=worker.environment)
+    wait_for(lambda: admin.value(None, "get", "jobs/taken")["waiter_count"] == 1, 10, "a waiter")
+    set_rules(stage, admin, "client/web read jobs/\n", "--force")
+    wait_for(lambda: waiting.poll() is not None, 10, "the end of the wait")
+    expect(waiting.returncode != 0, "a client without the right has got the lease")
+    expect_equal(admin.value(None, "get", "jobs/taken")["waiter_count"], 0, "number of waiters")
+    set_rules(stage, admin, RULES)
+
+
+def invalid_rules(stage, admin):
+    """Too many rules for one principal, and a star inside a pattern, are refused."""
+    for text in ("".join(f"client/w* hold {number}/\n" for number in range(65)), "client/*/a hold jobs/\n"):
+        admin.failure(64, "usage", "rights", "set", write_rules(stage, text), "--force")
+
+
+def outdated_file(stage, admin):
+    """A file of rules that was made before the last change is refused."""
+    path = write_rules(stage, admin.table("rights", "show"))
+    admin.value(None, "rights", "set", path)
+    error = admin.failure(69, "change_in_progress", "rights", "set", path)
+    expect("rights show" in error["message"], f"the message does not say what to do: {error['message']}")
+
+
+def restored(stage, cluster, admin, folder):
+    """A restored cluster has the rules and blocks of the backup, unless the operator leaves them out."""
+    backup = f"{stage.directory}/rights.snapshot"
+    admin.value(None, "snapshot", "save", backup)
+    cluster.stop()
+    copy = Cluster(stage, "restored", nodes=1, identity=cluster.identity, tls=f"{folder}/node-{{id}}")
+    node = copy.nodes[1]
+    words = ["restore", backup, "--data", node.data, "--id", "1", "--cluster", copy.members, "--no-quarantine"]
+    plain = CommandLine(stage.binary, copy.endpoints, LEASE_TLS="")
+    error = plain.failure(78, "tls_required", "snapshot", *words)
+    expect("--drop-rights" in error["message"], f"the message does not say what to do: {error['message']}")
+    other = [f"{node.data}-other" if word == node.data else word for word in words]
+    expect_equal(plain.value(None, "snapshot", *other, "--drop-rights")["rules"], [], "rules that were left out")
+    value = plain.value(None, "snapshot", *words, "--tls", f"{folder}/node-1", "--block", "client/web", "--block", "admin/eve")
+    expect_equal(value["blocked"], ["admin/eve", "client/web"], "blocks of the restored cluster")
+    node.start()
+    copy.ready()
+    line = CommandLine(stage.binary, copy.endpoints, LEASE_TLS=cluster.identity)
+    shown = line.value(None, "rights", "show")
+    expect_equal((shown["rules"], shown["blocked"]), (value["rules"], value["blocked"]), "rules and blocks after the restore")
+    expect_equal(len(shown["rules"]), RULES.count("\n") - 2, "number of rules after the restore")
+    copy.stop()
+    say("a restore brings back the rules, adds blocks, and asks what to do without TLS")
+
+
+def failover(stage, cluster, admin, worker):
+    """The rules survive the leader."""
+    for _ in range(2):
+        leader = cluster.leader()
+        leader.kill()
+        worker.failure(77, "denied", "acquire", "services/a")
+        claim = worker.value(None, "acquire", "jobs/nightly", "--ttl", "60s")["claim"]
+        expect_equal(worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"], True, "release")
+        leader.start()
+        cluster.ready()
+    expect_equal(len(admin.value(None, "rights", "show")["rules"]), RULES.count("\n") - 2, "number of rules after two failovers")
+    cluster.agree()
+    say("the rules survived two leaders")
+
+
+rights.seconds = 180

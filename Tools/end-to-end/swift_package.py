@@ -1,0 +1,56 @@
+"""Builds the server of the documentation with the real packages, in a folder of its own."""
+import os
+import pathlib
+import shutil
+import subprocess
+
+from proof import Contradiction
+
+TOP = pathlib.Path(__file__).resolve().parent.parent.parent
+SOURCES = TOP / "Tools/examples/server"
+
+PACKAGE = """// swift-tools-version: 6.2
+import PackageDescription
+
+let common: [Target.Dependency] = [
+    .product(name: "Leasehold", package: "leasehold"),
+    .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+    .product(name: "Logging", package: "swift-log"),
+    .product(name: "Metrics", package: "swift-metrics"),
+]
+
+let package = Package(
+    name: "shop",
+    platforms: [.macOS("26.0")],
+    dependencies: [
+        .package(name: "leasehold", path: "LEASEHOLD"),
+        .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.0"),
+        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
+        .package(url: "https://github.com/apple/swift-log", from: "1.14.0"),
+        .package(url: "https://github.com/apple/swift-metrics", from: "2.9.0"),
+    ],
+    targets: [
+        .executableTarget(
+            name: "shop", dependencies: common + [.product(name: "Hummingbird", package: "hummingbird")]),
+        .executableTarget(name: "shutdown", dependencies: common),
+    ])
+"""
+
+
+def build(folder):
+    """Writes the package and builds it. Returns the folder of the programs `shop` and `shutdown`.
+
+    LEASEHOLD_SERVER_BUILD names a folder to keep for the next run: the first build takes minutes.
+    """
+    folder = pathlib.Path(os.environ.get("LEASEHOLD_SERVER_BUILD", folder))
+    shutil.rmtree(folder / "Sources", ignore_errors=True)
+    for target, source in (("shop", SOURCES / "main.swift"), ("shutdown", SOURCES / "Cases/main.swift")):
+        (folder / "Sources" / target).mkdir(parents=True)
+        shutil.copy2(source, folder / "Sources" / target / "main.swift")
+        shutil.copy2(SOURCES / "LeaseAdapters.swift", folder / "Sources" / target)
+    (folder / "Package.swift").write_text(PACKAGE.replace("LEASEHOLD", str(TOP)))
+    done = subprocess.run(
+        ["swift", "build", "--package-path", folder], capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise Contradiction(f"the server does not build:\n{done.stdout[-4000:]}{done.stderr[-2000:]}")
+    return folder / ".build/debug"

@@ -90,11 +90,11 @@ extension SimulatedClient {
             guard case .held(let lease, let facts) = AcquireOutcome(acquired, in: core) else {
                 return rememberEndedClaim(reference)
             }
-            var isOncePerPeriod = false
+            var requested: Acquire?
             if let number = call.historyIndex, case .acquire(let acquire, _) = world.history.operations[number].input {
-                isOncePerPeriod = acquire.oncePer != nil
+                requested = acquire
             }
-            guard beginTenure(lease, facts, isOncePerPeriod: isOncePerPeriod, world) else { return }
+            guard beginTenure(lease, facts, from: requested, world) else { return }
         }
         guard case .holding(let token, _) = acquired.status, acquired.heldUntil > now else {
             return rememberEndedClaim(reference)

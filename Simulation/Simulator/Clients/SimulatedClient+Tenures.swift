@@ -18,6 +18,8 @@ extension SimulatedClient {
         var workStallsAt = MonotonicTime.never
         /// True if the work has to succeed only once per period.
         var isOncePerPeriod = false
+        /// Whether the lease has unlimited capacity. Only such a claim may be resumed after its loss.
+        var isRegistration = false
         var hasAttemptedTransfer = false
         /// True while a transfer is in flight. The client does not consider itself the holder then.
         var isTransferring = false
@@ -61,7 +63,7 @@ extension SimulatedClient {
     func steadyNow(_ world: World) -> MonotonicTime { reading(at: world.now).monotonic }
 
     /// Starts work under a lease. Returns false if the lease is useless by now.
-    func beginTenure(_ lease: LeaseHandle, _ facts: HeldLease, isOncePerPeriod: Bool, _ world: World) -> Bool {
+    func beginTenure(_ lease: LeaseHandle, _ facts: HeldLease, from acquire: Acquire?, _ world: World) -> Bool {
         tenureCount += 1
         var random = randomSource(.tenure, tenureCount)
         let now = steadyNow(world)
@@ -75,7 +77,8 @@ extension SimulatedClient {
             isScoped: random.chance(1, in: 2), now: now)
         let tenure = SimulatedTenure(lease, facts, holding, random) { [unowned self, unowned world] in steadyNow(world)
         }
-        tenure.isOncePerPeriod = isOncePerPeriod
+        tenure.isOncePerPeriod = acquire?.oncePer != nil
+        tenure.isRegistration = acquire?.capacity == Limits.unlimited
         // Stalled work does not end by itself.
         if !holdsUntilStopped, hangs == nil || checkpoint == nil { tenure.releaseAt = releaseAt }
         if !holdsUntilStopped, let hangs { tenure.workStallsAt = now + hangs }
@@ -134,7 +137,7 @@ extension SimulatedClient {
         if reason != .released {
             counters.lost += 1
             tenureOutcomes.recordEnd(tenure.details.claim)
-            if reason.isLocalExpiration, workload.capacity(of: tenure.name) == Limits.unlimited {
+            if reason.isLocalExpiration, tenure.isRegistration {
                 lapsedRegistrations.append(tenure.details)
                 if lapsedRegistrations.count > 4 { lapsedRegistrations.removeFirst() }
             }

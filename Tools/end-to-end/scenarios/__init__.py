@@ -1,8 +1,8 @@
 """All scenarios by name, in the order of a complete run."""
 from scenarios import (
     all_killed, attacks, audit, backups, bad_input, commands, data_directory, disk, distant, examples, floods, forgeries,
-    forwarding, full_disk, http, http_identities, insiders, kills, live_page, members, monitoring, moving, never_early,
-    outages, python_client, queue, rights, rolling, schedule, security, slow_name, snapshots, soak, stopped_leader,
+    forwarding, full_disk, http, http_identities, insiders, kills, live_page, lossy, members, monitoring, moving,
+    never_early, outages, python_client, queue, rights, rolling, schedule, security, slow_name, snapshots, soak, stopped_leader,
     swift_server, syncs, tokens, trouble, under_lease, watching)
 
 SCENARIOS = {
@@ -27,6 +27,7 @@ SCENARIOS = {
     "members": members.members,
     "moving": moving.moving,
     "distant": distant.distant,
+    "lossy": lossy.lossy,
     "backups": backups.backups,
     "quarantine": schedule.quarantine,
     "disk": disk.disk,

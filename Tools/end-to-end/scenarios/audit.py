@@ -8,10 +8,8 @@ import processes
 from cluster import Cluster
 from command_line import CommandLine
 from proof import expect, expect_equal, say, wait_for
+from scenarios.rights import wait_for_rights
 from scenarios.security import add, create
-
-#: The level of commands that introduced verified identities in the history.
-RIGHTS_LEVEL = 3
 
 
 def audit(stage):
@@ -23,9 +21,7 @@ def audit(stage):
     cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
     worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=worker_identity)
-    wait_for(
-        lambda: all(node["level"] >= RIGHTS_LEVEL for node in admin.value(None, "status")["nodes"]), 10,
-        "the level that introduced rights")
+    wait_for_rights(admin)
     leases(admin, worker)
     leader = cluster.leader()
     leader.kill()

@@ -2,11 +2,9 @@
 import shutil
 import time
 
-import history
-from client import Refused
 from cluster import Cluster
 from command_line import CommandLine
-from proof import expect, expect_equal, say, wait_for
+from proof import expect, expect_equal, say
 
 LEASES = 200
 
@@ -22,8 +20,8 @@ def backups(stage):
         node.kill()
     line = CommandLine(stage.binary, cluster.endpoints)
     file = f"{cluster.directory}/leases.snapshot"
-    saved = line.value(None, "snapshot", "save", file, "--data", cluster.nodes[1].data, "--uncommitted")
-    inspected = line.value(None, "snapshot", "inspect", file)
+    line.value(None, "snapshot", "save", file, "--data", cluster.nodes[1].data, "--uncommitted")
+    line.value(None, "snapshot", "inspect", file)
     damaged(line, file)
     last = max(token for _, token in held.values())
     for node in cluster.nodes.values():

@@ -9,7 +9,6 @@ import time
 
 import history
 import processes
-import wire
 from client import Closed, Connection, ConnectionRefusedByNode, Late
 from cluster import Cluster
 from command_line import CommandLine
@@ -165,9 +164,8 @@ def refused_nodes(stage, folder):
         node.start(**flags)
         expect_equal(node.exit_within(5), status, f"exit status of a node with {flags}")
         expect(words in node.said(), f"the error for {flags} does not contain {words!r}: {node.said()}")
-    node.start(listen_client=f"0.0.0.0:{node.client_address.split(':')[1]}", insecure=True)
+    node.start()
     cluster.ready()
-    expect(" warning unprotected " in node.said(), "the node does not warn that it is unprotected")
     say(f"{len(cases)} unsafe command lines of serve are refused")
 
 

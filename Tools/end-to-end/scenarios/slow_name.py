@@ -1,5 +1,4 @@
 """An endpoint whose name is resolved slowly."""
-import os
 import shutil
 import subprocess
 

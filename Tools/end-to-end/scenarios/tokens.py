@@ -3,8 +3,8 @@ import os
 import re
 import shutil
 import signal
-import socket
 
+import network
 import processes
 from client import Closed, Connection, ConnectionRefusedByNode
 from cluster import Cluster
@@ -173,7 +173,6 @@ def without_tls(stage):
     """Without TLS, tokens work only on the same machine, and only with OpenSSL."""
     cluster = Cluster(stage, "plain", nodes=1)
     node = cluster.nodes[1]
-    port = node.client_address.split(":")[1]
     os.environ["LEASE_OPENSSL"] = "/nowhere"
     try:
         node.start()
@@ -181,33 +180,34 @@ def without_tls(stage):
         del os.environ["LEASE_OPENSSL"]
     cluster.ready()
     expect_equal(refusal(node.client_address, token=b"a"), "tls_unavailable", "refusal without OpenSSL")
-    node.kill()
+    cluster.stop()
+    if not network.is_available():
+        say("not checked, because this user cannot create a network namespace: tokens in plaintext over a network")
+        return
+    with network.isolated():
+        over_network(stage)
+
+
+def over_network(stage):
+    """A node without TLS accepts a token only over loopback, and a client does not send it anywhere else."""
+    cluster = Cluster(stage, "open", nodes=1)
+    node = cluster.nodes[1]
+    port = node.client_address.split(":")[1]
     node.start(listen_client=f"0.0.0.0:{port}", insecure=True)
     cluster.ready()
+    expect(" warning unprotected " in node.said(), "the node does not warn that it is unprotected")
     anonymous = CommandLine(stage.binary, node.client_address)
-    wait_for(lambda: anonymous.value(None, "status")["nodes"][0]["level"] >= RIGHTS_LEVEL, 10, "the level for tokens")
+    wait_for_rights(anonymous)
     _, secret = new_token(anonymous)
     worker = client(stage, cluster, "", secret)
     worker.value(None, "acquire", "jobs/local")
-    address = own_address()
-    if address:
-        found = refusal(f"{address}:{port}", token=secret.encode())
-        expect_equal(found, "tls_required", "refusal of a token in plaintext")
-        expect("leasehold token revoke" in node.said(), "the node does not advise to revoke the token")
-        error = worker.failure(78, "tls_required", "list", "--endpoints", f"{address}:{port}")
-        expect("nothing was sent" in error["message"], f"the client may have sent its token: {error['message']}")
+    address = f"{network.ADDRESS}:{port}"
+    expect_equal(refusal(address, token=secret.encode()), "tls_required", "refusal of a token in plaintext")
+    expect("leasehold token revoke" in node.said(), "the node does not advise to revoke the token")
+    error = worker.failure(78, "tls_required", "list", "--endpoints", address)
+    expect("nothing was sent" in error["message"], f"the client may have sent its token: {error['message']}")
+    cluster.stop()
     say("without TLS, a token is accepted only from the same machine")
-
-
-def own_address():
-    """An address of this machine that is not a loopback address; None if it has none. Sends nothing."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        try:
-            probe.connect(("192.0.2.1", 9))
-        except OSError:
-            return None
-        address = probe.getsockname()[0]
-        return None if address.startswith(("127.", "0.")) else address
 
 
 tokens.seconds = 120

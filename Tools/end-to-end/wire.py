@@ -6,8 +6,10 @@ import struct
 
 CONNECTION_ERROR, PEER_HELLO, PEER_HELLO_ANSWER, RAFT, RAFT_APPEND, BIRTH, SNAPSHOT = 1, 2, 3, 4, 5, 6, 7
 CLIENT_HELLO, WELCOME, AUTHENTICATE, REQUEST, ANSWER, PING, PONG, LEADER, PUSH = 32, 33, 34, 35, 36, 37, 38, 39, 40
+#: A request that a follower may forward to the leader.
+FORWARDABLE_REQUEST = 42
 
-COMMAND, GET, LIST, STATUS, SETTINGS = 1, 2, 3, 4, 5
+COMMAND, GET, LIST, STATUS, SETTINGS, MEMBERS, WATCH, QUEUE = 1, 2, 3, 4, 5, 8, 12, 14
 OUTCOME, LEASE, PAGE, STATUS_ANSWER, SETTINGS_ANSWER, NOT_LEADER, REFUSED, UNKNOWN, DECLINED = range(1, 10)
 
 FRAME_BYTES_MAX = 1 << 20
@@ -21,7 +23,7 @@ CONNECTION_ERRORS = {
 }
 REFUSALS = {
     1: "overloaded", 2: "disk_low", 3: "not_ready", 4: "shutting_down", 5: "deadline_passed", 6: "denied",
-    7: "not_supported", 8: "malformed", 9: "internal",
+    7: "not_supported", 8: "malformed", 9: "internal", 19: "too_many_watches", 20: "unauthenticated",
 }
 REASONS = {
     1: "released", 2: "expired", 3: "cancelled", 4: "revoked", 5: "broken", 6: "transferred", 7: "restored",
@@ -29,7 +31,7 @@ REASONS = {
 ERRORS = {
     1: "name_invalid", 2: "holder_invalid", 3: "value_too_long", 4: "ttl_out_of_range", 5: "capacity_mismatch",
     6: "not_supported", 7: "held", 8: "claim_unknown", 9: "ended", 10: "request_expired", 11: "request_reused",
-    12: "overloaded", 13: "malformed", 14: "setting_invalid",
+    12: "overloaded", 13: "malformed", 14: "setting_invalid", 21: "denied",
 }
 ROLES = {1: "leader", 2: "follower", 3: "candidate", 4: "learner"}
 
@@ -112,8 +114,8 @@ def ping(correlation):
     return frame(PING, struct.pack("<Q", correlation))
 
 
-def request(correlation, operation, body=b"", remaining_ms=10_000, group=0):
-    return frame(REQUEST, struct.pack("<QIB", correlation, remaining_ms, operation) + body, group=group)
+def request(correlation, operation, body=b"", remaining_ms=10_000, group=0, kind=REQUEST):
+    return frame(kind, struct.pack("<QIB", correlation, remaining_ms, operation) + body, group=group)
 
 
 def get_body(name, stale=False):
@@ -125,6 +127,15 @@ def list_body(prefix=b"", after=b"", limit=0, stale=False):
         struct.pack("<BH", stale, len(prefix)) + prefix + struct.pack("<H", len(after)) + after
         + struct.pack("<I", limit) + bytes(2)
     )
+
+
+def queue_body(name):
+    return struct.pack("<H", len(name)) + name + bytes(2)
+
+
+def watch_body(prefix):
+    """Encodes a watch of the new events of all leases with a prefix."""
+    return struct.pack("<BH", 2, len(prefix)) + prefix + struct.pack("<BQI", 0, 0, 0) + bytes(2)
 
 
 def _head(kind, instance, sequence, newest_seen, format_number=1, lowest=None, principal=b""):
@@ -168,6 +179,11 @@ def cancel(instance, sequence, newest_seen, target, name, principal):
 
 def transfer(instance, sequence, newest_seen, claim, successor, principal):
     return _head(8, instance, sequence, newest_seen, principal=principal) + struct.pack("<QQH", claim, successor, 0)
+
+
+def revoke(instance, sequence, newest_seen, claim, principal):
+    """Encodes a revoke that ends a claim at once, without the name of its lease."""
+    return _head(7, instance, sequence, newest_seen, principal=principal) + struct.pack("<QBQHHH", claim, 3, 0, 0, 1, 0) + b"x"
 
 
 def create_token(instance, sequence, newest_seen, secret_hash, owner, principal):
@@ -233,6 +249,8 @@ def read_error(reader):
         error["name"], error["holder"] = reader.text(2), reader.text(2)
     elif error["code"] == "ended":
         error["reason"] = REASONS[reader.number(1)]
+    elif error["code"] == "denied":
+        error["right"], error["principal"], error["name"] = reader.number(1), reader.text(2), reader.text(2)
     return error
 
 

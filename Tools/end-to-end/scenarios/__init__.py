@@ -1,7 +1,7 @@
 """All scenarios by name, in the order of a complete run."""
 from scenarios import (
-    all_killed, attacks, audit, backups, bad_input, commands, data_directory, disk, distant, examples, floods, forgeries,
-    forwarding, full_disk, http, http_identities, insiders, kills, live_page, lossy, members, monitoring, moving,
+    all_killed, attacks, audit, backups, bad_input, commands, data_directory, disk, distant, examples, exhaustion, floods,
+    forgeries, forwarding, full_disk, http, http_identities, insiders, kills, live_page, lossy, members, monitoring, moving,
     never_early, outages, python_client, queue, rights, rolling, schedule, security, slow_name, snapshots, soak, stopped_leader,
     swift_server, syncs, tokens, trouble, under_lease, watching)
 
@@ -42,6 +42,7 @@ SCENARIOS = {
     "forgeries": forgeries.forgeries,
     "insiders": insiders.insiders,
     "floods": floods.floods,
+    "exhaustion": exhaustion.exhaustion,
     "rights": rights.rights,
     "audit": audit.audit,
     "tokens": tokens.tokens,

@@ -146,10 +146,12 @@ class Client:
     """Sends requests to the leader, and retries the same request at other nodes until the timeout.
 
     `sent` is the time before the first byte of the answered attempt, and `replied` the time of its answer.
+    With `tls`, a certificate folder, `principal` must be the name in its certificate.
     """
 
-    def __init__(self, addresses, timeout=10.0, attempt=1.0):
+    def __init__(self, addresses, timeout=10.0, attempt=1.0, tls=None, principal=b""):
         self.addresses = list(addresses)
+        self.tls, self.principal = tls, principal
         self.timeout, self.attempt = timeout, attempt
         self.instance = random.getrandbits(63) | 1
         self.sequence = 0
@@ -177,7 +179,7 @@ class Client:
         if self.connection is None:
             if self.address is None:
                 self._move()
-            self.connection = Connection(self.address, self.instance, timeout=min(self.attempt, 0.5))
+            self.connection = Connection(self.address, self.instance, timeout=min(self.attempt, 0.5), tls=self.tls)
             self.newest_seen = max(self.newest_seen, self.connection.welcome["log_time"])
 
     def ask(self, operation, make_body):
@@ -237,7 +239,8 @@ class Client:
         """Acquires a lease. Returns the claim, the token and how long it is valid."""
         answer = self._command(
             lambda: wire.acquire(
-                self.instance, self.sequence, self.newest_seen, name.encode(), int(ttl * 1e9), holder.encode(), value))
+                self.instance, self.sequence, self.newest_seen, name.encode(), int(ttl * 1e9), holder.encode(), value,
+                principal=self.principal))
         status = answer["status"]
         if status["state"] != "holding":
             raise Refused(status["state"], answer)
@@ -245,7 +248,7 @@ class Client:
 
     def renew(self, claims):
         """Renews claims, given as pairs of ID and name. Returns their statuses."""
-        body = wire.renew([(claim, name.encode()) for claim, name in claims])
+        body = wire.renew([(claim, name.encode(), self.principal) for claim, name in claims])
         answer = self.ask(wire.COMMAND, lambda: body)
         code = wire.code_of(answer)
         if code:
@@ -255,13 +258,13 @@ class Client:
     def release(self, claim, name):
         """Releases a claim. Returns why it ended."""
         answer = self._command(
-            lambda: wire.release(self.instance, self.sequence, self.newest_seen, claim, name.encode()))
+            lambda: wire.release(self.instance, self.sequence, self.newest_seen, claim, name.encode(), self.principal))
         return answer["reason"]
 
     def update(self, claim, name, value):
         """Changes the value of a claim."""
         self._command(
-            lambda: wire.update(self.instance, self.sequence, self.newest_seen, claim, name.encode(), value))
+            lambda: wire.update(self.instance, self.sequence, self.newest_seen, claim, name.encode(), value, self.principal))
 
     def get(self, name):
         """Reads a lease from the leader."""

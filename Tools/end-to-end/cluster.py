@@ -165,7 +165,7 @@ class Cluster:
         return [node for node in self.nodes.values() if node.is_running]
 
     def client(self, **options):
-        client = Client(self.addresses, **options)
+        client = Client(self.addresses, **{"tls": self.identity} | options)
         self._clients.append(client)
         return client
 

@@ -18,9 +18,9 @@ Grant = collections.namedtuple("Grant", "name claim token sent replied")
 class Writer(threading.Thread):
     """A client that acquires new leases, renews them, and competes with others for a few names."""
 
-    def __init__(self, cluster, label, pace=0.002):
+    def __init__(self, cluster, label, pace=0.002, **identity):
         super().__init__(daemon=True)
-        self.client = cluster.client(timeout=8, attempt=0.4)
+        self.client = cluster.client(timeout=8, attempt=0.4, **identity)
         self.label, self.pace = label, pace
         self.own = {}
         self.unknown = set()

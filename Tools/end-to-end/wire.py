@@ -5,6 +5,7 @@ Shares no code with the product. So a mistake on either side makes a scenario fa
 import struct
 
 CONNECTION_ERROR, PEER_HELLO, PEER_HELLO_ANSWER, RAFT, RAFT_APPEND, BIRTH, SNAPSHOT = 1, 2, 3, 4, 5, 6, 7
+FORWARDED_REQUEST = 16
 CLIENT_HELLO, WELCOME, AUTHENTICATE, REQUEST, ANSWER, PING, PONG, LEADER, PUSH = 32, 33, 34, 35, 36, 37, 38, 39, 40
 #: A request that a follower may forward to the leader.
 FORWARDABLE_REQUEST = 42
@@ -162,13 +163,14 @@ def renew(claims):
     return body
 
 
-def release(instance, sequence, newest_seen, claim, name=b""):
-    return _head(3, instance, sequence, newest_seen) + struct.pack("<QH", claim, len(name)) + name
+def release(instance, sequence, newest_seen, claim, name=b"", principal=b""):
+    return _head(3, instance, sequence, newest_seen, principal=principal) + struct.pack("<QH", claim, len(name)) + name
 
 
-def update(instance, sequence, newest_seen, claim, name, value):
+def update(instance, sequence, newest_seen, claim, name, value, principal=b""):
     return (
-        _head(5, instance, sequence, newest_seen) + struct.pack("<QHI", claim, len(name), len(value)) + name + value
+        _head(5, instance, sequence, newest_seen, principal=principal)
+        + struct.pack("<QHI", claim, len(name), len(value)) + name + value
     )
 
 
@@ -186,6 +188,12 @@ def revoke(instance, sequence, newest_seen, claim, principal):
     return _head(7, instance, sequence, newest_seen, principal=principal) + struct.pack("<QBQHHH", claim, 3, 0, 0, 1, 0) + b"x"
 
 
+def set_rules(instance, sequence, newest_seen, version, rules, principal):
+    """Encodes rules that grant `hold`, given as pairs of pattern and prefix."""
+    body = _head(13, instance, sequence, newest_seen, principal=principal) + struct.pack("<BQH", 1, version, len(rules))
+    return body + b"".join(bytes([2, len(pattern), len(prefix)]) + pattern + prefix for pattern, prefix in rules)
+
+
 def create_token(instance, sequence, newest_seen, secret_hash, owner, principal):
     return (
         _head(14, instance, sequence, newest_seen, principal=principal) + b"\x01" + secret_hash
@@ -201,6 +209,12 @@ def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=1, newe
         PEER_HELLO,
         struct.pack("<HHQ", oldest, newest, 0) + cluster + struct.pack("<QQQQQ", sender, incarnation, receiver, meant, batch)
         + b"\x0b127.0.0.1:1" * 2 + struct.pack("<HQQ", 16, *levels))
+
+
+def forwarded_command(correlation, command, principal, token_id):
+    """Encodes the command of a client with a bearer token, as a follower forwards it."""
+    fields = struct.pack("<QIBB", correlation, 10_000, COMMAND, len(principal)) + principal
+    return frame(FORWARDED_REQUEST, fields + struct.pack("<HQQ", 16, token_id, 0) + command)
 
 
 def _leader(reader):

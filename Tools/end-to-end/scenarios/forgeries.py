@@ -1,5 +1,4 @@
 """Certificates that claim more than their CA may say. OpenSSL signs them, and Python's `ssl` shows them."""
-import datetime
 import pathlib
 import shutil
 
@@ -9,7 +8,7 @@ from cluster import Cluster
 from command_line import CommandLine
 from proof import Contradiction, expect, expect_equal, say, wait_for
 from scenarios.attacks import Impostor, der
-from scenarios.security import add, create, sign
+from scenarios.security import add, create
 
 AUTHORITY = "basicConstraints=critical,CA:TRUE"
 
@@ -24,7 +23,6 @@ def forgeries(stage):
     concatenate(f"{folder}/node-1/ca.crt", own[0], company[0], lenient[0])
     cluster = Cluster(stage, "forged", nodes=1, identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}")
     node = cluster.start()
-    periods(stage, node, folder)
     invalid_names(stage, node, own, company, lenient)
     foreign_administrators(stage, node, company)
     false_nodes(stage, folder, own, company)
@@ -70,17 +68,6 @@ def reason(node, identity):
         expect_equal(refusal.code, "authentication", f"code of the refusal of {identity}")
         return str(refusal)
     raise Contradiction(f"the node accepts {identity}")
-
-
-def periods(stage, node, folder):
-    """A refusal names the issuer, the certificate's time and the node's time. The log names the address."""
-    for year, words in (("2020", "expired"), ("2090", "not yet valid")):
-        identity = add(stage, folder, "client", year)
-        sign(folder, identity, "leasehold:client/a", f"{year}0101000000Z", f"{year}0201000000Z")
-        text = reason(node, identity)
-        for part in (words, "Leasehold", f"{year}-0", f"{datetime.datetime.now(datetime.timezone.utc).year}-"):
-            expect(part in text, f"the refusal does not contain {part!r}: {text}")
-    wait_for(lambda: "connection_refused refused 127.0.0.1" in node.said(), 5, "the refusal in the log")
 
 
 def invalid_names(stage, node, own, company, lenient):

@@ -1,22 +1,30 @@
 """TLS: who is let in, what others are told, and life with certificates. OpenSSL and Python's `ssl` are foreign peers."""
+import concurrent.futures
+import contextlib
+import datetime
 import os
+import pathlib
+import re
 import shutil
 import signal
 import socket
 import ssl
 import threading
-import time
 
 import history
+import network
 import processes
-from client import Closed, Connection, ConnectionRefusedByNode, Late
+import wire
+from client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
 from cluster import Cluster
 from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
+from proof import Timeout, boot_time, expect, expect_equal, milliseconds, say, wait_for
 from scenarios.kills import verify
 
 STORM = 400
 ROUNDS = 3
+#: The remaining days of a certificate at which a node warns.
+WARNING_DAYS = (30, 7, 1)
 
 
 def create(stage, name, *words):
@@ -45,9 +53,16 @@ def security(stage):
     expect_equal(line.value(None, "get", "jobs/nightly")["holders"][0]["token"], tenure["token"], "token of the lease")
     result = line.value(None, "bench", "--workload", "cycle", "--through-sdk", "--connections", "8", "--seconds", "1")
     expect(result["ops"] > 0 and result["errors"] == 0, f"the Swift library does not work over TLS: {result}")
-    refused_clients(stage, cluster, certificates_folder, identity)
-    foreign_protocols(stage, cluster, certificates_folder, identity)
-    refused_nodes(stage, certificates_folder)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        # This check only waits, so the others run meanwhile.
+        unfinished = pool.submit(unfinished_handshakes, cluster.addresses[0])
+        refused_clients(stage, cluster, certificates_folder, identity)
+        logged_refusals(stage, cluster.nodes[1], certificates_folder, identity)
+        plaintext_node(stage, identity)
+        foreign_protocols(cluster, certificates_folder, identity)
+        refused_nodes(stage, certificates_folder)
+        core_files(stage, certificates_folder)
+        unfinished.result()
     storm(cluster, identity)
     expect_equal(line.value(None, "release", "jobs/nightly", "--claim", tenure["claim"])["released"], True, "release")
 
@@ -82,14 +97,65 @@ def refused_clients(stage, cluster, folder, identity):
                 error = line.failure(status, code, *command)
                 expect(words in error["message"], f"the message does not contain {words!r}: {error['message']}")
                 expect(boot_time() - began < 5, f"{command[0]} has waited although time does not help")
+    say(f"{len(cases)} identities are refused with their own reason")
+
+
+def logged_refusals(stage, node, folder, identity):
+    """The client and the log get the same reason, with issuer and times. The log also has the client's address."""
+    early = shutil.copytree(identity, f"{stage.directory}/early")
+    sign(folder, early, "leasehold:client/early", "20900101000000Z", "20900201000000Z")
+
+    def issuer(authority):
+        return re.search(r"CN ?= ?(.*)", processes.run(["openssl", "x509", "-noout", "-subject", "-in", authority], 10)[1])[1]
+
+    own, other = issuer(f"{folder}/ca.crt"), issuer(f"{stage.directory}/other/ca.crt")
+    for name, parts in (
+            ("anonymous", ["no certificate"]), ("stranger", ["issuer", other, "valid from"]),
+            ("expired", ["expired", own, "2020-02-01"]), ("early", ["not yet valid", own, "2090-01-01"])):
+        context, reasons, days = tls_context(f"{stage.directory}/{name}"), {}, {utc_now().date()}
+
+        def logged():
+            # The node logs only one refusal a second.
+            with contextlib.closing(Connection(node.client_address, tls=context, greet=False, timeout=5)) as connection:
+                connection.send(wire.client_hello(7))
+                kind, body = connection.receive(5)
+                expect_equal(kind, wire.CONNECTION_ERROR, f"response to the identity {name}")
+                reasons[connection.socket.getsockname()[1]] = wire.read_connection_error(body)["message"]
+            log = node.said()
+            return next((text for port, text in reasons.items() if f"refused 127.0.0.1:{port}: {text}" in log), None)
+
+        reason = wait_for(logged, 10, f"the address and the reason for the identity {name} in the log", 0.1)
+        expect(all(part in reason for part in parts), f"the refusal does not contain all of {parts}: {reason}")
+        has_clock = any(f"clock says {day}" in reason for day in days | {utc_now().date()})
+        expect(has_clock or name == "anonymous", f"the refusal does not name the time of the node: {reason}")
+    say("refused certificates are logged with address, issuer and times")
+
+
+def utc_now():
+    return datetime.datetime.now(datetime.timezone.utc)
+
+
+def plaintext_node(stage, identity):
+    """A node without TLS needs no OpenSSL, and tells clients of other protocols what is wrong."""
     plain = Cluster(stage, "plain", nodes=1)
-    plain.start()
-    CommandLine(stage.binary, plain.endpoints, LEASE_TLS=identity).failure(78, "tls_not_spoken", "get", "a")
+    node = plain.start(before=["env", "LEASE_OPENSSL=/nowhere"])
+    error = CommandLine(stage.binary, plain.endpoints, LEASE_TLS=identity).failure(78, "tls_not_spoken", "get", "a")
+    expect("--tls" in error["message"], f"the message does not name the flag: {error['message']}")
+    refused_http(node)
     without = CommandLine(stage.binary, plain.endpoints, LEASE_TLS="", LEASE_OPENSSL="/nowhere")
     without.value(None, "acquire", "a", "--ttl", "5s")
     CommandLine(stage.binary, plain.endpoints, LEASE_TLS=identity, LEASE_OPENSSL="/nowhere").failure(
         69, "tls_unavailable", "get", "a")
-    say(f"{len(cases)} identities are refused with their own reason; without --tls, no OpenSSL is needed")
+    say("without --tls, no OpenSSL is needed")
+
+
+def refused_http(node):
+    """The ports for clients and nodes answer HTTP in HTTP."""
+    for address in (node.client_address, node.peer_address):
+        host, port = address.split(":")
+        with socket.create_connection((host, int(port)), 5) as connection:
+            connection.sendall(b"GET / HTTP/1.1\r\n\r\n")
+            expect(connection.recv(100).startswith(b"HTTP/1.1 400 "), f"HTTP got no answer in HTTP at {address}")
 
 
 def sign(folder, identity, uri, begin, end, usage="clientAuth"):
@@ -110,17 +176,23 @@ def sign(folder, identity, uri, begin, end, usage="clientAuth"):
         expect_equal(status, 0, f"exit status of {' '.join(command[:2])} ({error})")
 
 
-def foreign_protocols(stage, cluster, folder, identity):
-    """HTTP, other versions of TLS, other ports, and connections that never finish their handshake."""
-    address = cluster.addresses[0]
+def unfinished_handshakes(address):
+    """Connections that send nothing, or only the first 1 to 4 bytes of a hello, end after 5 s."""
     host, port = address.split(":")
-    silent = [socket.create_connection((host, int(port))) for _ in range(4)]
+    silent = [socket.create_connection((host, int(port)), 8) for _ in range(5)]
     for count, connection in enumerate(silent):
-        connection.sendall(b"\x16\x03\x01\x02\x00"[:count])
+        connection.sendall(b"\x16\x03\x01\x02"[:count])
     began = boot_time()
-    with socket.create_connection((host, int(port)), 2) as connection:
-        connection.sendall(b"GET / HTTP/1.1\r\n\r\n")
-        expect(connection.recv(100).startswith(b"HTTP/1.1 400 "), "HTTP got no answer in HTTP")
+    for connection in silent:
+        expect_equal(connection.recv(1), b"", "answer to an incomplete handshake")
+        connection.close()
+    expect(boot_time() - began < 8, "an incomplete handshake has not ended after 5 s")
+
+
+def foreign_protocols(cluster, folder, identity):
+    """HTTP, other versions of TLS, and other ports."""
+    address = cluster.addresses[0]
+    refused_http(cluster.nodes[1])
     client = ["openssl", "s_client", "-connect", address, "-CAfile", f"{folder}/ca.crt", "-verify_return_error",
               "-cert", f"{identity}/tls.crt", "-key", f"{identity}/tls.key"]
     for flags, accepted in (
@@ -140,12 +212,7 @@ def foreign_protocols(stage, cluster, folder, identity):
         expect(False, "the port for nodes accepts a client")
     except ConnectionRefusedByNode as refusal:
         expect_equal(refusal.code, "authentication", "code of the refusal on the port for nodes")
-    for connection in silent:
-        connection.settimeout(8)
-        expect_equal(connection.recv(1), b"", "answer to an incomplete handshake")
-        connection.close()
-    expect(boot_time() - began < 8, "an incomplete handshake has not ended after 5 s")
-    say("HTTP, TLS 1.2, other protocol names and unfinished handshakes are refused")
+    say("HTTP, TLS 1.2 and other protocol names are refused")
 
 
 def refused_nodes(stage, folder):
@@ -153,20 +220,46 @@ def refused_nodes(stage, folder):
     mixed = f"{stage.directory}/mixed"
     shutil.copytree(f"{folder}/node-1", mixed)
     shutil.copy(f"{folder}/node-2/tls.key", mixed)
-    cases = [
-        ({"listen_client": "0.0.0.0:0"}, 78, "--insecure"), ({"listen_peer": "[::]:0"}, 78, "--tls"),
-        ({"tls": f"{folder}/node-2"}, 78, "this is node 1"), ({"tls": mixed}, 78, "mixed/tls.key"),
-        ({"tls": f"{folder}/node-1", "insecure": True}, 64, "--insecure"), ({"plaintext": "accept"}, 64, "--tls"),
+    unprotected = ["(tls_required)", "--tls", "--insecure"]
+    # No socket is opened at these addresses.
+    exposed = ("0.0.0.0:0", "[::]:0", f"{network.ADDRESS}:0")
+    cases = [({f"listen_{port}": address}, 78, unprotected) for port in ("client", "peer", "http") for address in exposed]
+    cases += [
+        ({"tls": f"{folder}/node-2"}, 78, ["this is node 1"]), ({"tls": mixed}, 78, ["mixed/tls.key"]),
+        ({"tls": f"{folder}/node-1", "insecure": True}, 64, ["--insecure"]), ({"plaintext": "accept"}, 64, ["--tls"]),
+        ({"tls": f"{folder}/node-1", "before": ["env", "LEASE_OPENSSL=/nowhere"]}, 69, ["(tls_unavailable)", "libssl3"]),
     ]
     cluster = Cluster(stage, "refused", nodes=1)
     node = cluster.nodes[1]
-    for flags, status, words in cases:
+    for flags, status, parts in cases:
         node.start(**flags)
         expect_equal(node.exit_within(5), status, f"exit status of a node with {flags}")
-        expect(words in node.said(), f"the error for {flags} does not contain {words!r}: {node.said()}")
+        expect(all(part in node.said() for part in parts), f"the error for {flags} lacks one of {parts}: {node.said()}")
+    gateway = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS="")
+    for address in exposed:
+        message = gateway.failure(78, "tls_required", "gateway", "--listen-http", address, seconds=5)["message"]
+        expect("--tls" in message and "--insecure" in message, f"the gateway does not name both flags: {message}")
     node.start()
     cluster.ready()
-    say(f"{len(cases)} unsafe command lines of serve are refused")
+    say(f"{len(cases) + len(exposed)} unsafe command lines of serve and gateway are refused")
+
+
+def core_files(stage, folder):
+    """A node with a key writes no core file. Linux gives the files in /proc of such a process to root (proc(5))."""
+    # For root, only another group shows the difference.
+    before = ["setpriv", "--regid", "65534", "--clear-groups", "--pdeathsig", "keep"] if os.getegid() == 0 else []
+    if processes.run([*before, "env", "true"], 5)[0] != 0:
+        say("not checked, because this user cannot change its group: core files")
+        return
+    for name, tls in (("dumpable", None), ("not-dumpable", f"{folder}/node-1")):
+        cluster = Cluster(stage, name, nodes=1, tls=tls)
+        node = cluster.nodes[1]
+        node.start(before=before)
+        wait_for(lambda: " serving " in node.said(), 10, "the start of a node")
+        is_dumpable = os.stat(f"/proc/{node.pid}/status").st_gid == (65534 if before else os.getegid())
+        expect_equal(is_dumpable, tls is None, f"whether a node with the certificate folder {tls} can write a core file")
+        node.kill()
+    say("a node with a key writes no core file")
 
 
 def storm(cluster, identity):
@@ -212,10 +305,10 @@ def certificates(stage):
     identity = f"{copies}/admin-ana"
 
     def distribute():
+        loaded = {node.id: len(log_lines(node, "certificate_loaded")) for node in cluster.running}
         shutil.copytree(folder, copies, dirs_exist_ok=True)
-        for node in cluster.nodes.values():
-            if node.is_running:
-                node.process.send_signal(signal.SIGHUP)
+        for node in cluster.running:
+            reload_files(node, "certificate_loaded", loaded[node.id])
 
     cluster = Cluster(stage, "renewed", identity=identity, tls=f"{copies}/node-{{id}}")
     distribute()
@@ -226,61 +319,162 @@ def certificates(stage):
         target=lambda: results.append(line.value(None, "bench", "--workload", "cycle", "--seconds", "8", seconds=30)))
     results = []
     bench.start()
+    established = [Connection(address, tls=identity, timeout=5) for address in cluster.addresses]
     serials = {serial(address, identity) for address in cluster.addresses}
     expect_equal(len(serials), 3, "number of different certificates")
     for words in (["authority", folder, "--next"], ["renew", folder], ["authority", folder, "--drop-old"]):
         status, _, error = processes.run([stage.binary, "cert", *words], 10)
         expect_equal((status, error), (0, ""), f"exit status and errors of cert {words[0]}")
         distribute()
-        for node in cluster.nodes.values():
-            wait_for(lambda: "certificate_loaded" in node.said(), 5, "the new certificate")
         line.value(None, "renew", "kept", "--claim", tenure["claim"])
     expect(not serials & {serial(address, identity) for address in cluster.addresses}, "an old certificate is in use")
-    # Half of a new set changes nothing.
-    shutil.copy(f"{folder}/node-2/tls.key", f"{copies}/node-1/tls.key")
-    cluster.nodes[1].process.send_signal(signal.SIGHUP)
-    cluster.nodes[1].process.send_signal(signal.SIGHUP)
-    serial(cluster.addresses[0], identity)
+    threshold = short_lifetimes(cluster, folder, copies)
+    unusable_files(cluster.nodes[1], copies, identity)
+    expiration_warnings(cluster, line, threshold)
     bench.join()
     expect_equal((results[0]["errors"], results[0]["unknown"]), (0, 0), "failed operations during the renewals")
+    for connection in established:
+        expect_equal(connection.ask(wire.STATUS, timeout=5)["kind"], "status", "answer on a connection from before")
+        connection.close()
     expect_equal([node.starts for node in cluster.nodes.values()], [1, 1, 1], "number of starts")
     status, output, _ = processes.run([stage.binary, "cert", "list", folder], 10)
     expect(status == 0 and "node/3" in output, "cert list does not show the identities")
     say(f"all certificates and the CA were replaced during {results[0]['ops']} operations, none of which failed")
 
 
+def log_lines(node, event):
+    """The lines of an event in the log of a node."""
+    return [line for line in node.said().splitlines() if line.split()[2:3] == [event]]
+
+
+def reload_files(node, event, known):
+    """Sends SIGHUP until the log has more than `known` lines of an event. Returns the last one."""
+
+    def new_lines():
+        node.process.send_signal(signal.SIGHUP)
+        return log_lines(node, event)[known:]
+
+    # Without a signal, a node checks its files only every 10 s.
+    return wait_for(new_lines, 5, f"{event} in the log of node {node.id}")[-1]
+
+
+def short_lifetimes(cluster, folder, copies):
+    """Gives the nodes certificates that have 30, 7 and 1 days left in a few seconds. Returns that time."""
+    threshold = utc_now().replace(microsecond=0) + datetime.timedelta(seconds=6)
+    for node, days in zip(cluster.running, WARNING_DAYS):
+        expect_equal(log_lines(node, "certificate_expires"), [], "warnings about a certificate that lasts for years")
+        known, end = len(log_lines(node, "certificate_loaded")), threshold + datetime.timedelta(days=days)
+        sign(
+            folder, f"{copies}/node-{node.id}", f"leasehold:node/{node.id},IP:127.0.0.1", "20200101000000Z",
+            end.strftime("%Y%m%d%H%M%SZ"), "serverAuth,clientAuth")
+        reload_files(node, "certificate_loaded", known)
+        # The node answers after the turn in which it may have warned.
+        wait_for(node.status, 5, f"an answer of node {node.id}")
+    counts = [len(log_lines(node, "certificate_expires")) for node in cluster.running]
+    if utc_now() >= threshold:
+        raise Timeout("the nodes have loaded their certificates too late")
+    expect_equal(counts, [0, 1, 1], "warnings with a little more than 30, 7 and 1 days left")
+    return threshold
+
+
+def unusable_files(node, copies, identity):
+    """A node reports files that it cannot use, and continues with the old ones."""
+    before = serial(node.client_address, identity)
+    other_key = pathlib.Path(copies, "node-2/tls.key").read_bytes()
+    for name, content in (("tls.key", other_key), ("tls.crt", b"no PEM"), ("ca.crt", None)):
+        path = pathlib.Path(copies, f"node-{node.id}", name)
+        original, known = path.read_bytes(), len(log_lines(node, "certificate_invalid"))
+        if content:
+            path.write_bytes(content)
+        else:
+            path.unlink()
+        report = reload_files(node, "certificate_invalid", known)
+        expect(str(path) in report, f"the log does not name {path}: {report}")
+        expect_equal(serial(node.client_address, identity), before, f"serial number beside an unusable {name}")
+        Connection(node.client_address, tls=identity, timeout=5).close()
+        path.write_bytes(original)
+    say("a wrong key, a file without PEM and a missing file are logged, and the old files stay in use")
+
+
+def expiration_warnings(cluster, line, threshold):
+    """Each node warns once more when fewer than 30, 7 and 1 days are left. `status` shows the days."""
+    wait_for(lambda: utc_now() > threshold + datetime.timedelta(seconds=0.1), 10, "the time of the next warnings")
+    for node, known in zip(cluster.running, (0, 1, 1)):
+        warning = reload_files(node, "certificate_expires", known)
+        expect("leasehold cert renew" in warning, f"the warning does not say what to do: {warning}")
+    days = [node["certificate_days"] for node in line.value(None, "status")["nodes"]]
+    expect_equal(days, [limit - 1 for limit in WARNING_DAYS], "full days that the certificates have left")
+    expect(", 29 days" in line.table("status"), "the table of status does not show the days")
+    expect_equal([len(log_lines(node, "certificate_expires")) for node in cluster.running], [1, 2, 2], "number of warnings")
+    say("nodes warn 30, 7 and 1 days before their certificates expire")
+
+
 def migration(stage):
     """Moves a running cluster from plaintext to TLS, one node at a time. No acknowledged write is lost."""
+    if not network.is_available():
+        say("not checked, because this user cannot create a network namespace: --insecure beyond loopback")
+        migrate(stage, "127.0.0.1", "local")
+        return
+    with network.isolated():
+        migrate(stage, "0.0.0.0", "unprotected")
+
+
+def migrate(stage, host, first_protection):
+    """The four steps of a migration, each under load. From the first step on, clients can connect at this host."""
     folder = create(stage, "certs")
     identity = f"{folder}/admin-ana"
     cluster = Cluster(stage, "migrated")
     cluster.start()
-    writers = [history.Writer(cluster, str(number)) for number in range(2)]
-    for writer in writers:
-        writer.start()
+    plain, line = (CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=tls) for tls in ("", identity))
 
-    def restart(**flags):
+    def start_writers(label, **options):
+        started = [history.Writer(cluster, f"{label}-{number}", **options) for number in range(2)]
+        for writer in started:
+            writer.start()
+        return started
+
+    def finish(writers):
+        for writer in writers:
+            writer.finish()
+            writer.client.close()
+
+    def restart(writers, **flags):
         for node in cluster.nodes.values():
             node.process.send_signal(signal.SIGTERM)
             expect_equal(node.exit_within(5), 0, f"exit status of node {node.id}")
-            node.start(**flags)
+            node.start(listen_client=node.client_address.replace("127.0.0.1", host), **flags)
             cluster.ready()
-            time.sleep(0.3)
+            goals = [writer.operations + 20 for writer in writers]
+            wait_for(
+                lambda: all(writer.failure or writer.operations >= goal for writer, goal in zip(writers, goals)), 20,
+                f"writes after the restart of node {node.id}")
+
+    def column(command_line, key):
+        return [node[key] for node in command_line.value(None, "status")["nodes"]]
+
+    old = start_writers("plain")
+    restart(old, insecure=True)
+    expect_equal(column(plain, "protection"), [first_protection] * 3, "protection after step 1")
+    line.failure(78, "tls_not_spoken", "get", "secure")
 
     own = {"tls": f"{folder}/node-{{id}}"}
-    restart(**own, plaintext="accept")
-    line = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity)
+    restart(old, **own, plaintext="accept")
     line.value(None, "acquire", "secure", "--ttl", "60s")
-    modes = [(node["protection"], node["plaintext_connections"] > 0) for node in line.value(None, "status")["nodes"]]
-    expect(all(mode == "migration" for mode, _ in modes) and any(plain for _, plain in modes), f"status shows {modes}")
-    for writer in writers:
-        writer.finish()
-    verify(cluster, writers)
+    expect_equal(column(line, "protection"), ["migration"] * 3, "protection after step 2")
+    expect(any(column(line, "plaintext_connections")), "status shows no connection without TLS")
+
+    finish(old)
     cluster.identity = identity
-    restart(**own)
-    expect_equal(line.value(None, "get", "secure")["name"], "secure", "name of the lease after the migration")
-    CommandLine(stage.binary, cluster.endpoints, LEASE_TLS="").failure(78, "tls_required", "get", "secure")
-    say("every node was restarted twice, and now refuses connections without TLS")
+    new = start_writers("secure", principal=b"admin/ana")
+    wait_for(lambda: column(line, "plaintext_connections") == [0, 0, 0], 10, "the end of all connections without TLS")
+
+    restart(new, **own)
+    finish(new)
+    verify(cluster, old + new)
+    expect_equal(column(line, "protection"), ["tls"] * 3, "protection after step 4")
+    expect_equal(len(line.value(None, "get", "secure")["holders"]), 1, "number of holders after the migration")
+    plain.failure(78, "tls_required", "get", "secure")
+    say("every node was restarted three times under load, and now refuses connections without TLS")
 
 
 security.seconds = 180

@@ -2,6 +2,7 @@
 import contextlib
 import datetime
 import os
+import pathlib
 import shutil
 import socket
 import ssl
@@ -32,6 +33,16 @@ def attacks(stage):
     expect(" warning certificate_expires " in cluster.nodes[1].said(), "node 1 does not warn that its certificate expires")
     line = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity)
     tenure = line.value(None, "acquire", "kept", "--ttl", "300s")
+    with untrusted_endpoint(stage, cluster, identity):
+        disturb(stage, cluster, folder, identity)
+        misdirected_client(stage)
+        expired_node(cluster, line, end)
+    expect_equal(line.value(None, "release", "kept", "--claim", tenure["claim"])["released"], True, "release")
+    no_secrets(cluster, folder)
+
+
+def disturb(stage, cluster, folder, identity):
+    """The leader stays during all attacks."""
     leader = cluster.leader()
     term = leader.status()["term"]
     expensive_certificates(stage, cluster, folder)
@@ -41,9 +52,6 @@ def attacks(stage):
     administrators(stage, cluster, folder)
     status = leader.status()
     expect_equal((status["role"], status["term"]), ("leader", term), "role and term of the leader after the attacks")
-    expired_node(cluster, line, end)
-    expect_equal(line.value(None, "release", "kept", "--claim", tenure["claim"])["released"], True, "release")
-    no_secrets(cluster, folder)
 
 
 # Certificates that nobody could sign, in DER (X.690)
@@ -144,6 +152,7 @@ class Impostor:
         self._context.set_alpn_protocols([protocol])
         self.address = f"{host}:{self._listener.getsockname()[1]}"
         self.received = b""
+        self.connections = 0
 
     def __enter__(self):
         threading.Thread(target=self._serve, daemon=True).start()
@@ -159,6 +168,7 @@ class Impostor:
                 plain, _ = self._listener.accept()
             except OSError:
                 return
+            self.connections += 1
             # A client that rejects the certificate may reset the connection.
             with contextlib.suppress(OSError), self._context.wrap_socket(plain, server_side=True) as client:
                 self.received += client.recv(100)
@@ -172,6 +182,46 @@ def impostor(stage, cluster, identity):
         expect_equal(len(line.value(None, "get", "kept")["holders"]), 1, "number of holders")
     expect_equal(server.received, b"", "what a client has sent to an impostor")
     say("clients send nothing to an impostor, and use the other nodes")
+
+
+@contextlib.contextmanager
+def untrusted_endpoint(stage, cluster, identity):
+    """`run` keeps its lease during the block, although its first endpoint is an impostor. The block outlasts the TTL."""
+    started, finished = (pathlib.Path(stage.directory, name) for name in ("run-started", "run-finished"))
+    with Impostor(f"{create(stage, 'impostors', '--nodes', '1')}/node-1") as server:
+        line = CommandLine(stage.binary, f"{server.address},{cluster.endpoints}", LEASE_TLS=identity)
+        script = f"touch {started}; until [ -e {finished} ]; do sleep 0.2; done"
+        running = processes.start(
+            [line.binary, "run", "running", "--ttl", "15s", "--", "sh", "-c", script], env=line.environment)
+        wait_for(started.exists, 10, "the start of the command")
+        yield
+        finished.touch()
+        expect_equal(running.wait(timeout=20), 0, "exit status of run")
+        processes.forget(running)
+    expect(server.connections > 0, "run has not tried its first endpoint")
+    expect_equal(server.received, b"", "what run has sent to an impostor")
+    say("run has kept its lease over TLS, beside an impostor and an expired node")
+
+
+def misdirected_client(stage):
+    """A client that is directed to the leader sends nothing to another node at that address."""
+    members = create(stage, "members")
+    cluster = Cluster(
+        stage, "misdirected", identity=f"{members}/admin-ana", tls=f"{members}/node-{{id}}", election_timeout="2s")
+    # The members list the HTTP addresses, which no node uses here, as their addresses for clients.
+    listed = ",".join(f"{node.id}={node.peer_address}/{node.http_address}" for node in cluster.nodes.values())
+    leader = cluster.start(cluster=listed)
+    follower, other = (node for node in cluster.running if node is not leader)
+    line = CommandLine(stage.binary, f"{follower.client_address},{other.client_address}", LEASE_TLS=cluster.identity)
+    for shown in (other, leader):
+        with Impostor(f"{members}/node-{shown.id}", leader.http_address) as server:
+            # A follower forwards the requests of a client that cannot reach the leader.
+            status, _, error = line.run("run", "a", "--", "true")
+        expect_equal(status, 0, f"exit status of run without a direct path to the leader ({error.strip()})")
+        expect(server.connections > 0, "the client was not directed to the leader")
+        expect_equal(bool(server.received), shown is leader, f"whether node {shown.id} has passed for node {leader.id}")
+    cluster.stop()
+    say("a client sends nothing to another node at the address of the leader")
 
 
 def strangers(cluster, identity):

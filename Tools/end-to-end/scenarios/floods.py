@@ -16,7 +16,8 @@ from scenarios.rights import wait_for_rights
 from scenarios.security import add, create
 from scenarios.tokens import WRONG, new_token, refusal
 
-HANDSHAKE_SLOTS = 1_024
+CLIENT_HANDSHAKE_SLOTS = 1_024
+PEER_HANDSHAKE_SLOTS = 64
 CONNECTIONS_PER_PRINCIPAL = 2_500
 RESERVED_CONNECTIONS = 64
 #: The node may open this many files. So it is full with fewer than its usual 10,000 connections.
@@ -36,12 +37,13 @@ def floods(stage):
     wasteful_records(node, greedy)
     slow_hello(node, modest)
     full_handshake_slots(node, modest)
+    full_peer_slots(node, f"{folder}/node-1")
     wrong_tokens(node, admin, modest)
     full_node(node, folder, greedy, modest)
 
 
-def connect(node, source="127.0.0.1"):
-    host, port = node.client_address.split(":")
+def connect(address, source="127.0.0.1"):
+    host, port = address.split(":")
     return socket.create_connection((host, int(port)), 5, (source, 0))
 
 
@@ -82,7 +84,7 @@ def slow_hello(node, identity):
     with contextlib.suppress(ssl.SSLWantReadError):
         tls_context(identity).wrap_bio(ssl.MemoryBIO(), hello, server_hostname="localhost").do_handshake()
     began = boot_time()
-    with connect(node) as slow:
+    with connect(node.client_address) as slow:
         while not select.select([slow], [], [], 0.2)[0]:
             expect(boot_time() - began < 10, "a slow handshake has not ended")
             slow.send(hello.read(1))
@@ -91,11 +93,21 @@ def slow_hello(node, identity):
 
 def full_handshake_slots(node, identity):
     """The address with the most handshakes loses its oldest ones."""
-    with connect(node) as early, contextlib.ExitStack() as stack:
-        silent = [stack.enter_context(connect(node, "127.0.9.2")) for _ in range(HANDSHAKE_SLOTS + 50)]
+    with connect(node.client_address) as early, contextlib.ExitStack() as stack:
+        silent = [stack.enter_context(connect(node.client_address, "127.0.9.2")) for _ in range(CLIENT_HANDSHAKE_SLOTS + 50)]
         expect_equal(silent[0].recv(1), b"", "response to the oldest handshake of a flood")
         tls_context(identity).wrap_socket(early, server_hostname="localhost").close()
         expect_equal(refusal(node.client_address, tls=identity), None, "refusal while another address fills the slots")
+
+
+def full_peer_slots(node, identity):
+    """The port for nodes has slots of its own. Silent sockets take neither those of a node nor all its connections."""
+    context = tls_context(identity, "leasehold-peer")
+    with connect(node.peer_address) as early, contextlib.ExitStack() as stack:
+        silent = [stack.enter_context(connect(node.peer_address, "127.0.9.2")) for _ in range(5 * PEER_HANDSHAKE_SLOTS)]
+        expect_equal(silent[0].recv(1), b"", "response to the oldest handshake of a flood on the port for nodes")
+        for plain in (early, connect(node.peer_address)):
+            context.wrap_socket(plain, server_hostname="localhost").close()
 
 
 def wrong_tokens(node, admin, identity):

@@ -1,15 +1,18 @@
 """The audit logs of all nodes have the same lines, whatever happens to the nodes."""
 import json
 import os
+import pathlib
 import signal
 import subprocess
 
 import processes
+from client import tls_context
 from cluster import Cluster
 from command_line import CommandLine
-from proof import expect, expect_equal, say, wait_for
+from proof import boot_time, expect, expect_equal, say, wait_for
 from scenarios.rights import wait_for_rights
-from scenarios.security import add, create
+from scenarios.security import add, create, log_lines
+from scenarios.tokens import WRONG, refusal
 
 
 def audit(stage):
@@ -26,14 +29,15 @@ def audit(stage):
     leader = cluster.leader()
     leader.kill()
     cluster.leader(other_than=leader.id)
-    changes(stage, admin, worker)
+    token = changes(stage, admin, worker)
+    refusals(stage, cluster, worker_identity)
     rotate(stage, cluster, worker)
     leader.start()
     cluster.ready()
     members(cluster, admin)
     worker.value(None, "acquire", "jobs/last", "--ttl", "60s")
     cluster.agree()
-    compare(stage, cluster)
+    compare(stage, cluster, token)
 
 
 def leases(admin, worker):
@@ -66,7 +70,7 @@ def transfer(worker):
 
 
 def changes(stage, admin, worker):
-    """Changes settings and rights without the node that was killed."""
+    """Changes settings, rights and bearer tokens without the node that was killed. Returns the ID of the token."""
     wait_for(lambda: worker.run("acquire", "jobs/after", "--ttl", "60s")[0] == 0, 10, "a grant by the next leader")
     admin.value(None, "settings", "set", "tenures-per-lease", "32")
     path = f"{stage.directory}/rules"
@@ -74,15 +78,50 @@ def changes(stage, admin, worker):
         file.write("client/worker hold jobs/\n")
     admin.value(None, "rights", "set", path)
     admin.value(None, "rights", "block", "client/eve")
+    admin.value(None, "rights", "unblock", "client/eve")
+    token = admin.value(None, "token", "create", "client/cron")["id"]
+    admin.value(None, "token", "revoke", token, "--timeout", "2s")
+    return token
+
+
+def refusals(stage, cluster, identity):
+    """A node writes its refusals without an index: at most one line per second and caller, which counts the others."""
+    node, context = cluster.leader(), tls_context(identity)
+    path = pathlib.Path(stage.directory, f"{node.id}.audit")
+
+    def lines(action):
+        complete = [json.loads(line) for line in path.read_text().split("\n")[:-1]]
+        return [line for line in complete if line.get("action") == action]
+
+    began = boot_time()
+    for _ in range(20):
+        code = refusal(node.client_address, tls=context, token=WRONG.encode(), timeout=5)
+        expect_equal(code, "authentication", "refusal of a wrong token")
+    CommandLine(stage.binary, node.client_address, LEASE_TLS=identity).failure(77, "denied", "acquire", "services/a")
+    wait_for(lambda: sum(line["count"] for line in lines("connect")) == 20, 10, "20 refused connections in the audit log")
+    expect(len(lines("connect")) <= boot_time() - began + 1, f"more than one line per second: {lines('connect')}")
+    for line in lines("connect"):
+        expect("index" not in line and line["address"] == "127.0.0.1" and "token" in line["note"], f"unexpected line {line}")
+    denied = wait_for(lambda: [line for line in lines("denied") if line["name"] == "services/a"], 10, "a denied acquire")[0]
+    expect_equal([denied.get(key) for key in ("index", "principal", "note")], [None, "client/worker", "hold"], "denied acquire")
+    say("refused connections and denied requests are audited, with a count")
 
 
 def rotate(stage, cluster, worker):
-    """After a rename and SIGHUP, a node continues in a new file."""
+    """After a rename and SIGHUP, a node continues in a new file. While it cannot write that, it keeps the lines."""
     node = cluster.running[0]
     path = f"{stage.directory}/{node.id}.audit"
     os.rename(path, f"{path}.1")
+    # A folder in its place cannot be written even by root.
+    os.mkdir(path)
     node.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: os.path.exists(path) and os.path.getsize(path) > 0, 5, "a new audit log after SIGHUP")
+    report = wait_for(lambda: log_lines(node, "audit_failed"), 5, "the error in the log")[0]
+    expect(path in report, f"the error does not name the file: {report}")
+    # One node is down, so the grant needs this one.
+    worker.value(None, "acquire", "jobs/unwritable", "--ttl", "60s")
+    os.rmdir(path)
+    node.process.send_signal(signal.SIGHUP)
+    wait_for(lambda: log_lines(node, "audit_resumed"), 5, "a new audit log after SIGHUP")
     worker.value(None, "acquire", "jobs/rotated", "--ttl", "60s")
     wait_for(lambda: "jobs/rotated" in open(path, encoding="utf-8").read(), 5, "a line in the new audit log")
     expect(node.is_running, "SIGHUP has stopped the node")
@@ -96,7 +135,7 @@ def members(cluster, admin):
     cluster.forget(node)
 
 
-def compare(stage, cluster):
+def compare(stage, cluster, token):
     """Compares the lines of all nodes, and checks that they name what has happened."""
     logs = {}
     for node in cluster.nodes.values():
@@ -125,10 +164,28 @@ def compare(stage, cluster):
             ("revoke", "jobs/revoked", "ended"), ("break", "jobs/broken", "ending"),
             ("transfer", "jobs/moved", None), ("set", "tenures-per-lease", "32"),
             ("add_rule", "client/worker", None), ("block", "client/eve", None), ("add_member", "4", "learner"),
-            ("remove_member", "4", None), ("grant", "jobs/last", None)):
+            ("remove_member", "4", None), ("unblock", "client/eve", None), ("create_token", token, "client/cron"),
+            ("revoke_token", token, None), ("grant", "jobs/unwritable", None), ("grant", "jobs/last", None)):
         expect(expected in found, f"no audit line says {expected}: {sorted(map(str, found))}")
     expect(not any(entry["action"] == "renew" for entry in entries), "a renewal was audited")
     say(f"{len(first)} audit lines are equal on {len(logs)} nodes")
+
+
+def check_gaps(path, complete_path):
+    """Checks the audit log of a node that has installed a snapshot. It lacks exactly the lines in its reported gaps."""
+
+    def read(name):
+        return pathlib.Path(name).read_text(encoding="utf-8").split("\n")[:-1]
+
+    def indexed(lines):
+        return [(int(line[len('{"index":'):line.index(",")]), line) for line in lines if line.startswith('{"index":')]
+
+    lines, complete = read(path), indexed(read(complete_path))
+    gaps = [json.loads(line)["gap"] for line in lines if line.startswith('{"gap":')]
+    expected = [(index, line) for index, line in complete if not any(first <= index <= last for first, last in gaps)]
+    expect(len(expected) < len(complete), f"no gap in {path} covers a line: {gaps}")
+    expect(indexed(lines) == expected, f"{path} does not have exactly the lines outside its gaps {gaps}")
+    say(f"its audit log names the gap of {len(complete) - len(expected)} lines, and has the other {len(expected)}")
 
 
 audit.seconds = 90

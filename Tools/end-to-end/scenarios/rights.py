@@ -4,10 +4,11 @@ import shutil
 import subprocess
 
 import processes
+import wire
 from client import Closed, Connection, ConnectionRefusedByNode
 from cluster import Cluster
 from command_line import CommandLine
-from proof import expect, expect_equal, say, wait_for
+from proof import boot_time, expect, expect_equal, say, wait_for
 from scenarios.commands import check_documented
 from scenarios.security import add, create
 
@@ -35,7 +36,7 @@ def rights(stage):
     without_rules(worker, web)
     billing = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=company)
     billing.failure(77, "denied", "get", "billing/a")
-    set_rules(stage, admin, RULES)
+    first_rules(stage, admin, web)
     shown = check_documented(admin, "rights show")
     expect_equal(len(shown["rules"]), RULES.count("\n") - 2, "number of rules")
     billing.value(None, "acquire", "billing/a")
@@ -49,9 +50,11 @@ def rights(stage):
     checked(admin, worker)
     blocked(cluster, admin, worker, identities["worker"])
     lost_right(stage, admin, worker)
+    next_holder(stage, admin, worker)
     lost_wait(stage, admin, worker)
     outdated_file(stage, admin)
     invalid_rules(stage, admin)
+    invalid_commands(stage, cluster, admin)
     failover(stage, cluster, admin, worker)
     restored(stage, cluster, admin, folder)
 
@@ -110,6 +113,16 @@ def without_rules(worker, web):
         worker.failure(77, "denied", *words)
     expect_equal(web.value(None, "release", "services/a", "--claim", claim)["released"], True, "release")
     say("without rules, clients can hold all leases, and cannot administer")
+
+
+def first_rules(stage, admin, web):
+    """The first rules end the right of all clients to hold everything. They are refused while a holder needs it."""
+    claim = web.value(None, "acquire", "services/first", "--ttl", "60s")["claim"]
+    error = admin.failure(69, "loses_holders", "rights", "set", write_rules(stage, RULES), keys=["holder_count", "holders"])
+    expect_equal(error["holders"], [{"name": "services/first", "claim": claim, "principal": "client/web"}], "listed holders")
+    expect_equal(admin.value(None, "rights", "show")["rules"], [], "rules after the refusal")
+    web.value(None, "release", "services/first", "--claim", claim)
+    set_rules(stage, admin, RULES)
 
 
 def restricted(worker, foreign):
@@ -211,6 +224,18 @@ def lost_right(stage, admin, worker):
     say("a holder that loses its right keeps the lease until its deadline")
 
 
+def next_holder(stage, admin, worker):
+    """The tenure of a holder without the right expires at its deadline. Only then is the next holder granted."""
+    sent = boot_time()
+    claim = worker.value(None, "acquire", "jobs/short", "--ttl", "2s")["claim"]
+    set_rules(stage, admin, "client/web read jobs/\n", "--force")
+    expect_equal(worker.run("renew", "jobs/short", "--claim", claim)[0], 79, "exit status of a renewal without the right")
+    admin.value(None, "acquire", "jobs/short", "--wait", "20s")
+    took = boot_time() - sent
+    expect(took >= 2, f"a lease of 2 s had its next holder after {took:.3f} s")
+    set_rules(stage, admin, RULES)
+
+
 def lost_wait(stage, admin, worker):
     """A client that loses its right leaves the queue."""
     admin.value(None, "acquire", "jobs/taken", "--ttl", "60s")
@@ -231,6 +256,21 @@ def invalid_rules(stage, admin):
         admin.failure(64, "usage", "rights", "set", write_rules(stage, text), "--force")
 
 
+def invalid_commands(stage, cluster, admin):
+    """A node refuses the same rules from a program that does not check them first."""
+    version = int(admin.value(None, "rights", "show")["version"])
+    client = cluster.client(principal=b"admin/ana")
+    many = [(b"client/w*", b"%d/" % number) for number in range(64)]
+    for sequence, (rules, code) in enumerate((
+            (many + [(b"client/worker", b"jobs/")], "malformed"), ([(b"client/*/a", b"jobs/")], "malformed"), (many, None)), 1):
+        answer = client.ask(
+            wire.COMMAND,
+            lambda: wire.set_rules(client.instance, sequence, client.newest_seen, version, rules, client.principal))
+        expect_equal(wire.code_of(answer), code, f"code for {len(rules)} rules, the last for {rules[-1][0]}")
+    expect_equal(len(admin.value(None, "rights", "show")["rules"]), len(many), "number of rules")
+    set_rules(stage, admin, RULES)
+
+
 def outdated_file(stage, admin):
     """A file of rules that was made before the last change is refused."""
     path = write_rules(stage, admin.table("rights", "show"))
@@ -240,7 +280,9 @@ def outdated_file(stage, admin):
 
 
 def restored(stage, cluster, admin, folder):
-    """A restored cluster has the rules and blocks of the backup, unless the operator leaves them out."""
+    """A restored cluster has the rules, blocks and bearer tokens of the backup, unless the operator leaves them out."""
+    token = admin.value(None, "token", "create", "client/worker", "--note", "in the backup")
+    admin.value(None, "rights", "block", "client/stolen")
     backup = f"{stage.directory}/rights.snapshot"
     admin.value(None, "snapshot", "save", backup)
     cluster.stop()
@@ -250,18 +292,33 @@ def restored(stage, cluster, admin, folder):
     plain = CommandLine(stage.binary, copy.endpoints, LEASE_TLS="")
     error = plain.failure(78, "tls_required", "snapshot", *words)
     expect("--drop-rights" in error["message"], f"the message does not say what to do: {error['message']}")
-    other = [f"{node.data}-other" if word == node.data else word for word in words]
-    expect_equal(plain.value(None, "snapshot", *other, "--drop-rights")["rules"], [], "rules that were left out")
-    value = plain.value(None, "snapshot", *words, "--tls", f"{folder}/node-1", "--block", "client/web", "--block", "admin/eve")
-    expect_equal(value["blocked"], ["admin/eve", "client/web"], "blocks of the restored cluster")
+
+    def elsewhere(name):
+        return [f"{node.data}-{name}" if word == node.data else word for word in words]
+
+    tls = ["--tls", f"{folder}/node-1"]
+    text = plain.table("snapshot", *elsewhere("listed"), *tls)
+    for part in ("spiffe://company/*", "client/stolen", f'{token["id"]} client/worker "in the backup"', "are lost"):
+        expect(part in text, f"the restore does not list {part!r}: {text}")
+    value = plain.value(None, "snapshot", *elsewhere("open"), "--drop-rights")
+    expect_equal((value["rules"], value["tokens"]), ([], [token["id"]]), "rules and tokens with --drop-rights")
+    value = plain.value(None, "snapshot", *elsewhere("dropped"), *tls, "--drop-tokens")
+    expect_equal((bool(value["rules"]), value["tokens"]), (True, []), "rules and tokens with --drop-tokens")
+    value = plain.value(None, "snapshot", *words, *tls, "--block", "client/web", "--block", "admin/eve")
+    expect_equal(value["blocked"], ["admin/eve", "client/stolen", "client/web"], "blocks of the restored cluster")
     node.start()
     copy.ready()
     line = CommandLine(stage.binary, copy.endpoints, LEASE_TLS=cluster.identity)
     shown = line.value(None, "rights", "show")
     expect_equal((shown["rules"], shown["blocked"]), (value["rules"], value["blocked"]), "rules and blocks after the restore")
     expect_equal(len(shown["rules"]), RULES.count("\n") - 2, "number of rules after the restore")
+    Connection(node.client_address, tls=cluster.identity, token=token["secret"].encode(), timeout=5).close()
     copy.stop()
-    say("a restore brings back the rules, adds blocks, and asks what to do without TLS")
+    node.start(data=f"{node.data}-dropped")
+    copy.ready()
+    expect_equal(line.value(None, "token", "list"), [], "tokens of a cluster that was restored with --drop-tokens")
+    copy.stop()
+    say("a restore brings back rules and tokens, adds blocks, and asks what to do without TLS")
 
 
 def failover(stage, cluster, admin, worker):

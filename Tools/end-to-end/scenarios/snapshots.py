@@ -6,6 +6,7 @@ import threading
 from cluster import Cluster
 from command_line import BENCH, CommandLine
 from proof import expect, expect_equal, milliseconds, boot_time, say, wait_for
+from scenarios.audit import check_gaps
 
 LOG = 1 << 20
 SNAPSHOTS = 3
@@ -44,7 +45,7 @@ class Largest(threading.Thread):
 
 def snapshots(stage):
     """Data directories stay small under load. A node that was down catches up by a snapshot."""
-    cluster = Cluster(stage, "snapshots", snapshot_log=LOG)
+    cluster = Cluster(stage, "snapshots", snapshot_log=LOG, audit=f"{stage.directory}/{{id}}.audit")
     cluster.start()
     client = cluster.client()
     held = {}
@@ -79,6 +80,7 @@ def snapshots(stage):
     cluster.agree()
     expect(" snapshot_installed " in away.said(), f"node {away.id} installed no snapshot: {away.said()[-500:]}")
     say(f"node {away.id} was down meanwhile, and caught up by a snapshot in {milliseconds(boot_time() - began)}")
+    audited_gap(stage, cluster, away, others[0])
 
     for node in cluster.running:
         node.kill()
@@ -92,6 +94,14 @@ def snapshots(stage):
     cluster.agree()
     say(f"all nodes were killed and restarted from snapshots: all {len(held)} leases are held under their tokens")
     wait_for(lambda: all(size(node.data) <= bound for node in cluster.nodes.values()), 20, "smaller data directories")
+
+
+def audited_gap(stage, cluster, away, other):
+    """The audit log of the node that was down reports what it lacks, and continues after that."""
+    paths = [pathlib.Path(stage.directory, f"{node.id}.audit") for node in (away, other)]
+    cluster.client().acquire("audited", 3600)
+    wait_for(lambda: all(b'"audited"' in path.read_bytes() for path in paths), 10, "a new grant in the audit logs")
+    check_gaps(*paths)
 
 
 snapshots.seconds = 120

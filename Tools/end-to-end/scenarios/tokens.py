@@ -1,16 +1,21 @@
 """Bearer tokens identify clients that have no certificate."""
+import contextlib
 import os
+import pathlib
 import re
 import shutil
 import signal
 
 import network
 import processes
+import wire
 from client import Closed, Connection, ConnectionRefusedByNode
 from cluster import Cluster
 from command_line import CommandLine
 from proof import expect, expect_equal, say, wait_for
 from scenarios.commands import check_documented
+from scenarios.http import API, Caller
+from scenarios.insiders import MINUTE, greet
 from scenarios.rights import wait_for_rights, watch
 from scenarios.security import create
 
@@ -24,7 +29,9 @@ def tokens(stage):
     trust = f"{stage.directory}/trust"
     os.makedirs(trust)
     shutil.copy(f"{folder}/ca.crt", trust)
-    cluster = Cluster(stage, "tokens", identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}")
+    cluster = Cluster(
+        stage, "tokens", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}",
+        audit=f"{stage.directory}/tokens/{{id}}.audit")
     cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
     wait_for_rights(admin)
@@ -33,9 +40,11 @@ def tokens(stage):
     claim = identified(cluster, admin, worker, trust, secret)
     refused(stage, cluster, admin, worker, trust)
     lagging(stage, cluster, admin, trust)
-    secrets_stay_secret(stage, cluster, admin, worker, secret)
+    responses = malformed(stage, cluster, trust, secret)
+    secrets_stay_secret(stage, cluster, admin, worker, secret, responses)
     revoked(cluster, admin, worker, trust, identifier, secret, claim)
     without_leader(cluster, admin, trust)
+    forwarded_after_revocation(cluster, admin, folder)
     without_tls(stage)
 
 
@@ -115,8 +124,69 @@ def lagging(stage, cluster, admin, trust):
     say("a lagging node accepts a new token, and a revoked one changes nothing through it")
 
 
-def secrets_stay_secret(stage, cluster, admin, worker, secret):
-    """Searches for the secret in the files of the nodes, in a backup, and in what other processes can see."""
+def forwarded_after_revocation(cluster, admin, folder):
+    """The leader checks the token of a forwarded command again. This program acts as a follower that lags."""
+    (valid, _), (old, _) = (new_token(admin) for _ in range(2))
+    admin.value(None, "token", "revoke", old)
+    leader = cluster.ready()
+    follower = next(node for node in cluster.running if node is not leader)
+    sender = follower.status(5)
+    follower.kill()
+    with contextlib.closing(Connection(leader.client_address, tls=cluster.identity, timeout=5)) as connection:
+        seen = connection.welcome["log_time"]
+    connection, (kind, _) = greet(leader, f"{folder}/node-{follower.id}", sender)
+    expect_equal(kind, wire.PEER_HELLO_ANSWER, "response to a follower")
+    for number, (identifier, code) in enumerate(((old, "unauthenticated"), (valid, None)), 1):
+        command = wire.acquire(7, number, seen, b"jobs/forwarded-%d" % number, MINUTE, principal=b"client/worker")
+        connection.send(wire.forwarded_command(number, command, b"client/worker", int(identifier)))
+        expect_equal(wire.code_of(connection.answer(number, 10)), code, f"code of forwarded command {number}")
+    connection.close()
+    held = [lease["name"] for lease in admin.value(None, "list", "jobs/forwarded-")]
+    expect_equal(held, ["jobs/forwarded-2"], "leases of forwarded commands")
+    say("the leader refuses a revoked token that a follower still accepts")
+
+
+def malformed(stage, cluster, trust, secret):
+    """Sends damaged tokens, and the secret in places where it does not belong. Returns all responses, as text."""
+    node, valid, responses = cluster.leader(), secret.encode(), []
+
+    def refusal_of(data):
+        with contextlib.closing(Connection(node.client_address, tls=trust, greet=False, timeout=5)) as connection:
+            connection.send(data)
+            kind, body = connection.receive(5)
+        expect_equal(kind, wire.CONNECTION_ERROR, f"response to {data[:80]!r}")
+        responses.append(repr(body))
+        return wire.read_connection_error(body)["code"]
+
+    for token in (b"", valid[:-1], valid + b"\n", valid + b"\0", b"\xff" + valid, valid.ljust(4_096, b"x")):
+        code = refusal_of(wire.client_hello(7, method=1, credentials=token))
+        expect_equal(code, "authentication", f"refusal of a malformed token of {len(token)} bytes")
+    for data in (
+            wire.client_hello(7, method=1, credentials=valid.ljust(4_097, b"x")), wire.frame(wire.CLIENT_HELLO, valid), valid,
+            *(wire.client_hello(7, method=method, credentials=valid) for method in (0, 2, 9))):
+        refusal_of(data)
+    for path, fields, status in (
+            (f"{API}leases?token={secret}", {}, 400), (f"{API}leases", {"Authorization": f"Basic {secret}"}, 401),
+            (f"{API}leases", {"Authorization": f"Bearer {secret}x"}, 401),
+            (f"{API}leases", {"Authorization": f"Bearer {secret}", "X_Consul_Token": WRONG}, 400)):
+        found, value = Caller(node.http_address, tls=trust).ask("GET", path, **fields)
+        expect_equal(found, status, f"status of a request with a misplaced token in {list(fields) or 'the URL'}")
+        responses.append(str(value))
+    for text in (f"{secret}x", f"{secret} {secret}", secret * 100):
+        status, output, error = client(stage, cluster, trust, text).run("list")
+        expect(status in (77, 78), f"a damaged token file leads to exit status {status}")
+        responses.append(output + error)
+    return responses
+
+
+def secrets_stay_secret(stage, cluster, admin, worker, secret, responses):
+    """Searches for the secret in errors, status, metrics, the files of the nodes, a backup, and a client's process."""
+    audit = pathlib.Path(cluster.directory, f"{cluster.leader().id}.audit")
+    wait_for(lambda: all(word in audit.read_text() for word in ("create_token", '"connect"')), 5, "tokens in the audit log")
+    outputs = [admin.table(*words) + str(admin.value(None, *words)) for words in (["status"], ["token", "list"])]
+    outputs += [Caller(node.http_address, tls=cluster.identity).get("/metrics") for node in cluster.running]
+    for text in responses + outputs:
+        expect(secret[len("leasehold_"):-1] not in text, f"an output contains the secret of a bearer token: {text}")
     backup = f"{stage.directory}/tokens.snapshot"
     admin.value(None, "snapshot", "save", backup)
     watching = watch(worker, "jobs/kept")
@@ -126,7 +196,7 @@ def secrets_stay_secret(stage, cluster, admin, worker, secret):
     for path in texts:
         with open(path, "rb") as file:
             content = file.read()
-        for part in (secret, secret[len("leasehold_"):], WRONG):
+        for part in (secret[len("leasehold_"):-1], WRONG):
             expect(part.encode() not in content, f"{path} contains the secret of a bearer token")
     watching.kill()
     processes.forget(watching)
@@ -134,16 +204,19 @@ def secrets_stay_secret(stage, cluster, admin, worker, secret):
 
 
 def revoked(cluster, admin, worker, trust, identifier, secret, claim):
-    """A revocation ends all connections of the token at once. The lease runs to its deadline."""
+    """A revocation ends all watches and connections of the token, with the reason. The lease runs to its deadline."""
     connections = [Connection(address, tls=trust, token=secret.encode()) for address in cluster.addresses]
+    for connection in connections:
+        expect_equal(wire.code_of(connection.ask(wire.WATCH, wire.watch_body(b"jobs/"), 5)), None, "refusal of a watch")
     result = check_documented(admin, "token revoke", identifier)
     expect_equal(result["unconfirmed_nodes"], [], "nodes that have not confirmed the revocation")
     for connection in connections:
-        try:
-            while True:
-                connection.receive(0.5)
-        except Closed:
-            connection.close()
+        while (frame := connection.receive(5))[0] != wire.CONNECTION_ERROR:
+            pass
+        error = wire.read_connection_error(frame[1])
+        expect(error["code"] == "authentication" and "revoked" in error["message"], f"a watch has ended with {error}")
+        with contextlib.suppress(Closed), contextlib.closing(connection):
+            expect(False, f"a connection continues after its end: {connection.receive(5)}")
     for address in cluster.addresses:
         expect_equal(refusal(address, tls=trust, token=secret.encode()), "authentication", "refusal of a revoked token")
     worker.failure(77, "unauthenticated", "renew", "jobs/kept", "--claim", claim)

@@ -1,0 +1,80 @@
+"""The commands that the page "Protect a cluster" and `dev --tls` print."""
+import os
+import re
+import shutil
+
+import processes
+from cluster import Cluster, free_base
+from command_line import CommandLine
+from proof import expect, expect_equal, say, wait_for
+from scenarios.commands import TOP, Dev
+from scenarios.rights import wait_for_rights
+
+PAGE = TOP / "Sources/Leasehold/Leasehold.docc/Security.md"
+
+
+def security_guide(stage):
+    """The commands of the security guide and of `dev --tls` work as printed."""
+    os.makedirs(f"{stage.directory}/bin")
+    os.symlink(stage.binary, f"{stage.directory}/bin/leasehold")
+    new_cluster(stage)
+    development_cluster(stage)
+
+
+def shell(stage, script, **variables):
+    """Runs commands in the directory of the scenario. All must succeed. Returns their output."""
+    environment = os.environ | {"PATH": f"{stage.directory}/bin:{os.environ['PATH']}", "LEASE_TLS": ""} | variables
+    status, output, error = processes.run(["bash", "-ec", script], 30, env=environment, cwd=stage.directory)
+    expect_equal(status, 0, f"exit status of {script!r} ({error.strip()})")
+    return output
+
+
+def block(command):
+    """The first shell block of the page that contains a command."""
+    blocks = [text for text in re.findall(r"```sh\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL) if command in text]
+    expect(blocks, f"{PAGE.name} does not show {command!r}")
+    return blocks[0]
+
+
+def new_cluster(stage):
+    """Secures three nodes, and creates a client with a rule and a token. A folder stands for each machine."""
+    create, copy, serve = (line.split("#")[0].strip() for line in block("cert create").splitlines())
+    shell(stage, create)
+    cluster = Cluster(stage, "guide", identity=f"{stage.directory}/certs/admin-ana")
+    for node in cluster.nodes.values():
+        machine = f"{stage.directory}/machine-{node.id}"
+        os.makedirs(f"{machine}/etc/leasehold")
+        # Without a host, scp copies like cp.
+        shell(stage, re.sub(r"^scp(.*) \S+:", rf"cp\1 {machine}", copy.replace("node-1", f"node-{node.id}")))
+        found = re.fullmatch(r"leasehold serve --tls (\S+) …", serve)
+        expect(found, f"unexpected command that starts a node: {serve}")
+        node.start(tls=machine + found[1])
+    cluster.ready()
+    wait_for_rights(CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity))
+    script = "".join(block(command) for command in ("export LEASE_TLS", "rights set", "token create", "--bearer-token-file"))
+    shell(stage, script, LEASE_ENDPOINTS=cluster.endpoints)
+    worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=f"{stage.directory}/certs/client-worker")
+    claim = worker.value(None, "get", "jobs/nightly")["holders"][0]["claim"]
+    expect_equal(worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"], True, "release by its owner")
+    worker.failure(77, "denied", "acquire", "services/a")
+    cluster.stop()
+    say("the commands of the guide secure a cluster, and give a client a certificate, a rule and a token")
+
+
+def development_cluster(stage):
+    """`dev --tls` creates the certificates, and prints commands that use them."""
+    base = free_base()
+    dev = Dev(stage.binary, 3, base, stage.directory, "--base-port", str(base), "--tls", f"{stage.directory}/dev-certs")
+    wait_for(lambda: dev.find("^Ctrl-C"), 5, "the commands that dev prints")
+    commands = [line.strip() for line in dev.lines if line.startswith("  ")]
+    expect(commands[0].startswith("export LEASE_TLS="), f"dev does not print the variable: {dev.lines}")
+    has_curl = shutil.which("curl") is not None
+    shell(stage, "\n".join(command for command in commands if has_curl or not command.startswith("curl")))
+    output = shell(stage, f"{commands[0]}\nleasehold list", LEASE_ENDPOINTS=dev.endpoints)
+    expect("jobs/nightly" in output and ("jobs/http" in output or not has_curl), f"the commands have acquired only {output}")
+    CommandLine(stage.binary, dev.endpoints, LEASE_TLS="").failure(78, "tls_required", "list")
+    dev.stop()
+    say("the commands that dev --tls prints work" + ("" if has_curl else "; not checked, because curl is missing: HTTP"))
+
+
+security_guide.seconds = 90

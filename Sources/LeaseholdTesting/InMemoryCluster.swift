@@ -21,11 +21,17 @@ internal import LeaseholdSystem
 ///
 /// If a test forgets that, the time advances by itself, so that the test does not hang: after a second if the test only
 /// waits for a client, after three seconds if it polls a lease or the cluster, and after five seconds if it uses neither.
+/// A test whose calls keep changing the cluster has a minute.
 public final class InMemoryCluster: Sendable {
     private let state: Monitor<InMemoryClusterState>
+    private let startsWatchdog: Bool
 
     /// Creates a cluster without leases.
-    public init() {
+    public convenience init() { self.init(startsWatchdog: true) }
+
+    /// Creates a cluster. Without the watchdog's thread, the caller takes its looks with ``lookForPolling()``.
+    init(startsWatchdog: Bool) {
+        self.startsWatchdog = startsWatchdog
         do { state = Monitor(try InMemoryClusterState()) } catch {
             preconditionFailure("an empty directory in memory is valid: \(error)")
         }
@@ -38,11 +44,26 @@ public final class InMemoryCluster: Sendable {
     public func client(
         holder: String = "test", eventHandlers: [any LeaseClient.EventHandler] = []
     ) -> LeaseClient {
+        client(eventHandlers: eventHandlers) { configuration in configuration.holder = holder }
+    }
+
+    /// Creates a client with a changed configuration.
+    func client(
+        eventHandlers: [any LeaseClient.EventHandler] = [], configure: (inout LeaseClient.Configuration) -> Void
+    ) -> LeaseClient {
         var configuration = LeaseClient.Configuration(endpoints: [InMemoryClusterState.address])
-        configuration.holder = holder
+        configure(&configuration)
         let environment = InMemoryEnvironment(state: state, client: state.withLock { $0.addClient() })
-        StuckTestWatchdog.start(for: state)
+        if startsWatchdog { StuckTestWatchdog.start(for: state) }
         return LeaseClient(configuration: configuration, eventHandlers: eventHandlers, in: environment)
+    }
+
+    /// The time on the cluster's clock.
+    var now: Duration { .nanoseconds(state.withLock { $0.now.rawValue }) }
+
+    /// Takes one look of the watchdog, when all clients are idle. Returns whether it would advance the time.
+    func lookForPolling() -> Bool {
+        state.wait { state in state.isIdle ? StuckTestWatchdog.lookForPolling(&state) : nil }
     }
 
     /// Advances the time of the cluster and all clients. When this returns, everything that was due has happened:
@@ -115,7 +136,7 @@ private final class InMemoryEnvironment: ClientEnvironment {
         self.client = client
     }
 
-    var now: MonotonicTime { state.withLock { $0.readClock() } }
+    var now: MonotonicTime { state.withLock { $0.now } }
     func attach(_ wakeUp: WakeUp) { state.withLockAndNotify { $0.attach(client, wakeUp) } }
     func dial(_ address: String) -> ConnectionID? {
         address == InMemoryClusterState.address ? state.withLockAndNotify { $0.dial(client) } : nil
@@ -131,5 +152,7 @@ private final class InMemoryEnvironment: ClientEnvironment {
     }
     func beginWait() { state.withLock { $0.addWaitingTasks(1) } }
     func endWait() { state.withLock { $0.addWaitingTasks(-1) } }
+    func recordPoll() { state.withLock { $0.recordPoll() } }
+    func recordProgress() { state.withLock { $0.recordProgress() } }
     func detach() { state.withLockAndNotify { $0.detach(client) } }
 }

@@ -36,10 +36,12 @@ struct InMemoryClusterState: @unchecked Sendable {
     /// Tasks of the test that wait for a client, or work under its leases.
     private var waitingTaskCount = 0
     /// Whether the test is advancing the time.
-    var isAdvancing = false { didSet { pollingLooks = 0 } }
-    /// Whether a client or a lease has read the clock since the watchdog's last look.
-    private var wasClockRead = false
-    /// How often the watchdog has seen that the test polls, since the test last advanced the time.
+    var isAdvancing = false { didSet { (activeLooks, pollingLooks) = (0, 0) } }
+    /// Whether the test has checked a lease or completed a call since the watchdog's last look.
+    private var wasUsed = false
+    /// How often the watchdog has seen the test use a client or a lease, since the test last advanced the time.
+    private var activeLooks = 0
+    /// How many of these looks came after the last call that changed the cluster.
     private var pollingLooks = 0
     /// Whether a thread watches for tests that wait for the time to advance.
     var hasWatchdog = false
@@ -84,19 +86,20 @@ struct InMemoryClusterState: @unchecked Sendable {
     /// Whether a task of the test waits for a client, or works under a lease.
     var isAwaited: Bool { waitingTaskCount > 0 }
 
-    /// Returns the time to a client or a lease. All calls of clients, and all checks of leases, need it.
-    mutating func readClock() -> MonotonicTime {
-        wasClockRead = true
-        return now
-    }
+    /// Records that the test has checked a lease, or completed a call that changed nothing.
+    mutating func recordPoll() { wasUsed = true }
 
-    /// Counts a look of the watchdog, if the test has used a client or a lease since the last one. Returns how many such
-    /// looks there were since the test last advanced the time; zero if the test is not polling.
-    mutating func countPollingLook() -> Int {
-        defer { wasClockRead = false }
-        guard wasClockRead, isStuck else { return 0 }
+    /// Records that a call has changed the cluster. A test that makes such calls is busy, and does not wait for the time.
+    mutating func recordProgress() { (wasUsed, pollingLooks) = (true, 0) }
+
+    /// Counts a look of the watchdog, if the test has used a client or a lease since the last one. Returns the counts of
+    /// such looks; nil if this one does not count.
+    mutating func countLook() -> (active: Int, polling: Int)? {
+        defer { wasUsed = false }
+        guard wasUsed, isStuck else { return nil }
+        activeLooks += 1
         pollingLooks += 1
-        return pollingLooks
+        return (activeLooks, pollingLooks)
     }
 
     /// Records that the test has done something.

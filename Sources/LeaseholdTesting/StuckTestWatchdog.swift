@@ -16,7 +16,9 @@ enum StuckTestWatchdog {
     private static var unawaitedFactor: Int { 5 }
     /// A test that polls is stuck after this number of looks: after three seconds. Looks are counted, and not time, so
     /// that a few calls on an overloaded machine do not count as polling.
-    private static var maxPollingLooks: Int { 60 }
+    static var maxPollingLooks: Int { 60 }
+    /// A test may also poll with calls that change the cluster. It is stuck after this number of looks: after a minute.
+    static var maxActiveLooks: Int { 1_200 }
     /// If an intervention does not help the test, the next one follows after twice the time, up to this number of looks.
     private static var maxPatience: Int { 1_280 }
     /// What one intervention advances at most, for each look before it: a minute after the first second. Some tests wait
@@ -40,10 +42,10 @@ enum StuckTestWatchdog {
                 while true {
                     SystemClocks.sleep(interval)
                     guard let state else { return }
-                    let (pollingLooks, isStuck, isAwaited, activity) = state.withLock { state in
-                        (state.countPollingLook(), state.isStuck, state.isAwaited, state.activityCount)
+                    let (isPolling, isStuck, isAwaited, activity) = state.withLock { state in
+                        (lookForPolling(&state), state.isStuck, state.isAwaited, state.activityCount)
                     }
-                    if pollingLooks >= maxPollingLooks {
+                    if isPolling {
                         advance(state, by: maxStepPerLook) { state in state.isAdvancing }
                         continue
                     }
@@ -63,6 +65,12 @@ enum StuckTestWatchdog {
                 }
             }
         } catch { state.withLock { state in state.hasWatchdog = false } }
+    }
+
+    /// Takes one look. Returns whether the test has polled for so long that the time must advance.
+    static func lookForPolling(_ state: inout InMemoryClusterState) -> Bool {
+        guard let looks = state.countLook() else { return false }
+        return looks.polling >= maxPollingLooks || looks.active >= maxActiveLooks
     }
 
     /// Advances the time step by step, until the condition is met.

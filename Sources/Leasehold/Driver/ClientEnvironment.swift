@@ -22,6 +22,10 @@ package protocol ClientEnvironment: AnyObject, Sendable {
     func beginWait()
     /// Records that a task of the program no longer waits. Any thread may call this.
     func endWait()
+    /// Records that the program has checked a lease, or completed a call that changed nothing. Any thread may call this.
+    func recordPoll()
+    /// Records that a call of the program has changed the cluster. Any thread may call this.
+    func recordProgress()
     /// Detaches the client's thread, which has ended.
     func detach()
 }

@@ -80,6 +80,14 @@ enum CallAnswer: Sendable {
     /// The time of a pause has passed, or the client drains.
     case paused
     case drained
+
+    /// Whether the call has changed the state of the cluster.
+    var isChange: Bool {
+        switch self {
+        case .acquired, .ended, .updated, .transferred, .administered, .quotaChanged: true
+        default: false
+        }
+    }
 }
 
 typealias CallResult = Result<CallAnswer, LeaseholdError>

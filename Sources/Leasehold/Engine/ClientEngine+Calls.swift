@@ -80,6 +80,13 @@ extension ClientEngine {
     private func finish(
         _ call: Call, _ continuation: CheckedContinuation<CallResult, Never>, _ result: CallResult
     ) {
+        if let environment = thread.environment {
+            if case .success(let answer) = result, answer.isChange {
+                environment.recordProgress()
+            } else {
+                environment.recordPoll()
+            }
+        }
         continuation.resume(returning: result)
         guard thread.callbackQueue.hasEventHandlers, let request = call.request.event else { return }
         var error: LeaseholdError?

@@ -77,7 +77,10 @@ final class SharedTenure: Sendable {
 
     // MARK: For tasks
 
-    var status: Status { withValidity { validity, now in Status(validity.status(now: now)) } }
+    var status: Status {
+        environment?.recordPoll()
+        return withValidity { validity, now in Status(validity.status(now: now)) }
+    }
 
     /// Whether no end was reported yet. The deadline may have passed.
     var isOpen: Bool { endReason == nil }
@@ -92,7 +95,8 @@ final class SharedTenure: Sendable {
 
     /// Records that the work continues. Returns the status, and whether the client's thread needs to know.
     func recordCheck() -> (Status, mustReport: Bool) {
-        withValidity { validity, now in
+        environment?.recordPoll()
+        return withValidity { validity, now in
             let (status, mustReport) = validity.recordCheck(now: now)
             return (Status(status), mustReport)
         }

@@ -18,10 +18,11 @@ extension LeaseClient {
         /// How long a call may take if it has no timeout of its own; at most one day.
         public var requestTimeout: Duration = .seconds(10)
         /// How many calls may be in flight, at most 32,768. Further calls wait for their turn. If the timeout of a call has
-        /// passed by then, it fails with `.notDone(.clientLimitReached)`.
+        /// passed by then, it fails with `.notDone(.clientLimitReached)`. An acquire with ``LeaseWait/forever`` keeps
+        /// waiting.
         public var maxConcurrentRequests = 8_192
         /// How many leases the client may hold, at most a million. Further acquires wait until others are released, or
-        /// until their timeout has passed.
+        /// until their timeout has passed. An acquire with ``LeaseWait/forever`` keeps waiting.
         public var maxLeases = 10_000
         /// The ID of the only cluster to use: the 32 digits that `leasehold status` shows.
         ///

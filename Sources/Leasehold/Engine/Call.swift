@@ -32,6 +32,12 @@ enum CallRequest: Sendable {
         }
     }
 
+    /// Whether the request waits for its turn without a limit. Its timeout begins when it is submitted.
+    var waitsForever: Bool {
+        if case .acquire(let acquire, _, _, _) = self { return acquire.wait == .forever }
+        return false
+    }
+
     /// Whether the request would never end by itself, so that it ends when the client drains.
     var endsWhenDraining: Bool {
         switch self {

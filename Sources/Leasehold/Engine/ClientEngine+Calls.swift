@@ -25,19 +25,24 @@ extension ClientEngine {
             if let reason = endIfLost(tenure, now) { return continuation.resume(returning: .success(.ended(reason))) }
         default: break
         }
-        let timeout = call.timeout ?? Nanoseconds(thread.configuration.requestTimeout)
-        let entry = WaitingCalls.Entry(call: call, continuation: continuation, deadline: now + timeout)
+        let deadline: MonotonicTime = call.request.waitsForever ? .never : now + timeout(of: call)
+        let entry = WaitingCalls.Entry(call: call, continuation: continuation, deadline: deadline)
         // Earlier calls come first.
         guard waitingCalls.isEmpty(WaitingCalls.Queue(call.request)), begin(entry, now) else {
             return waitingCalls.append(entry)
         }
     }
 
+    private func timeout(of call: Call) -> Nanoseconds {
+        call.timeout ?? Nanoseconds(thread.configuration.requestTimeout)
+    }
+
     /// Submits the request of a call to the core. Returns false if the client has reached a limit.
     private mutating func begin(_ entry: WaitingCalls.Entry, _ now: MonotonicTime) -> Bool {
+        let remaining: Nanoseconds = entry.deadline == .never ? timeout(of: entry.call) : entry.deadline - now
         let handle: RequestHandle
         do throws(SubmissionError) {
-            handle = try submitRequest(of: entry.call, timeout: entry.deadline - now, now)
+            handle = try submitRequest(of: entry.call, timeout: remaining, now)
         } catch {
             if error == .tooManyRequests || error == .tooManyLeases { return false }
             finish(entry.call, entry.continuation, .failure(LeaseholdError(error)))
@@ -150,7 +155,10 @@ extension ClientEngine {
     /// Handles the cancellation of a calling task. It may arrive before the call itself.
     mutating func abandon(_ call: Call, _ now: MonotonicTime) {
         call.isAbandoned = true
-        guard let handle = call.handle else { return endUnsubmitted(call) }
+        guard let handle = call.handle else {
+            hasAbandonedWaits = true
+            return
+        }
         let slot = Int(handle.slot)
         guard slot < calls.count, let open = calls[slot], open.handle == handle else { return }
         if call.request.continuesWhenAbandoned {
@@ -160,14 +168,20 @@ extension ClientEngine {
         }
     }
 
-    /// Ends a cancelled call that has sent nothing. A release continues to wait for its turn.
-    private mutating func endUnsubmitted(_ call: Call) {
-        if let index = pauses.firstIndex(where: { $0.call === call }) {
-            pauses.remove(at: index).continuation.resume(returning: .failure(.notDone(.cancelled)))
+    /// Ends the cancelled calls that have sent nothing. A release continues to wait for its turn.
+    ///
+    /// One pass handles all cancellations of a turn. A pass for each would delay renewals when a large task group is
+    /// cancelled.
+    /// - Complexity: O(waiting calls + pauses)
+    mutating func endAbandonedWaits() {
+        guard hasAbandonedWaits else { return }
+        hasAbandonedWaits = false
+        pauses.removeAll { pause in
+            if pause.call.isAbandoned { pause.continuation.resume(returning: .failure(.notDone(.cancelled))) }
+            return pause.call.isAbandoned
         }
-        guard !waitingCalls.isEmpty, !call.request.continuesWhenAbandoned else { return }
-        for entry in waitingCalls.remove(where: { $0.call === call }) {
-            finish(call, entry.continuation, .failure(.notDone(.cancelled)))
+        for entry in waitingCalls.remove(where: { $0.call.isAbandoned && !$0.call.request.continuesWhenAbandoned }) {
+            finish(entry.call, entry.continuation, .failure(.notDone(.cancelled)))
         }
     }
 

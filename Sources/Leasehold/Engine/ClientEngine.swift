@@ -40,6 +40,8 @@ struct ClientEngine: ~Copyable {
     /// Calls that have not begun, because a limit was reached.
     var waitingCalls = WaitingCalls()
     var pauses: [Pause] = []
+    /// Whether a waiting call or a pause may have been cancelled in this turn.
+    var hasAbandonedWaits = false
     /// Watches that have a reader, and room for more events.
     var watches: [OpenWatch] = []
     var tenures = TenureRegistry<SharedTenure>()
@@ -157,6 +159,7 @@ struct ClientEngine: ~Copyable {
         guard !commands.isEmpty else { return }
         let now = thread.now
         for command in commands { handleCommand(command, now) }
+        endAbandonedWaits()
         loop.scheduleTurn(of: 0)
     }
 
@@ -192,6 +195,8 @@ struct ClientEngine: ~Copyable {
     mutating func beginDrain(_ now: MonotonicTime) {
         guard !isDraining else { return }
         isDraining = true
+        // Calls that were cancelled before must report that, and not the drain.
+        endAbandonedWaits()
         endWatches(now)
         for tenure in tenures.all {
             switch tenure.use {
@@ -247,6 +252,7 @@ struct ClientEngine: ~Copyable {
     private mutating func beginStop(_ deadline: MonotonicTime, _ now: MonotonicTime) {
         stopLimit = min(stopLimit, deadline)
         guard stopDeadline == nil else { return }
+        endAbandonedWaits()
         beginDrain(now)
         for (tenure, action) in tenures.stop(&loop.cores[0], now: now) {
             switch action {

@@ -109,4 +109,33 @@ struct AdministrationTests {
         #expect(try await administrator.quotas().isEmpty)
         await client.stop()
     }
+
+    @Test(arguments: [false, true]) func endByAnAdministratorIsReportedAlthoughTheBodyStops(isRevoked: Bool)
+        async throws
+    {
+        let events = Events()
+        let client = cluster.client(eventHandlers: [events])
+        let begun = Signal<Lease>()
+        let work = Task {
+            try await client.withLease("jobs/nightly", ttl: .seconds(60)) { lease in
+                begun.send(lease)
+                try await Task.sleep(for: .seconds(3_600))
+            }
+        }
+        let lease = try #require(await begun.next())
+        let waiting = Task { try await lease.waitUntilLost() }
+        let administrator = client.administrator(named: "ann")
+        if isRevoked {
+            _ = try await administrator.revoke(lease.name, claim: lease.claimID, note: "move")
+        } else {
+            _ = try await administrator.breakLease(lease.name, claim: lease.claimID, grace: .seconds(60), note: "move")
+        }
+        await cluster.advance(by: .seconds(25))
+
+        let loss = try #require(await #expect(throws: LeaseLostError.self) { try await work.value })
+        #expect(loss.reason == (isRevoked ? .revoked(by: "ann", note: "move") : .broken(by: "ann", note: "move")))
+        #expect(try await waiting.value == loss)
+        #expect(await events.first { ["lease_lost", "lease_released"].contains($0.name) } == .lost(loss))
+        await client.stop()
+    }
 }

@@ -81,7 +81,7 @@ final class ClientThread: Sendable {
     /// Ends a tenure that this client releases, unless its deadline has passed. The request follows.
     func markReleased(_ tenure: SharedTenure) {
         guard tenure.release() else { return }
-        callbackQueue.notify(.lost(tenure.lostError(.released)))
+        callbackQueue.notify(.lost(tenure.lostError(tenure.endReason ?? .released)))
     }
 
     /// Ends a tenure, and reports that once. Returns the work to cancel.

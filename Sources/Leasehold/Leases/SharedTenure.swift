@@ -181,7 +181,7 @@ final class SharedTenure: Sendable {
         let waiters = state.withLock { state -> [Waiter]? in
             state.validity.release(now: now) ? state.takeWaiters() : nil
         }
-        Self.resume(waiters ?? [], .released)
+        if let waiters, let endReason { Self.resume(waiters, endReason) }
         return waiters != nil
     }
 

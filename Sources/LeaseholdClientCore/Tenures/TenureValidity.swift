@@ -116,10 +116,10 @@ public struct TenureValidity: Hashable, Sendable {
     }
 
     /// Ends the tenure because the client releases the lease. Returns false if it has ended before, or if its deadline
-    /// has passed: then the client knows the reason of the loss.
+    /// has passed: then the client knows the reason of the loss. An administrator's pending end remains the reason.
     public mutating func release(now: MonotonicTime) -> Bool {
         if successor == nil, case .ended = status(now: now) { return false }
-        return finish(.released, isReleased: true)
+        return finish(pendingEndReason ?? .released, isReleased: true)
     }
 
     /// Returns a more precise reason for a lease that expired because it was no longer renewed.

@@ -30,4 +30,57 @@ struct RegistrationTests {
         await client.stop()
         await other.stop()
     }
+
+    @Test(.timeLimit(.minutes(5))) func permanentRefusalEndsTheCall() async throws {
+        let (client, other) = (cluster.client(), cluster.client())
+        let exclusive = try await other.acquire("services/exclusive", ttl: .seconds(15))
+        await #expect(throws: LeaseholdError.refused(.capacityMismatch)) {
+            try await client.register(exclusive.name, value: [], ttl: .seconds(15)) { member in
+                try await member.waitUntilRegistered()
+            }
+        }
+        // This body does not wait for its registration, and returns normally when it is cancelled.
+        let error = await #expect(throws: LeaseholdError.self) {
+            try await client.register("services/api", value: [], ttl: .milliseconds(1)) { _ in
+                _ = try? await Task.sleep(for: .seconds(3_600))
+            }
+        }
+        #expect(error?.code == "ttl_out_of_range")
+        await #expect(throws: LeaseholdError.refused(.nameInvalid)) {
+            try await client.register("a\nb", value: [], ttl: .seconds(15)) { _ in Issue.record("the body runs") }
+        }
+        await client.stop()
+        await other.stop()
+    }
+
+    @Test(.timeLimit(.minutes(5))) func memberThatWasRegisteredOutlastsARefusal() async throws {
+        let events = Events()
+        let (client, other) = (cluster.client(eventHandlers: [events]), cluster.client())
+        try await client.register("services/api", value: [], ttl: .seconds(15), replacementTimeout: .zero) { member in
+            try await member.waitUntilRegistered()
+            try await other.administrator(named: "ann")
+                .revoke("services/api", claim: try #require(member.claimID), immediately: true)
+            let exclusive = try await other.acquire("services/api", ttl: .seconds(15))
+            while !Task.isCancelled, !events.all.contains(where: { $0.metadata["code"] == "capacity_mismatch" }) {
+                await cluster.advance(by: .seconds(1))
+            }
+            try await exclusive.release()
+            while !Task.isCancelled, !member.isRegistered { await cluster.advance(by: .seconds(1)) }
+            #expect(member.isRegistered)
+        }
+        await client.stop()
+        await other.stop()
+    }
+
+    @MainActor @Test func bodyRunsOnTheActorOfTheCaller() async throws {
+        let client = cluster.client()
+        var count = 0
+        try await client.register("services/api", value: [], ttl: .seconds(15)) { member in
+            try await member.waitUntilRegistered()
+            MainActor.assertIsolated()
+            count += 1
+        }
+        #expect(count == 1)
+        await client.stop()
+    }
 }

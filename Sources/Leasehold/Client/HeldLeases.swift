@@ -40,6 +40,9 @@ struct HeldLeases: Sendable {
         HeldLeases(entries: ofCurrentTask + [Entry(tenure: tenure, client: ObjectIdentifier(client))])
     }
 
+    /// The leases of the calling task, for the task of a body that the caller waits for.
+    static var ofCaller: HeldLeases { HeldLeases(entries: ofCurrentTask) }
+
     /// The same leases, as those of the current task.
     func ofThisTask() -> HeldLeases {
         var held = self

@@ -23,7 +23,7 @@ extension LeaseClient {
     }
 
     /// The task of a body. It can be cancelled before it has started.
-    private final class BodyTask: Sendable {
+    final class BodyTask: Sendable {
         private let state = Monitor<(task: Task<Void, any Error>?, isCancelled: Bool)>((nil, false))
 
         func attach(_ task: Task<Void, any Error>) {
@@ -76,7 +76,8 @@ extension LeaseClient {
         } else {
             thread.environment?.beginWait()
             defer { thread.environment?.endWait() }
-            do { result = try await run(body, under: tenure, in: task, isolation: #isolation) } catch {
+            let (lease, held) = (Lease(tenure, thread: thread), HeldLeases.adding(tenure, of: thread))
+            do { result = try await run(body, with: lease, holding: held, in: task, isolation: #isolation) } catch {
                 end.error = error
             }
         }
@@ -104,12 +105,10 @@ extension LeaseClient {
     /// - this function never returns before the body has, and
     /// - every closure between the task and the body captures `isolation`. Without it, the body would run outside of
     ///   the actor, and the compiler reports no error.
-    private func run<Result: ~Copyable>(
-        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result, under tenure: SharedTenure,
-        in bodyTask: BodyTask, isolation: isolated (any Actor)?
+    func run<Argument: Sendable, Result: ~Copyable>(
+        _ body: nonisolated(nonsending) (Argument) async throws -> Result, with argument: Argument,
+        holding held: HeldLeases, in bodyTask: BodyTask, isolation: isolated (any Actor)?
     ) async throws -> Result? {
-        let lease = Lease(tenure, thread: thread)
-        let held = HeldLeases.adding(tenure, of: thread)
         let executor = Self.preferredExecutor()
         nonisolated(unsafe) var result: Result?
         try await withoutActuallyEscaping(body) { body in
@@ -121,10 +120,10 @@ extension LeaseClient {
                     if let executor {
                         try await withTaskExecutorPreference(executor) {
                             _ = isolation
-                            unsafe result = try await body(lease)
+                            unsafe result = try await body(argument)
                         }
                     } else {
-                        unsafe result = try await body(lease)
+                        unsafe result = try await body(argument)
                     }
                 }
             }

@@ -1,3 +1,4 @@
+internal import LeaseholdBase
 internal import LeaseholdClientCore
 
 extension LeaseClient {
@@ -6,6 +7,10 @@ extension LeaseClient {
     /// The body starts at once, also while the cluster cannot be reached. The member is registered in the background,
     /// again after every loss, and its registration is renewed. An outage of the cluster, or a pause of the process,
     /// does not cancel the body. A member that has died disappears after its TTL.
+    ///
+    /// If the cluster refuses the first registration for a reason that a retry does not change, the body is cancelled,
+    /// and the call throws the refusal. Examples are a TTL that is out of range, and a name that is used with another
+    /// capacity. A member that was registered once keeps working and retrying.
     ///
     /// The registration ends when the body returns, when the task is cancelled, and when the client is drained or
     /// stopped. In the last case the body continues: it can finish its work after others no longer find it.
@@ -24,9 +29,8 @@ extension LeaseClient {
     ///   - timeout: Limits each request. The default is ``Configuration/requestTimeout``.
     ///   - body: The work of the member. It may change the value of the registration.
     /// - Returns: The result of the body.
-    /// - Throws: What the body threw; ``LeaseholdError`` if no cluster would accept the name, the value or the TTL, and
-    ///   the body did not run. What a cluster refuses later is reported as
-    ///   ``Event/acquireFailed(name:_:retryAfter:)``.
+    /// - Throws: What the body threw; ``LeaseholdError`` if the registration is invalid. If no cluster would accept it,
+    ///   the body did not run. Failures that are retried are reported as ``Event/acquireFailed(name:_:retryAfter:)``.
     public func register<Result: ~Copyable>(
         _ service: String, value: some Sequence<UInt8>, ttl: Duration, replacementTimeout: Duration = .seconds(600),
         timeout: Duration? = nil, _ body: (_ registration: Registration) async throws -> Result
@@ -34,10 +38,18 @@ extension LeaseClient {
         let options = AcquireOptions(
             service, ttl, value, .none, for: .registration, capacity: Lease.unlimited, lockDelay: replacementTimeout)
         if let refusal = ClientCore.refusal(of: options.acquire(holder: holder)) { throw LeaseholdError(refusal) }
-        let registration = Registration(options, client: self, timeout)
+        let name = [UInt8](service.utf8)
+        guard unsafe name.span.bytes.isPrintableText else { throw LeaseholdError.refused(.nameInvalid) }
+        let (registration, task) = (Registration(options, client: self, timeout), BodyTask())
         // This child task is cancelled and awaited when the body has ended.
-        async let _ = registration.maintain()
-        return try await body(registration)
+        async let _ = registration.maintain(cancelBody: { task.cancel() })
+        var result: Result?
+        do {
+            result = try await run(body, with: registration, holding: .ofCaller, in: task, isolation: #isolation)
+        } catch is CancellationError where registration.refusal != nil {}
+        if let refusal = registration.refusal { throw refusal }
+        guard let result = result.take() else { throw LeaseholdError.refused(.malformed) }
+        return result
     }
 
     /// Finds the members of a service, the oldest registration first.

@@ -20,6 +20,7 @@ public final class Registration: Sendable {
         var tenure: SharedTenure?
         /// The value that the cluster has confirmed; nil while an update is in flight.
         var confirmedValue: [UInt8]?
+        var refusal: LeaseholdError?
     }
 
     private let state: Monitor<State>
@@ -38,6 +39,9 @@ public final class Registration: Sendable {
 
     private var tenure: SharedTenure? { state.withLock { state in state.tenure } }
 
+    /// Why the cluster has refused the first registration, if a retry would not help.
+    var refusal: LeaseholdError? { state.withLock { state in state.refusal } }
+
     /// Whether others can find the member at this moment, as far as this client knows. After a loss it is registered
     /// again.
     public var isRegistered: Bool {
@@ -50,6 +54,7 @@ public final class Registration: Sendable {
 
     /// Waits until the member was registered for the first time. Without an outage, that takes milliseconds.
     /// - Throws: `CancellationError` if the waiting task is cancelled, or if the client is drained or stopped before.
+    ///   Also if the cluster refuses the member permanently: then `register` throws the reason.
     public func waitUntilRegistered() async throws(CancellationError) {
         guard await firstRegistration.wait() else { throw CancellationError() }
     }
@@ -78,7 +83,8 @@ public final class Registration: Sendable {
 
     /// Registers the member, and again after every loss, until the task is cancelled or the client is drained. Then it
     /// ends the registration.
-    func maintain() async {
+    /// - Parameter cancelBody: Called after a permanent ``refusal``.
+    func maintain(cancelBody: @Sendable () -> Void) async {
         var pacer = RetryPacer(seed: .random(in: 0...UInt64.max))
         do {
             while let tenure = try await register(&pacer) {
@@ -88,13 +94,15 @@ public final class Registration: Sendable {
                 try await client.thread.pause(for: Duration(pacer.nextDelay()))
             }
         } catch {}  // The task was cancelled.
+        if refusal != nil { cancelBody() }
         // A body that still waits for its registration must not wait forever.
         firstRegistration.close()
         // A client that is drained releases its registrations itself.
         if let tenure, !tenure.isReleased { await client.releaseAfterBody(tenure, timeout) }
     }
 
-    /// Registers the member, as soon as the cluster can be reached and allows it. Returns nil if the client was drained.
+    /// Registers the member, as soon as the cluster can be reached and allows it. Returns nil if the client was drained,
+    /// and after a permanent ``refusal``.
     private func register(_ pacer: inout RetryPacer) async throws(CancellationError) -> SharedTenure? {
         while true {
             var options = state.withLock { state in state.options }
@@ -113,7 +121,12 @@ public final class Registration: Sendable {
             } catch {
                 if error.forCaller is CancellationError { throw CancellationError() }
                 if error.isStop { return nil }
-                // Any obstacle may disappear, and the member keeps working.
+                // A member that was registered keeps working: an operator may undo the cause. An upgrade of the
+                // cluster ends `notSupported`.
+                if previous == nil, case .refused(let refusal) = error, !error.isTransient, refusal != .notSupported {
+                    state.withLock { state in state.refusal = error }
+                    return nil
+                }
                 try await client.thread.pause(after: error, acquiring: options.name, &pacer)
             }
         }

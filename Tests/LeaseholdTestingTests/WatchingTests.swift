@@ -126,4 +126,68 @@ struct WatchingTests {
             for try await _ in cluster.client().watch(name: "") { Issue.record("there is no such lease") }
         }
     }
+
+    @Test(.timeLimit(.minutes(5))) func stalenessEndsAfterTheBufferWasFull() async throws {
+        let cluster = InMemoryCluster()
+        let (client, observer) = (cluster.client(), cluster.client())
+        let lease = try await client.acquire("services/scheduler", ttl: .seconds(600))
+        var observed = observer.leaderChanges(of: lease.name).makeAsyncIterator()
+        #expect(try await observed.next()?.isStale == false)
+        try await lease.update(value: "before".utf8)
+        #expect(try await observed.next()?.leader?.valueString == "before")
+
+        cluster.isolate(observer)
+        await cluster.advance(by: .seconds(10))
+        var last = try await observed.next()
+        #expect(last?.isStale == true)
+        // More events than the buffer of a subscription can hold.
+        for number in 1...1_100 { try await lease.update(value: "\(number)".utf8) }
+        cluster.reconnect(observer)
+        await cluster.advance(by: .seconds(10))
+        while last?.isStale == true { last = try await observed.next() }
+        #expect(last?.leader?.valueString == "1100")
+        await client.stop()
+        await observer.stop()
+    }
+
+    @Test func leaderIsStaleDuringAResync() async throws {
+        let cluster = InMemoryCluster()
+        let (client, observer) = (cluster.client(), cluster.client())
+        let old = try await client.acquire("services/scheduler", ttl: .seconds(15))
+        var observed = observer.leaderChanges(of: old.name).makeAsyncIterator()
+        #expect(try await observed.next()?.leader?.token == old.token)
+        // The watch starts with the next element. By then the cluster has discarded its first events.
+        try await old.release()
+        let new = try await client.acquire(old.name, ttl: .seconds(15))
+        for number in 0..<600 { try await new.update(value: [UInt8](repeating: UInt8(number % 251), count: 4_096)) }
+
+        let stale = try #require(try await observed.next())
+        try #require(stale.isStale && stale.leader?.token == old.token)
+        let current = try #require(try await observed.next())
+        #expect(!current.isStale && current.leader?.token == new.token)
+        await client.stop()
+        await observer.stop()
+    }
+
+    @Test(.timeLimit(.minutes(5))) func omittedMembersAppearWhenOthersLeave() async throws {
+        let cluster = InMemoryCluster()
+        let (client, observer) = (cluster.client(), cluster.client())
+        var leases: [Lease] = []
+        // The values exceed the 256 KiB of a read.
+        let value = [UInt8](repeating: 1, count: 4_096)
+        for _ in 0..<70 {
+            leases.append(
+                try await client.acquire("services/api", ttl: .seconds(15), value: value, capacity: Lease.unlimited))
+        }
+        let api = try observer.observe("services/api")
+        while api.isStale { try await Task.sleep(for: .milliseconds(1)) }
+        #expect(api.members.count < leases.count)
+
+        for lease in leases.prefix(20) { try await lease.release() }
+        let expected = leases.dropFirst(20).map(\.token)
+        while api.isStale || api.leader?.token != expected.first { try await Task.sleep(for: .milliseconds(1)) }
+        #expect(api.members.map(\.token) == expected)
+        await client.stop()
+        await observer.stop()
+    }
 }

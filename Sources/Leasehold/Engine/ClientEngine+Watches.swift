@@ -8,9 +8,10 @@ extension ClientEngine {
     struct OpenWatch {
         let handle: WatchHandle
         let subscription: Subscription
-        let openedAt: MonotonicTime
+        /// The state counts as confirmed at this time, without a report of a node.
+        let assumedCurrentAt: MonotonicTime
         /// Whether the reader knows that no node confirms its state.
-        var isStale = false
+        var isStale: Bool
     }
 
     /// After this time without a confirmation, the observed state is stale. Nodes report every second.
@@ -18,7 +19,7 @@ extension ClientEngine {
 
     /// When the state of a watch becomes stale, unless a node confirms it.
     private func staleAt(_ watch: OpenWatch) -> MonotonicTime {
-        max(loop.cores[0].watchesConfirmedAt, watch.openedAt) + Self.stalenessLimit
+        max(loop.cores[0].watchesConfirmedAt, watch.assumedCurrentAt) + Self.stalenessLimit
     }
 
     /// When the next watch becomes stale.
@@ -45,7 +46,12 @@ extension ClientEngine {
         guard !isDraining else { return subscription.finish(nil) }
         do throws(SubmissionError) {
             let handle = try loop.cores[0].watch(subscription.scope, after: subscription.position, now: now)
-            watches.append(OpenWatch(handle: handle, subscription: subscription, openedAt: now))
+            // A watch starts again after its buffer was full. A stale one stays stale until a node confirms it.
+            let isStale = subscription.isStale
+            watches.append(
+                OpenWatch(
+                    handle: handle, subscription: subscription, assumedCurrentAt: isStale ? .zero : now,
+                    isStale: isStale))
         } catch { subscription.finish(LeaseholdError(error)) }
     }
 

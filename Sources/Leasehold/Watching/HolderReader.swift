@@ -4,8 +4,8 @@ internal import LeaseholdWire
 
 /// Follows the holders of a lease: reads them, and then applies the events of a watch.
 ///
-/// It continues after disconnections and failovers. If the cluster has discarded events in the meantime, it reads the
-/// holders again.
+/// It continues after disconnections and failovers. It reads the holders again if the cluster has discarded events in
+/// the meantime, or if there is room for holders that the last read omitted.
 struct HolderReader {
     /// The holders from some position on.
     struct Update {
@@ -36,8 +36,10 @@ struct HolderReader {
             switch watch.subscription.next() {
             case .done(.failure(let error)): throw error
             case .done(.success(nil)): return nil
-            case .done(.success(.changed(let change)?)): if observed?.apply(change.event) == true { return update }
-            case .done(.success(.resyncRequired?)): return try await read()
+            case .done(.success(.changed(let change)?)):
+                guard observed?.apply(change.event) == true else { break }
+                return observed?.needsRead == true ? invalidate() : update
+            case .done(.success(.resyncRequired?)): return invalidate()
             case .staleness(let isStale):
                 self.isStale = isStale
                 return update
@@ -46,6 +48,13 @@ struct HolderReader {
             }
         }
         return nil
+    }
+
+    /// Ends the watch, so that the next call reads the holders. They are stale until then: the read may have to wait for
+    /// a leader.
+    private mutating func invalidate() -> Update? {
+        (watch, isStale) = (nil, true)
+        return update
     }
 
     /// Reads the current holders, and starts a watch there. Retries until the cluster answers.

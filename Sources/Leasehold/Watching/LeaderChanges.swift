@@ -5,14 +5,15 @@ internal import LeaseholdWire
 /// The holder of an exclusive lease, and its changes: see ``LeaseClient/leaderChanges(of:)``.
 ///
 /// The sequence continues after disconnections and failovers. If the cluster has discarded changes in the meantime, the
-/// next element is the current state. It ends when the task is cancelled, or when the client is drained or stopped.
+/// next element is marked as stale, and the current state follows. The sequence ends when the task is cancelled, or when
+/// the client is drained or stopped.
 public struct LeaderChanges: AsyncSequence, Sendable {
     /// The holder from some position on.
     public struct Element: Hashable, Sendable {
         /// The holder; nil if there is none.
         public let leader: LeaseHolder?
-        /// Whether the answer may be out of date: for three seconds, no node has confirmed it. Another element follows
-        /// when one does.
+        /// Whether the answer may be out of date: for three seconds, no node has confirmed it, or changes were
+        /// missed. Another element follows when the answer is current again.
         public let isStale: Bool
         /// The position of the change, or of the read that found this state.
         public let position: WatchPosition

@@ -56,7 +56,7 @@ public final class LeaseObservation: Sendable {
     public var members: [LeaseHolder] { state.withLock { state in state.holders } }
 
     /// Whether the values may be out of date: the cluster has not answered yet, or no node has confirmed them for three
-    /// seconds, or the client was drained.
+    /// seconds, or they are being read again, or the client was drained.
     public var isStale: Bool { state.withLock { state in state.isStale } }
 
     /// Chooses a member for the next request. Each call returns another one in turn, and different processes begin with

@@ -108,6 +108,9 @@ final class Subscription: Sendable {
 
     // MARK: For the client's thread
 
+    /// The last value of ``setIsStale(_:)``.
+    var isStale: Bool { state.withLock { state in state.isStale } }
+
     /// Records whether any node confirms the state that the events describe.
     func setIsStale(_ isStale: Bool) { wakeReader { state in state.isStale = isStale } }
 

@@ -16,7 +16,7 @@ public struct ObservedHolders: Hashable, Sendable {
         public var value: [UInt8]
     }
 
-    /// The limit on holders, as for a read. Those who get the lease later are not reported.
+    /// The limit on holders, as for a read. Further holders are omitted.
     public static let maxHolders = 1_000
 
     /// The holders, the oldest claim first.
@@ -24,12 +24,17 @@ public struct ObservedHolders: Hashable, Sendable {
     /// The position of the last change, or of the read. A watch has to start here.
     public private(set) var position: EventPosition
 
+    /// Whether a listed holder has left while others were omitted. Only a new read finds those.
+    public private(set) var needsRead = false
+    private var hasOmittedHolders: Bool
+
     /// The only holder of an exclusive lease; nil if there is none.
     public var holder: Holder? { holders.first }
 
     /// Starts with the result of a read.
     public init(_ answer: LeaseResponse) {
         position = .end(of: answer.preface.index)
+        hasOmittedHolders = answer.lease.holderCount > answer.lease.holders.count
         holders = answer.lease.holders.map {
             Holder(claim: $0.claimID, token: $0.token, label: $0.label, value: $0.value)
         }
@@ -44,8 +49,13 @@ public struct ObservedHolders: Hashable, Sendable {
         case (.granted, nil) where holders.count < Self.maxHolders:
             holders.append(
                 Holder(claim: event.claim, token: event.token, label: event.holder, value: event.value))
+        case (.granted, nil):
+            hasOmittedHolders = true
+            return false
         case (.updated, let index?): holders[index].value = event.value
-        case (.ended, let index?): holders.remove(at: index)
+        case (.ended, let index?):
+            holders.remove(at: index)
+            needsRead = hasOmittedHolders
         default: return false
         }
         position = event.position

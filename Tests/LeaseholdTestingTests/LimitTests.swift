@@ -67,4 +67,28 @@ import Testing
         #expect(try await endless.value.isHeld)
         await client.stop()
     }
+
+    @Test func drainDeregistersMoreMembersThanTheRequestLimit() async throws {
+        let (client, other) = (cluster.client { $0.maxConcurrentRequests = 1 }, cluster.client())
+        let registered = Signal<Void>()
+        var members: [Task<Void, any Error>] = []
+        for _ in 0..<3 {
+            members.append(
+                Task {
+                    try await client.register("services/api", value: [], ttl: .seconds(15)) { member in
+                        try await member.waitUntilRegistered()
+                        registered.send()
+                        try await Task.sleep(for: .seconds(3_600))
+                    }
+                })
+            _ = await registered.next()
+        }
+        let start = cluster.now
+        await client.drain()
+        #expect(try await other.members(of: "services/api").isEmpty)
+        #expect(cluster.now == start)
+        for member in members { member.cancel() }
+        await client.stop()
+        await other.stop()
+    }
 }

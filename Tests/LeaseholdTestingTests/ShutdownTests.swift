@@ -1,6 +1,7 @@
 import Leasehold
-import LeaseholdTesting
 import Testing
+
+@testable import LeaseholdTesting
 
 /// The end of a client that other tasks still use.
 struct ShutdownTests {
@@ -172,5 +173,29 @@ struct ShutdownTests {
         cluster.reconnect(client)
         await client.stop()
         await other.stop()
+    }
+
+    /// Others may find the member until its TTL has passed, so the call waits that long, and no longer.
+    @Test(arguments: End.allCases) func endWithoutClusterWaitsForTheRegistration(end way: End) async throws {
+        let events = Events()
+        let client = cluster.client(eventHandlers: [events])
+        try await client.register("services/api", value: [], ttl: .seconds(3)) { member in
+            try await member.waitUntilRegistered()
+            cluster.isolate(client)
+            let start = cluster.now
+            let ending = Task {
+                await end(client, by: way)
+                return cluster.now - start
+            }
+            _ = try #require(await events.first { $0.name == "lease_released" })
+            await cluster.advance(by: .seconds(2))
+            await cluster.advance(by: .seconds(2))
+            let time = await ending.value
+            #expect(time > .seconds(2) && time <= .seconds(4))
+        }
+        await client.stop(within: .zero)
+        // One release was sent, so one has failed.
+        _ = try #require(await events.first { $0.name == "release_failed" })
+        #expect(events.all.count { $0.name == "release_failed" } == 1)
     }
 }

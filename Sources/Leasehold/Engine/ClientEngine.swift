@@ -99,12 +99,13 @@ struct ClientEngine: ~Copyable {
         var reason = LeaseholdError.NotDoneReason.stopped
         do throws(SystemError) {
             while true {
+                // These releases get free request slots before any call does.
+                sendQueuedReleases()
                 handleCommands()
                 submitWaitingCalls()
                 endPauses()
                 updateStaleness()
                 applyLossPolicies()
-                sendQueuedReleases()
                 notifyReleaseFailures()
                 completeDrain()
                 if isDone() { break }
@@ -194,7 +195,7 @@ struct ClientEngine: ~Copyable {
     /// Ends everything that would never end by itself.
     mutating func beginDrain(_ now: MonotonicTime) {
         guard !isDraining else { return }
-        isDraining = true
+        (isDraining, tenures.isDraining) = (true, true)
         // Calls that were cancelled before must report that, and not the drain.
         endAbandonedWaits()
         endWatches(now)
@@ -259,7 +260,8 @@ struct ClientEngine: ~Copyable {
             // The body may have returned in the meantime.
             case .cancelWork: if let work = tenure.work { thread.callbackQueue.run(work.cancel) }
             case .leaveToOwner: break
-            case .release: releaseUnused(tenure, now)
+            // The drain has released all registrations.
+            case .release: if tenure.use != .registration { releaseUnused(tenure, now) }
             }
         }
         for entry in waitingCalls.remove(where: { !$0.call.request.continuesWhenAbandoned }) {

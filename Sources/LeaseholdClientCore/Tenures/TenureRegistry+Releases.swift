@@ -60,8 +60,8 @@ extension TenureRegistry {
 
     /// Releases a tenure without a waiting caller. Call ``TenureValidity/finish(_:isReleased:)`` before.
     ///
-    /// While the client is stopping, a release that exceeds the limit on requests is queued: the client may hold more
-    /// leases than it can release at once.
+    /// While the client drains or stops, a release that exceeds the limit on requests is queued: the client may hold
+    /// more leases than it can release at once.
     /// - Returns: The release, if it was submitted now.
     @discardableResult
     public mutating func releaseUnawaited(
@@ -71,7 +71,7 @@ extension TenureRegistry {
             let request = try send(tenure, timeout: nil, waiting: .nobody, &core, now: now)
             return SentRelease(request: request, tenure: tenure)
         } catch {
-            if error == .tooManyRequests, isStopping {
+            if error == .tooManyRequests, isDraining || isStopping {
                 queuedReleases.append(tenure)
             } else {
                 recordFailure(of: tenure, .notSubmitted(error))
@@ -89,10 +89,11 @@ extension TenureRegistry {
         } catch { core.limitRenewal(of: tenure.lease, until: now, now: now) }
     }
 
-    /// Whether the release of a tenure was sent, and not answered yet.
+    /// Whether the release of a tenure is queued or sent, and not answered yet.
     /// - Complexity: O(requests)
     public func isReleasing(_ tenure: Tenure) -> Bool {
         releases.contains { release in release?.tenure.lease == tenure.lease }
+            || queuedReleases.contains { queued in queued.lease == tenure.lease }
     }
 
     private mutating func send(

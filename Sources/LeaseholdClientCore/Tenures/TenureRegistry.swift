@@ -67,10 +67,12 @@ public struct TenureRegistry<Tenure: ManagedTenure> {
     var tenures: [Tenure?] = []
     /// Indexed by the slot of the core's request.
     var releases: [Release?] = []
-    /// Tenures to release when the core has room for a request, the next one last. Only while the client is stopping.
+    /// Tenures to release when the core has room for a request, the next one last. Only after a drain or a stop.
     var queuedReleases: [Tenure] = []
     /// Releases of leases that were lost before. Nobody waits for them.
     var lateReleases: [RequestHandle] = []
+    /// Whether the client drains. The driver then calls ``sendQueuedReleases(_:now:)`` in each turn.
+    public var isDraining = false
     /// Whether the client is stopping.
     public internal(set) var isStopping = false
     /// Failed releases that no caller waits for. Others may have to wait until these leases expire.

@@ -198,4 +198,17 @@ struct ShutdownTests {
         _ = try #require(await events.first { $0.name == "release_failed" })
         #expect(events.all.count { $0.name == "release_failed" } == 1)
     }
+
+    @Test func stopLeavesADroppedLeaseToExpire() async throws {
+        let events = Events()
+        let (client, other) = (cluster.client(eventHandlers: [events]), cluster.client())
+        _ = try await client.acquire("cases/dropped", ttl: .seconds(15))
+        _ = try #require(await events.first { $0.name == "lease_dropped" })
+        let start = cluster.now
+        await client.stop()
+        #expect(cluster.now == start)
+        #expect(try await other.get("cases/dropped").isHeld)
+        #expect(await events.first { $0.metadata["reason"] != nil }?.metadata["reason"] == "dropped")
+        await other.stop()
+    }
 }

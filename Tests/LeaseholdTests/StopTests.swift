@@ -23,8 +23,10 @@ struct StopTests {
         configuration.maxConcurrentRequests = 3
         let client = try LeaseClient(configuration: configuration, eventHandlers: [recorder])
         let other = try SharedNode.client()
-        for number in 0..<20 { _ = try await client.acquire("stop/many/\(number)", ttl: .seconds(3_600)) }
+        var leases: [Lease] = []
+        for number in 0..<20 { leases.append(try await client.acquire("stop/many/\(number)", ttl: .seconds(3_600))) }
         await client.stop(within: .seconds(600))
+        #expect(leases.allSatisfy { !$0.isHeld })
         #expect(try await other.list(prefix: "stop/many/").leases.isEmpty)
         await other.stop()
     }
@@ -34,9 +36,9 @@ struct StopTests {
         var configuration = LeaseClient.Configuration(endpoints: [node.endpoint])
         configuration.maxConcurrentRequests = 3
         let client = try LeaseClient(configuration: configuration, eventHandlers: [recorder])
-        var tokens: Set<Lease.Token> = []
+        var leases: [Lease] = []
         for number in 0..<8 {
-            tokens.insert(try await client.acquire("stop/unreleased/\(number)", ttl: .seconds(3_600)).token)
+            leases.append(try await client.acquire("stop/unreleased/\(number)", ttl: .seconds(3_600)))
         }
         await node.setOutput(.dropped)
         await client.stop(within: .milliseconds(50))
@@ -48,7 +50,7 @@ struct StopTests {
         }
         await recorder.wait { events in failures(events).count >= 8 }
         let reported = failures(recorder.events)
-        #expect(reported.count == 8 && Set(reported.map(\.token)) == tokens)
+        #expect(reported.count == 8 && Set(reported.map(\.token)) == Set(leases.map(\.token)))
         // Three releases were sent, and the others were not.
         #expect(reported.count { $0.error == .notDone(.stopped) } >= 5)
         #expect(reported.allSatisfy { $0.error == .notDone(.stopped) || $0.error == .unknown(.stopped) })

@@ -52,7 +52,8 @@ extension LeaseClient {
     /// The client is drained (``drain()``), and new acquires fail from now on. The bodies of `withLease` are cancelled,
     /// and their leases are released when they have returned. All other leases are released at once, and calls in flight
     /// are completed. If this takes longer than the limit, the remaining leases are lost with
-    /// ``TenureEndReason/stopped``, and others get them when they expire.
+    /// ``TenureEndReason/stopped``, and others get them when they expire. A ``Lease`` that the program dropped
+    /// without a release is left to expire, and the call does not wait for that.
     ///
     /// Until the client has ended, it still accepts other calls, such as reads, so that work in progress can finish.
     /// After that, every call fails with `.notDone(.stopped)`.

@@ -91,8 +91,16 @@ extension ClientEngine {
 
     /// Lets a lease expire that the program has dropped without a release. Its work may still run.
     mutating func stopRenewing(_ tenure: SharedTenure, _ now: MonotonicTime) {
-        guard case .held = tenure.status else { return }
-        tenure.withValidity { validity, _ in validity.isDropped = true }
+        let isDropped = tenure.withValidity { validity, now in
+            switch validity.status(now: now) {
+            case .held: validity.isDropped = true
+            // If the transfer in flight fails, the lease is held again.
+            case .ended(.transferred): validity.isDropped = validity.endReason == nil
+            case .ended: break
+            }
+            return validity.isDropped
+        }
+        guard isDropped else { return }
         loop.cores[0].limitRenewal(of: tenure.lease, until: now, now: now)
         thread.callbackQueue.notify(
             .dropped(name: tenure.name, token: tenure.token, remaining: tenure.remaining))

@@ -3,7 +3,7 @@ public import LeaseholdBase
 /// The end of a client.
 extension TenureRegistry {
     /// Stops all acquires. Returns what happens to each tenure: the driver cancels its work, or finishes and releases
-    /// it.
+    /// it. Dropped leases are left to expire, because their work may still run.
     public mutating func stop(
         _ core: inout ClientCore, now: MonotonicTime
     ) -> [(tenure: Tenure, action: TenureValidity.StopAction)] {
@@ -12,7 +12,10 @@ extension TenureRegistry {
         // The client does not wait for leases that are lost.
         for request in lateReleases { core.abandon(request, now: now) }
         lateReleases = []
-        return all.map { tenure in (tenure, tenure.withValidity { validity, _ in validity.stop() }) }
+        droppedLeases = all.filter { $0.isDropped }.map { $0.lease }
+        return all.filter { !$0.isDropped }.map { tenure in
+            (tenure, tenure.withValidity { validity, _ in validity.stop() })
+        }
     }
 
     /// Sends queued releases while the core has room for them.
@@ -34,7 +37,7 @@ extension TenureRegistry {
         func include(_ tenure: Tenure) {
             last = Swift.max(last, tenure.withValidity { validity, _ in validity.heldUntil })
         }
-        for case .some(let tenure) in tenures { include(tenure) }
+        for case .some(let tenure) in tenures where !tenure.isDropped { include(tenure) }
         for case .some(let release) in releases { include(release.tenure) }
         for tenure in queuedReleases { include(tenure) }
         return last
@@ -42,7 +45,10 @@ extension TenureRegistry {
 
     /// Whether the client has nothing left to send or to wait for.
     public func isDone(_ core: borrowing ClientCore) -> Bool {
-        queuedReleases.isEmpty && core.requestsInFlight == 0 && core.managedLeaseCount == 0
+        guard queuedReleases.isEmpty, core.requestsInFlight == 0 else { return false }
+        var remainingCount = core.managedLeaseCount
+        for lease in droppedLeases where core.lease(lease) != nil { remainingCount -= 1 }
+        return remainingCount == 0
     }
 
     /// Fails all releases that were not answered, after the core was shut down. Returns the tenures that are still
@@ -53,4 +59,8 @@ extension TenureRegistry {
         defer { (tenures, releases, queuedReleases) = ([], [], []) }
         return all
     }
+}
+
+extension ManagedTenure {
+    fileprivate var isDropped: Bool { withValidity { validity, _ in validity.isDropped } }
 }

@@ -71,6 +71,8 @@ public struct TenureRegistry<Tenure: ManagedTenure> {
     var queuedReleases: [Tenure] = []
     /// Releases of leases that were lost before. Nobody waits for them.
     var lateReleases: [RequestHandle] = []
+    /// Leases that were dropped before the stop. The client neither releases them nor waits for them.
+    var droppedLeases: [LeaseHandle] = []
     /// Whether the client drains. The driver then calls ``sendQueuedReleases(_:now:)`` in each turn.
     public var isDraining = false
     /// Whether the client is stopping.

@@ -124,6 +124,7 @@ public struct TenureValidity: Hashable, Sendable {
 
     /// Returns a more precise reason for a lease that expired because it was no longer renewed.
     public func refinedReason(_ reason: LossReason, now: MonotonicTime) -> LossReason {
+        if isDropped, reason == .shutDown { return .dropped }
         guard reason == .expiredLocally || reason == .expired else { return reason }
         if isDropped { return .dropped }
         guard let checkDeadline, now >= checkDeadline else { return reason }

@@ -211,4 +211,20 @@ struct ShutdownTests {
         #expect(await events.first { $0.metadata["reason"] != nil }?.metadata["reason"] == "dropped")
         await other.stop()
     }
+
+    @Test(arguments: End.allCases) func resultOfACancelledLeaderIsIgnored(end way: End) async throws {
+        let client = cluster.client()
+        let begun = Signal<Void>()
+        let leader = Task {
+            try await client.lead("services/scheduler", ttl: .seconds(15)) { _ in
+                begun.send()
+                try? await Task.sleep(for: .seconds(3_600))
+                return 1
+            }
+        }
+        _ = await begun.next()
+        await end(client, by: way)
+        #expect(try await leader.value == nil)
+        await client.stop()
+    }
 }

@@ -13,6 +13,8 @@ extension LeaseClient {
         /// Whether the lease was lost, transferred, or ended by an administrator before the body returned. A leader
         /// then campaigns again (trap 61).
         var hasTenureEnded = false
+        /// Whether the client was drained or stopped before the body returned.
+        var wasDrained = false
 
         /// What the caller gets. The body's own error takes precedence over the loss, unless it only reports the
         /// cancellation.
@@ -82,6 +84,7 @@ extension LeaseClient {
             }
         }
         let lostReason = tenure.finishWork()
+        end.wasDrained = isDraining
         end.hasTenureEnded = lostReason != nil || tenure.isTransferred || tenure.pendingEndReason != nil
         // A cancelled body may have returned before its work was done.
         if recordsSuccess, lostReason == nil, end.error == nil, !task.isCancelled {

@@ -33,7 +33,7 @@ extension LeaseClient {
     ///   - timeout: Limits each request, without the time in the queue. The default is
     ///     ``Configuration/requestTimeout``.
     ///   - body: The work of the leader. It runs again for each tenure.
-    /// - Returns: The result of the body; nil if the client was drained or stopped.
+    /// - Returns: The result of the body; nil if the client was drained or stopped before the body returned.
     /// - Throws: What the body threw while the lease was held; `CancellationError` if the task was cancelled;
     ///   ``LeaseholdError`` if no cluster would grant the lease, for example because its name is too long.
     @discardableResult
@@ -51,7 +51,8 @@ extension LeaseClient {
             let result = await runBody(body, under: tenure, onLoss, timeout, &end)
             var delay = Duration(pacer.nextDelay())
             if !end.hasTenureEnded, end.loss == nil {
-                guard let error = end.error else { return result }
+                // A drain cancels the body, so its result may be incomplete.
+                guard let error = end.error else { return end.wasDrained ? nil : result }
                 guard !isDraining else {
                     reportErrorAtEnd(error, of: tenure)
                     return nil

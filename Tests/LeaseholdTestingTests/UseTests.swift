@@ -113,4 +113,18 @@ struct UseTests {
         await client.stop()
         await observer.stop()
     }
+
+    @Test func waitForAnOwnUnscopedLeaseIsReported() async throws {
+        let events = Events()
+        let client = cluster.client(eventHandlers: [events])
+        // No warning: the lease was released before.
+        try await client.acquire("cases/own", ttl: .seconds(15)).release()
+        let lease = try await client.acquire("cases/own", ttl: .seconds(15), wait: .forever)
+        let next = Task { try await client.acquire("cases/own", ttl: .seconds(15), wait: .forever) }
+        let warning = await events.first { $0.name == "waiting_for_own_lease" }
+        #expect(warning == .waitingForOwnLease(name: lease.name, token: lease.token))
+        try await lease.release()
+        #expect(try await next.value.token > lease.token)
+        await client.stop()
+    }
 }

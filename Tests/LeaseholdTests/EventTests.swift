@@ -22,7 +22,7 @@ struct EventTests {
         .bodyStillRunning(loss), .releaseFailed(name: "jobs/a", token: token, .unknown(.timedOut)),
         .requestCompleted(.get, .microseconds(1_250), nil), .connected(address: "n1:7401"),
         .disconnected(address: "n1:7401"), .connectFailed(address: "n1:7401"), .clusterChanged(from: "1", to: "2"),
-        .eventsDropped(3),
+        .eventsDropped(3), .waitingForOwnLease(name: "jobs/a", token: token),
     ]
 
     /// The table of the documentation lists each name with its level.

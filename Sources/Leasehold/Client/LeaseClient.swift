@@ -74,7 +74,7 @@ public final class LeaseClient: Sendable {
     ///
     /// Prefer ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``, which releases the lease in
     /// any case. It also lets the client report a task that waits for its own lease. After this call, such a task waits
-    /// until the lease ends: release it before you ask for it again.
+    /// until the lease ends, and only ``Event/waitingForOwnLease(name:token:)`` warns of it.
     ///
     /// ```swift
     /// let lease = try await client.acquire("services/scheduler", ttl: .seconds(10), value: "10.0.0.1:80".utf8)

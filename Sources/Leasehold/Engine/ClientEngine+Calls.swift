@@ -23,6 +23,7 @@ extension ClientEngine {
             return beginDrain(now)
         case .release(let tenure):
             if let reason = endIfLost(tenure, now) { return continuation.resume(returning: .success(.ended(reason))) }
+        case .acquire(let acquire, _, _, _): if acquire.wait != .none { warnIfHeldByThisClient(acquire.name) }
         default: break
         }
         let deadline: MonotonicTime = call.request.waitsForever ? .never : now + timeout(of: call)

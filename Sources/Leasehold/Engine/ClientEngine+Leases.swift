@@ -7,7 +7,7 @@ internal import LeaseholdSystem
 extension ClientEngine {
     /// Handles the answer to an acquire.
     mutating func handleGrant(_ call: Call, _ acquired: AcquiredClaim) -> CallResult {
-        guard case .acquire(_, _, let checkInterval, let use) = call.request else {
+        guard case .acquire(let acquire, _, let checkInterval, let use) = call.request else {
             return .failure(.refused(.malformed))
         }
         let (lease, details): (LeaseHandle, HeldLease)
@@ -27,7 +27,18 @@ extension ClientEngine {
             releaseUnused(tenure, now)
             return .failure(.unknown(call.isAbandoned ? .cancelled : .stopped))
         }
+        if use == .unscoped, acquire.capacity == 1 { unscopedTenures[tenure.name] = tenure }
         return .success(.acquired(tenure))
+    }
+
+    /// Warns that an acquire may wait for its own task.
+    ///
+    /// This cannot be an error: the task that acquired a lease may have passed it to another one, which releases it.
+    mutating func warnIfHeldByThisClient(_ name: String) {
+        guard let tenure = unscopedTenures.removeValue(forKey: name),
+            tenure.withValidity({ validity, _ in validity.endReason == nil && !validity.isDropped })
+        else { return }
+        thread.callbackQueue.notify(.waitingForOwnLease(name: name, token: tenure.token))
     }
 
     /// Handles a change of a lease in the core.
@@ -47,7 +58,9 @@ extension ClientEngine {
                 .ending(name: name, token: token, TenureEndReason(reason), remaining: remaining))
             if isFirst, let work = tenure.work { thread.callbackQueue.run(work.cancel) }
         case .expired: endLostTenure(tenure, .expiredLocally, now)
-        case .lost(let reason): endLostTenure(tenure, reason, now)
+        case .lost(let reason):
+            if unscopedTenures[name] === tenure { unscopedTenures[name] = nil }
+            endLostTenure(tenure, reason, now)
         }
     }
 

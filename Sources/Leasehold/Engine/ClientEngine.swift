@@ -45,6 +45,8 @@ struct ClientEngine: ~Copyable {
     /// Watches that have a reader, and room for more events.
     var watches: [OpenWatch] = []
     var tenures = TenureRegistry<SharedTenure>()
+    /// Exclusive leases from `acquire` by name, until a warning has reported that this client waits for them.
+    var unscopedTenures: [String: SharedTenure] = [:]
     var cancelledBodies: [CancelledBody] = []
     /// Whether the client was drained or stopped.
     var isDraining = false

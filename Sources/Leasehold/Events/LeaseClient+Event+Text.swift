@@ -8,6 +8,7 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .atRisk: "lease_at_risk"
         case .ending: "lease_ending"
         case .dropped: "lease_dropped"
+        case .waitingForOwnLease: "waiting_for_own_lease"
         case .lost(let loss): loss.reason == .released ? "lease_released" : "lease_lost"
         case .bodyFailed: "body_failed"
         case .bodyStillRunning: "body_still_running"
@@ -33,7 +34,8 @@ extension LeaseClient.Event: CustomStringConvertible {
             default: .error
             }
         case .ending: .notice
-        case .acquireFailed, .atRisk, .dropped, .releaseFailed, .clusterChanged, .eventsDropped: .warning
+        case .acquireFailed, .atRisk, .dropped, .waitingForOwnLease, .releaseFailed, .clusterChanged, .eventsDropped:
+            .warning
         case .bodyFailed, .bodyStillRunning: .error
         }
     }
@@ -50,6 +52,8 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .ending(let name, _, let reason, let remaining): "lease '\(name)' ends in \(remaining): \(reason)"
         case .dropped(let name, _, let remaining):
             "lease '\(name)' was dropped without a release, and expires in \(remaining)"
+        case .waitingForOwnLease(let name, let token):
+            "waiting for lease '\(name)', which this client holds with token \(token): release it first"
         case .lost(let loss):
             loss.reason == .released
                 ? "released lease '\(loss.name)' with token \(loss.token)" : loss.description
@@ -73,7 +77,7 @@ extension LeaseClient.Event: CustomStringConvertible {
     /// The details of the event, for structured logs. Durations are in milliseconds.
     public var metadata: [String: String] {
         switch self {
-        case .acquired(let name, let token): Self.lease(name, token)
+        case .acquired(let name, let token), .waitingForOwnLease(let name, let token): Self.lease(name, token)
         case .acquireFailed(let name, let error, let delay):
             ["lease": name, "code": error.code, "retry_after_ms": delay.wholeMilliseconds]
         case .renewed(let name, let token, let remaining), .atRisk(let name, let token, let remaining),

@@ -36,6 +36,9 @@ extension LeaseClient {
         /// The program dropped its last reference to a lease without releasing it. The lease is not renewed any more, and
         /// is held for the remaining time.
         case dropped(name: String, token: Lease.Token, remaining: Duration)
+        /// An acquire waits for a lease that this client holds through `acquire`. It hangs unless another task releases
+        /// the lease. Reported once for each tenure.
+        case waitingForOwnLease(name: String, token: Lease.Token)
         /// A tenure has ended, also by a normal release. Only `bodyStillRunning` and `releaseFailed` may follow for it.
         case lost(LeaseLostError)
         /// The body of `lead` threw an error while the lease was held. It runs again after the delay; without a delay, the

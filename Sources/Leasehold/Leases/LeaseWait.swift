@@ -11,6 +11,7 @@ public enum LeaseWait: Hashable, Sendable {
     ///
     /// A task that holds the lease itself would wait for itself. Inside `withLease` and `lead`, such an acquire fails with
     /// `.notDone(.deadlock)`. After a plain `acquire` it waits, because another task may release the lease.
+    /// ``LeaseClient/Event/waitingForOwnLease(name:token:)`` reports that.
     case forever
 
     var core: Wait {

@@ -27,4 +27,19 @@ struct LeadTests {
         _ = await leading.result
         await client.stop()
     }
+
+    @Test(.timeLimit(.minutes(5))) func leaderGivesUpAfterTooManyFailures() async throws {
+        struct Failed: Error {}
+        let client = cluster.client()
+        var count = 0
+        let policy = ErrorPolicy.retry(from: .zero, upTo: .seconds(3_600), maxFailures: 3)
+        await #expect(throws: Failed.self) {
+            try await client.lead("jobs/sql", ttl: .seconds(15), onError: policy) { _ in
+                count += 1
+                if count < 10 { throw Failed() }
+            }
+        }
+        #expect(count == 3)
+        await client.stop()
+    }
 }

@@ -1,6 +1,7 @@
 import Leasehold
-import LeaseholdTesting
 import Testing
+
+@testable import LeaseholdTesting
 
 /// Clients that cannot reach the cluster.
 struct OutageTests {
@@ -48,9 +49,11 @@ struct OutageTests {
         _ = await begun.next()
         cluster.isolate(client)
         await cluster.advance(by: .seconds(16))
-        // The time stands still again.
+        let lostBy = cluster.now
         let loss = await #expect(throws: LeaseLostError.self) { try await task.value }
         #expect(loss?.reason == .expiredLocally)
+        // The watchdog would advance the time for a call that waits.
+        #expect(cluster.now == lostBy)
         await client.stop()
     }
 

@@ -136,15 +136,17 @@ struct ShutdownTests {
         await #expect(throws: LeaseholdError.notDone(.stopped)) { _ = try await client.get("jobs/nightly") }
     }
 
-    /// The time stands still, so that only the deadline of the lease can end the call.
+    /// The lease expires long before its release times out. The watchdog would advance the time for a call that waits.
     @Test func stopWithoutClusterEndsWithTheLastLease() async throws {
         let client = cluster.client()
-        let lease = try await client.acquire("cases/stop", ttl: .seconds(15))
+        let lease = try await client.acquire("cases/stop", ttl: .seconds(3))
         cluster.isolate(client)
         let stopping = Task { await client.stop(within: .seconds(3_600)) }
         while !client.isDraining { await Task.yield() }
-        await cluster.advance(by: .seconds(16))
+        await cluster.advance(by: .seconds(4))
+        let expiredBy = cluster.now
         await stopping.value
+        #expect(cluster.now == expiredBy)
         #expect(!lease.isHeld)
     }
 

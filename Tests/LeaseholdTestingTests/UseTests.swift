@@ -58,8 +58,7 @@ struct UseTests {
         #expect(try await other.get("cases/dropped").isHeld)
         await cluster.advance(by: .seconds(10))
         #expect(try await other.get("cases/dropped").isHeld == false)
-        guard case .lost(let loss)? = await events.first(where: { $0.name == "lease_lost" }) else { return }
-        #expect(loss.reason == .dropped)
+        #expect(await events.first { $0.name == "lease_lost" }?.metadata["reason"] == "dropped")
         await client.stop()
         await other.stop()
     }

@@ -229,4 +229,24 @@ struct ShutdownTests {
         #expect(try await leader.value == nil)
         await client.stop()
     }
+
+    /// The server of the documentation relies on this to exit.
+    @Test(.timeLimit(.minutes(5))) func stopAppliesTheLossPolicyToALeaderThatIgnoredTheDrain() async throws {
+        let client = cluster.client()
+        let (begun, overdue) = (Signal<Lease>(), Signal<LeaseLostError>())
+        let policy = LossPolicy.notify(after: .zero) { loss in overdue.send(loss) }
+        let leader = Task {
+            try await client.lead("services/scheduler", ttl: .seconds(15), onLoss: policy) { lease in
+                begun.send(lease)
+                // The cancellation of the body does not reach this task.
+                #expect(await Task { await overdue.next() }.value?.reason == .stopped)
+            }
+        }
+        let lease = try #require(await begun.next())
+        await client.drain()
+        await cluster.advance(by: .seconds(60))
+        #expect(lease.isHeld)
+        await client.stop(within: .zero)
+        #expect(try await leader.value == nil)
+    }
 }

@@ -24,13 +24,16 @@ struct LeaseMetrics: LeaseClient.EventHandler {
 
 /// Runs services that use leases, in any order.
 ///
-/// When the process shuts down, others first stop finding it. Then the services end, and at last the client.
+/// When the process shuts down, others first stop finding it. Then the services end, and at last the client. Services
+/// that still run after the grace period are cancelled.
 struct LeaseServices: Service {
     let client: LeaseClient
+    let gracePeriod: Duration
     private let group: ServiceGroup
 
-    init(_ services: [any Service], client: LeaseClient, logger: Logger) {
+    init(_ services: [any Service], client: LeaseClient, gracePeriod: Duration = .seconds(20), logger: Logger) {
         self.client = client
+        self.gracePeriod = gracePeriod
         group = ServiceGroup(services: services.map { InTurn(service: $0, client: client) }, logger: logger)
     }
 
@@ -45,11 +48,16 @@ struct LeaseServices: Service {
                     await client.drain()
                     await group.triggerGracefulShutdown()
                 }
+                Task {
+                    try? await Task.sleep(for: gracePeriod)
+                    services.cancel()
+                }
             }
         } onCancel: {
             services.cancel()
         }
-        await client.stop()
+        // In a task of its own, because a cancelled task would not wait for the releases.
+        await Task { await client.stop() }.value
         try result.get()
     }
 }
@@ -60,7 +68,14 @@ private struct InTurn: Service {
     let client: LeaseClient
 
     func run() async throws {
-        do { try await service.run() } catch  where client.isDraining {
+        do {
+            try await withTaskCancellationHandler {
+                try await service.run()
+            } onCancel: {
+                // Work that ignores its cancellation loses its lease, and then its loss policy applies.
+                Task { await client.stop(within: .seconds(1)) }
+            }
+        } catch  where client.isDraining {
             guard error is CancellationError || error as? LeaseholdError == .notDone(.stopped) else { throw error }
         }
         if client.isDraining { try await gracefulShutdown() }

@@ -20,7 +20,10 @@ let billing = try client.observe("shop/billing")
 /// Sends invoices on one instance at a time.
 struct Billing: Service {
     func run() async throws {
-        try await client.lead("shop/billing", ttl: .seconds(3), value: address.utf8, onError: .retry()) { leadership in
+        try await client.lead(
+            "shop/billing", ttl: .seconds(3), value: address.utf8, onLoss: .exitProcess(after: .seconds(5)),
+            onError: .retry()
+        ) { leadership in
             logger.info("sends the invoices", metadata: ["token": "\(leadership.token)"])
             while true {
                 try leadership.ensureHeld()

@@ -1,27 +1,27 @@
-import Leasehold
 import Testing
 
+@testable import Leasehold
 @testable import LeaseholdTesting
 
 /// Calls that wait for their turn, because their client has reached a limit.
-@MainActor @Suite(.timeLimit(.minutes(5))) struct LimitTests {
-    let cluster = InMemoryCluster()
+@Suite(.timeLimit(.minutes(5))) struct LimitTests {
+    /// Without a watchdog, a call that wrongly waits for a timeout never ends.
+    let cluster = InMemoryCluster(startsWatchdog: false)
 
-    /// Returns when all tasks that were started before have queued their calls. The main actor runs tasks in order, and
-    /// a call runs on the actor of its caller until it waits.
-    private func waitForCalls() async { await Task {}.value }
+    /// Returns when the client has queued this number of calls since its start.
+    private func waitForCalls(_ count: Int, of client: LeaseClient) async throws {
+        while client.thread.callCount < count { try await Task.sleep(for: .milliseconds(1)) }
+    }
 
     @Test func cancelledCallsLeaveTheQueue() async throws {
         let client = cluster.client { $0.maxLeases = 1 }
         let held = try await client.acquire("jobs/held", ttl: .seconds(15))
         let calls = (0..<2_000).map { number in
-            Task { try await client.acquire("jobs/\(number)", ttl: .seconds(15), timeout: .seconds(3_600)) }
+            Task { try await client.acquire("jobs/\(number)", ttl: .seconds(15)) }
         }
-        await waitForCalls()
-        let start = cluster.now
+        try await waitForCalls(1 + calls.count, of: client)
         for call in calls.dropLast() { call.cancel() }
         for call in calls.dropLast() { await #expect(throws: CancellationError.self) { try await call.value } }
-        #expect(cluster.now == start)
         try await held.release()
         #expect(try await calls.last?.value.name == "jobs/1999")
         await client.stop()
@@ -32,7 +32,7 @@ import Testing
         let held = try await client.acquire("jobs/held", ttl: .seconds(15))
         let endless = Task { try await client.acquire("jobs/endless", ttl: .seconds(15), wait: .forever) }
         let request = Task { try await client.acquire("jobs/request", ttl: .seconds(15)) }
-        await waitForCalls()
+        try await waitForCalls(3, of: client)
         await client.drain()
         await #expect(throws: LeaseholdError.notDone(.stopped)) { try await endless.value }
         try await held.release()
@@ -43,15 +43,17 @@ import Testing
     @Test func stopEndsWaitingCalls() async throws {
         let client = cluster.client { $0.maxConcurrentRequests = 1 }
         cluster.isolate(client)
-        let calls = (0..<3).map { _ in Task { try await client.get("jobs/any") } }
-        await waitForCalls()
-        let start = cluster.now
+        // The first call takes the only request slot.
+        var calls: [Task<LeaseStatus, any Error>] = []
+        for count in 1...3 {
+            calls.append(Task { try await client.get("jobs/any") })
+            try await waitForCalls(count, of: client)
+        }
         calls[1].cancel()
         let stopping = Task { await client.stop() }
         await #expect(throws: CancellationError.self) { try await calls[1].value }
         await #expect(throws: LeaseholdError.notDone(.stopped)) { try await calls[2].value }
-        #expect(cluster.now == start)
-        await cluster.advance(by: .seconds(1))
+        await client.stop(within: .zero)
         await stopping.value
     }
 
@@ -60,7 +62,7 @@ import Testing
         let held = try await client.acquire("jobs/held", ttl: .seconds(15))
         let endless = Task { try await client.acquire("jobs/endless", ttl: .seconds(15), wait: .forever) }
         let limited = Task { try await client.acquire("jobs/limited", ttl: .seconds(15)) }
-        await waitForCalls()
+        try await waitForCalls(3, of: client)
         await cluster.advance(by: .seconds(60))
         await #expect(throws: LeaseholdError.notDone(.clientLimitReached)) { try await limited.value }
         try await held.release()
@@ -83,10 +85,8 @@ import Testing
                 })
             _ = await registered.next()
         }
-        let start = cluster.now
         await client.drain()
         #expect(try await other.members(of: "services/api").isEmpty)
-        #expect(cluster.now == start)
         for member in members { member.cancel() }
         await client.stop()
         await other.stop()

@@ -91,6 +91,9 @@ final class ClientThread: Sendable {
         return ended.work
     }
 
+    /// How many calls were queued so far. The thread handles them before any later command, which tests rely on.
+    var callCount: Int { commandQueue.withLock { queue in queue.callCount } }
+
     /// Reports that the work under a lease continues.
     func reportWorkCheck(_ tenure: SharedTenure) { enqueue(.workChecked(tenure)) }
 
@@ -103,6 +106,7 @@ final class ClientThread: Sendable {
                 guard queue.commands.count < CommandQueue.maxCommands || call.request.continuesWhenAbandoned else {
                     return .clientLimitReached
                 }
+                queue.callCount += 1
                 queue.enqueue(.submit(call, continuation))
                 return nil
             }

@@ -44,6 +44,8 @@ struct CommandQueue {
     static let maxCommands = 1_000_000
 
     var commands: [Command] = []
+    /// How many calls were queued so far.
+    var callCount = 0
     var phase = Phase.notStarted
     var threadState = ThreadState.working
     var wakeUp: WakeUp?

@@ -24,6 +24,10 @@ enum {
     certificate_message_max = 16384,
     certificates_max = 64,
     chain_max = 4,
+    extension_key_share = 51,
+    // The first byte of the numbers of finite-field groups (RFC 8446, section 4.2.7).
+    groups_finite_field = 0x01,
+    alert_handshake_failure = 40,
     verify_peer = 1,
     verification_unspecified = 1,
     key_elliptic_curve = 408,
@@ -75,6 +79,22 @@ static int select_protocol(
         return protocol_accepted;
     }
     return protocol_refused;
+}
+
+// Refuses a hello with a key of a finite-field group. Answering it takes up to 120 ms, in which the node does nothing
+// else, and the sender needs no certificate. OpenSSL also calls this for the second hello, after it has asked for a key.
+static int check_hello(SSL *session, int *alert, void *unused) {
+    (void)unused;
+    const unsigned char *shares = NULL;
+    size_t count = 0;
+    if (openssl.SSL_client_hello_get0_ext(session, extension_key_share, &shares, &count) != 1) return 1;
+    // The length of the list, then group and length of each key, with two bytes each.
+    for (size_t offset = 2; offset + 4 <= count; offset += 4 + ((size_t)shares[offset + 2] << 8 | shares[offset + 3])) {
+        if (shares[offset] != groups_finite_field) continue;
+        *alert = alert_handshake_failure;
+        return 0;
+    }
+    return 1;
 }
 
 static int add_authorities(SSL_CTX *context, const leasehold_tls_options *options, char *reason, size_t capacity) {
@@ -164,6 +184,7 @@ static int configure(
     openssl.SSL_CTX_set_verify(raw, verify_peer, NULL);
     if (options->accepts) {
         openssl.SSL_CTX_set_cert_verify_callback(raw, verify_and_continue, NULL);
+        openssl.SSL_CTX_set_client_hello_cb(raw, check_hello, NULL);
         openssl.SSL_CTX_set_alpn_select_cb(raw, select_protocol, context->protocol);
     } else if (openssl.SSL_CTX_set_alpn_protos(raw, context->protocol, 1U + context->protocol[0]) != 0) {
         leasehold_openssl_reason("the protocol cannot be set", reason, capacity);

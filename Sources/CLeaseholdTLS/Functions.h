@@ -53,6 +53,8 @@ typedef int pem_password_cb(char *buffer, int size, int is_written, void *contex
     F(void, SSL_CTX_set_verify, (SSL_CTX *, int, int (*)(int, X509_STORE_CTX *)))                                      \
     F(void, SSL_CTX_set_cert_verify_callback, (SSL_CTX *, int (*)(X509_STORE_CTX *, void *), void *))                  \
     F(int, SSL_CTX_set_alpn_protos, (SSL_CTX *, const unsigned char *, unsigned))                                      \
+    F(void, SSL_CTX_set_client_hello_cb, (SSL_CTX *, int (*)(SSL *, int *, void *), void *))                           \
+    F(int, SSL_client_hello_get0_ext, (SSL *, unsigned, const unsigned char **, size_t *))                             \
     F(void, SSL_CTX_set_alpn_select_cb,                                                                                \
       (SSL_CTX *,                                                                                                      \
        int (*)(SSL *, const unsigned char **, unsigned char *, const unsigned char *, unsigned, void *), void *))      \

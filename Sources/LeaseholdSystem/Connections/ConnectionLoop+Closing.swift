@@ -24,7 +24,7 @@ extension ConnectionLoop {
     }
 
     /// Returns whether a listener may accept another connection. At its limit, ends the connection that this side
-    /// closed first. Otherwise, refused clients that never close their side would keep others from connecting.
+    /// closed first, or else a TLS handshake. Otherwise, clients without an identity could keep others from connecting.
     /// - Complexity: O(connections) at the limit.
     mutating func makeRoom(at listener: Int) -> Bool {
         if listeners[listener].connections < listeners[listener].maxConnections { return true }
@@ -37,7 +37,11 @@ extension ConnectionLoop {
             case .free, .resolving, .connecting, .tlsHandshake, .open: continue
             }
         }
-        return false
+        guard let victim = listeners[listener].handshakes.oldestOfLargestNetwork, let slot = table.slot(of: victim)
+        else { return false }
+        rejectedConnections += 1
+        releaseConnection(slot)
+        return true
     }
 
     mutating func beginDraining(_ slot: Int) {

@@ -7,8 +7,8 @@ internal import LeaseholdWire
 
 /// Who sends a request, and which client acts for that caller.
 ///
-/// Each request is identified separately, because a proxy can mix callers on one connection. With TLS, the gateway's own
-/// client only checks callers and reads the status, so no caller gains the gateway's rights.
+/// Each request is identified separately, because a proxy can mix callers on one connection. With TLS, the gateway's
+/// own client only checks callers and reads the status, so no caller gains the gateway's rights.
 extension Gateway {
     /// How long the check of a caller waits for a leader.
     private static var callerCheckTimeout: Nanoseconds { .seconds(3) }
@@ -58,7 +58,7 @@ extension Gateway {
 
     /// The client that performs a request, after its caller was checked.
     mutating func client(
-        for caller: GatewayConnection.Caller, _ operation: APIOperation, after check: RequestResult,
+        for caller: GatewayConnection.Caller, _ request: RoutedRequest, after check: RequestResult,
         _ now: MonotonicTime
     ) throws(HTTPError) -> Int {
         guard case .done(.callerStatus(let status)) = check else { throw failedCheckError }
@@ -66,7 +66,7 @@ extension Gateway {
         case (.refused, .bearerToken):
             throw .unauthenticated("the bearer token is wrong or revoked, or its client is blocked")
         case (.refused, .certificate(let principal)): throw .unauthenticated("\(principal) is blocked")
-        case _ where !operation.needsRights: return Self.ownClient
+        case _ where !request.needsRights: return Self.ownClient
         case (.withoutRights, _):
             throw HTTPError(
                 .forbidden, "denied",
@@ -137,7 +137,11 @@ extension Gateway {
             let refusal = HTTPError.unauthenticated(error.message)
             clients[client].refusal = refusal
             for case let watch? in clients[client].watches {
-                endStream(of: watch.connection, with: refusal.report, now)
+                if connections[watch.connection.slot].call == nil {
+                    endStream(of: watch.connection, with: refusal.report, now)
+                } else {
+                    failCall(of: watch.connection, refusal, now)
+                }
             }
             removeClient(client, now)
         }

@@ -3,6 +3,7 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdHTTP
 internal import LeaseholdSystem
+internal import LeaseholdWire
 
 /// Requests and responses.
 extension Gateway {
@@ -38,7 +39,7 @@ extension Gateway {
         connections[id.slot].idleSince = now
         connections[id.slot].lastReadAt = now
         connectionCount += 1
-        guard connectionCount > configuration.maxConnections, !closeOldestStranger(except: id, now) else { return }
+        guard connectionCount > configuration.maxConnections, !makeRoom(for: id, now) else { return }
         refuse(
             id,
             HTTPError(
@@ -46,15 +47,19 @@ extension Gateway {
             now)
     }
 
-    /// Makes room by closing the longest idle connection that has never shown a valid identity. Otherwise anybody could
-    /// keep all callers and probes out. Returns false if there is none, as always without TLS.
+    /// Makes room by closing the longest idle connection of a caller that has more than a quarter of all. Connections
+    /// that have never shown a valid identity come first. Otherwise one client could keep all others and the probes
+    /// out. Returns false if there is none, as always without TLS.
     /// - Complexity: O(connections)
-    private mutating func closeOldestStranger(except new: ConnectionID, _ now: MonotonicTime) -> Bool {
+    private mutating func makeRoom(for new: ConnectionID, _ now: MonotonicTime) -> Bool {
         guard policy.isEncrypted else { return false }
-        let strangers = connections.indices.filter {
-            connections[$0].id != nil && !connections[$0].isIdentified && $0 != new.slot
+        var slotsByCaller: [CallerIdentity?: [Int]] = [:]
+        for slot in connections.indices where connections[slot].id != nil && slot != new.slot {
+            slotsByCaller[connections[slot].caller, default: []].append(slot)
         }
-        guard let slot = strangers.min(by: { connections[$0].idleSince < connections[$1].idleSince }),
+        let candidates =
+            slotsByCaller[nil] ?? slotsByCaller.values.first { $0.count > configuration.maxConnections / 4 }
+        guard let slot = candidates?.min(by: { connections[$0].idleSince < connections[$1].idleSince }),
             let id = connections[slot].id
         else { return false }
         end(id, now)
@@ -62,7 +67,7 @@ extension Gateway {
         return true
     }
 
-    private func isCurrent(_ id: ConnectionID) -> Bool {
+    func isCurrent(_ id: ConnectionID) -> Bool {
         id.slot < connections.count && connections[id.slot].id == id
     }
 
@@ -74,16 +79,12 @@ extension Gateway {
             loop.cores[Self.ownClient].abandon(check.handle, now: now)
             loop.scheduleTurn(of: Self.ownClient)
         }
+        endCall(of: id, now)
         let client = connections[id.slot].client
-        if var call = connections[id.slot].call {
-            call.abandon(&loop.cores[client], now: now)
-            callers.endUse(of: client, now: now)
-            loop.scheduleTurn(of: client)
-        }
         if let stream = connections[id.slot].stream {
-            clients[client].watches[Int(stream.watch.slot)] = nil
+            clients[client].forget(stream.watch)
             loop.cores[client].unwatch(stream.watch, now: now)
-            streamCount -= 1
+            releaseStream(of: id)
             callers.endUse(of: client, now: now)
             loop.scheduleTurn(of: client)
         }
@@ -128,6 +129,7 @@ extension Gateway {
     }
 
     private mutating func begin(_ request: HTTPRequest, _ id: ConnectionID, _ now: MonotonicTime) {
+        connections[id.slot].interface = HTTPInterface(request)
         connections[id.slot].hasBody = request.method != .head
         connections[id.slot].isChunked = request.isVersion11
         connections[id.slot].keepsConnection = request.keepsConnection
@@ -137,42 +139,31 @@ extension Gateway {
             return
         }
         do throws(HTTPError) {
-            let route = try APIRoute.find(request)
-            let operation = route.operation
-            if !operation.isPublic, let refusal = policy.refusal(of: request) { throw refusal }
-            let valid = (request, operation, try APIRequest(request, route, caller: connections[id.slot].address))
-            guard !operation.isPublic, let caller = try caller(of: request, on: id) else {
+            let valid: GatewayConnection.Request = (
+                request, try RoutedRequest(request, caller: connections[id.slot].address, policy: policy)
+            )
+            guard !valid.routed.isPublic, let caller = try caller(of: request, on: id) else {
                 return try perform(valid, by: Self.ownClient, id, now)
             }
-            guard operation.needsRights, let client = callers.client(of: caller.identity) else {
+            guard valid.routed.needsRights, let client = callers.client(of: caller.identity) else {
                 return try beginCheck(of: caller, for: valid, id, now)
             }
+            connections[id.slot].caller = caller.identity
             try perform(valid, by: client, id, now)
-        } catch { respond(HTTPResponse(error), to: id, now) }
+        } catch { respond(error, to: id, now) }
     }
 
     private mutating func perform(
         _ request: GatewayConnection.Request, by client: Int, _ id: ConnectionID, _ now: MonotonicTime
     ) throws(HTTPError) {
         connections[id.slot].client = client
-        if !request.operation.isPublic { connections[id.slot].isIdentified = true }
-        switch request.api {
-        case .ready where configuration.node?.isReady() == false:
+        switch request.routed {
+        case .leasehold(.ready, _, _) where configuration.node?.isReady() == false:
             throw HTTPError(.unavailable, "not_ready", "the node is still reading its data")
-        case .metrics: respond(metricsResponse, to: id, now)
-        case .watch(let scope, let position): try beginStream(scope, after: position, request.http, id, now)
-        default:
-            let context = APICall.Context(
-                receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: endpoints,
-                timeout: configuration.requestTimeout, words: LeaseholdError.words)
-            var call = APICall(request.api, context)
-            loop.scheduleTurn(of: client)
-            if let response = call.begin(&loop.cores[client], now: now) {
-                respond(response, to: id, now)
-            } else {
-                callers.beginUse(of: client)
-                wait(for: call, id)
-            }
+        case .leasehold(.metrics, _, _): respond(metricsResponse, to: id, now)
+        case .leasehold(_, .watch(let scope, let position, let showsContent), _):
+            try beginStream(scope, after: position, showsContent: showsContent, request.http, id, now)
+        default: try beginCall(request.routed, id, now)
         }
     }
 
@@ -187,23 +178,16 @@ extension Gateway {
 
     // MARK: Responses
 
-    /// Records which connection waits for the requests of a call. Leaves out the `known` requests: they were recorded
-    /// before, and other requests may have reused their slots.
-    private mutating func wait(for call: APICall, knowing known: [RequestHandle] = [], _ id: ConnectionID) {
-        let client = connections[id.slot].client
-        for handle in call.pending where !known.contains(handle) { clients[client].wait(for: handle, on: id) }
-        connections[id.slot].call = call
-    }
-
     mutating func handle(_ event: ClientLoop.CoreEvent, for id: ConnectionID?, _ now: MonotonicTime) {
         switch event.effect {
         case .completed(let handle, let result):
             guard let id, isCurrent(id) else { return }
             if let check = connections[id.slot].check.take() {
                 do throws(HTTPError) {
-                    let client = try client(for: check.caller, check.request.operation, after: result, now)
+                    let client = try client(for: check.caller, check.request.routed, after: result, now)
+                    connections[id.slot].caller = check.caller.identity
                     try perform(check.request, by: client, id, now)
-                } catch { respond(HTTPResponse(error), to: id, now) }
+                } catch { respond(error, to: id, now) }
             } else {
                 continueCall(of: id, handle, result, now)
             }
@@ -213,25 +197,15 @@ extension Gateway {
         }
     }
 
-    private mutating func continueCall(
-        of id: ConnectionID, _ handle: RequestHandle, _ result: RequestResult, _ now: MonotonicTime
-    ) {
-        guard var call = connections[id.slot].call else { return }
-        let (client, known) = (connections[id.slot].client, call.pending)
-        var response = call.handle(handle, result, &loop.cores[client], now: now)
-        if let refusal = clients[client].refusal, let error = call.error(for: result, after: refusal) {
-            response = HTTPResponse(error)
-        }
-        loop.scheduleTurn(of: client)
-        guard let response else { return wait(for: call, knowing: known, id) }
-        connections[id.slot].call = nil
-        callers.endUse(of: client, now: now)
-        if !respond(response, to: id, now) { call.undo(&loop.cores[client], now: now) }
+    /// Sends an error in the format of the request's interface.
+    mutating func respond(_ error: HTTPError, to id: ConnectionID, _ now: MonotonicTime) {
+        guard isCurrent(id) else { return }
+        respond(connections[id.slot].interface.response(for: error), to: id, now)
     }
 
     /// Sends a response. Returns false if the client is gone.
     @discardableResult
-    private mutating func respond(_ response: HTTPResponse, to id: ConnectionID, _ now: MonotonicTime) -> Bool {
+    mutating func respond(_ response: HTTPResponse, to id: ConnectionID, _ now: MonotonicTime) -> Bool {
         guard isCurrent(id) else { return false }
         let connection = connections[id.slot]
         metrics.count(response.status)
@@ -246,8 +220,8 @@ extension Gateway {
             return isSent
         }
         connections[id.slot].idleSince = now
-        // The next request may have arrived only just now. With a time that is too early, its lease would seem to be valid
-        // for too long.
+        // The next request may have arrived only just now. With a time that is too early, its lease would seem to be
+        // valid for too long.
         connections[id.slot].requestBeganAt = loop.loop.input(of: id).byteCount > 0 ? now : nil
         return true
     }
@@ -257,6 +231,6 @@ extension Gateway {
         guard isCurrent(id) else { return }
         connections[id.slot].hasBody = true
         connections[id.slot].keepsConnection = false
-        respond(HTTPResponse(error), to: id, now)
+        respond(error, to: id, now)
     }
 }

@@ -11,36 +11,58 @@ extension Gateway {
     /// A client with more unread events is disconnected. It can continue after the last event that it has read.
     private static var maxUnreadBytes: Int { 4 << 20 }
 
+    private static var tooManyStreams: HTTPError {
+        HTTPError(.tooManyRequests, "overloaded", "this server has too many event streams")
+    }
+
+    /// Counts a response that holds a watch against the limits of the server and of its caller.
+    mutating func reserveStream(for id: ConnectionID) throws(HTTPError) {
+        let client = connections[id.slot].client
+        let hasShareLeft = client == Self.ownClient || clients[client].streamCount < HTTPLimits.streamsPerCaller
+        guard streamCount < HTTPLimits.streams, hasShareLeft else { throw Self.tooManyStreams }
+        streamCount += 1
+        clients[client].streamCount += 1
+        connections[id.slot].hasReservedStream = true
+    }
+
+    /// Reverts ``reserveStream(for:)``, if the connection has a reservation.
+    mutating func releaseStream(of id: ConnectionID) {
+        guard exchange(&connections[id.slot].hasReservedStream, with: false) else { return }
+        streamCount -= 1
+        clients[connections[id.slot].client].streamCount -= 1
+    }
+
     mutating func beginStream(
-        _ scope: WatchScope, after position: EventPosition?, _ request: HTTPRequest, _ id: ConnectionID,
-        _ now: MonotonicTime
+        _ scope: WatchScope, after position: EventPosition?, showsContent: Bool, _ request: HTTPRequest,
+        _ id: ConnectionID, _ now: MonotonicTime
     ) throws(HTTPError) {
         guard request.method != .head else { throw HTTPError(.badRequest, "usage", "use GET to follow events") }
-        let tooMany = HTTPError(.tooManyRequests, "overloaded", "this server has too many event streams")
+        try reserveStream(for: id)
         let client = connections[id.slot].client
-        let hasShareLeft =
-            client == Self.ownClient || clients[client].watches.count { $0 != nil } < HTTPLimits.streamsPerCaller
-        guard streamCount < HTTPLimits.streams, hasShareLeft else { throw tooMany }
         let watch: WatchHandle
         do throws(SubmissionError) {
             watch = try loop.cores[client].watch(scope, after: position, now: now)
         } catch {
+            releaseStream(of: id)
             if case .invalid(let reason) = error { throw HTTPError(ErrorReport(reason, words: LeaseholdError.words)) }
-            throw tooMany
+            throw Self.tooManyStreams
         }
         loop.scheduleTurn(of: client)
-        streamCount += 1
         callers.beginUse(of: client)
-        while clients[client].watches.count <= Int(watch.slot) { clients[client].watches.append(nil) }
-        clients[client].watches[Int(watch.slot)] = (watch, id)
+        clients[client].follow(watch, on: id)
         let format = HTTPEventStream(accept: request.value(of: "accept"))
-        connections[id.slot].stream = GatewayConnection.Stream(format: format, watch: watch)
-        metrics.count(.ok)
+        connections[id.slot].stream = GatewayConnection.Stream(format: format, watch: watch, showsContent: showsContent)
         output.removeAll(keepingCapacity: true)
-        format.encodeHead(
-            into: &output, isChunked: request.isVersion11, allowedOrigin: connections[id.slot].allowedOrigin,
-            time: SystemClocks.wall)
+        encodeStreamHead(format, for: id)
         loop.loop.send(output, to: id)
+    }
+
+    /// Appends the beginning of a response without an end to the output.
+    mutating func encodeStreamHead(_ format: HTTPEventStream, for id: ConnectionID) {
+        metrics.count(.ok)
+        format.encodeHead(
+            into: &output, isChunked: connections[id.slot].isChunked, allowedOrigin: connections[id.slot].allowedOrigin,
+            time: SystemClocks.wall)
     }
 
     mutating func handle(_ update: WatchUpdate, of watch: WatchHandle, by client: Int, _ now: MonotonicTime) {
@@ -49,7 +71,10 @@ extension Gateway {
             following.handle == watch
         else { return }
         let id = following.connection
-        guard let stream = connections[id.slot].stream else { return }
+        guard let stream = connections[id.slot].stream else {
+            continueCall(of: id, .watch(update), now)
+            return continueRequests(of: id, now)
+        }
         let isChunked = connections[id.slot].isChunked
         output.removeAll(keepingCapacity: true)
         switch update {
@@ -62,11 +87,17 @@ extension Gateway {
             }
         case .events(let range):
             let events = loop.cores[client].watchedEvents[range].map { event in
-                (event.position.description, EventReport(event).json)
+                (event.position.description, EventReport(event, showsContent: stream.showsContent).json)
             }
             stream.format.encode(events, into: &output, isChunked: isChunked)
         case .refused(let error): return endStream(of: id, with: ErrorReport(error, words: LeaseholdError.words), now)
         }
+        sendToStream(id, now)
+    }
+
+    /// Sends the output, or disconnects a client that has left too much unread.
+    mutating func sendToStream(_ id: ConnectionID, _ now: MonotonicTime) {
+        guard !output.isEmpty else { return }
         if loop.loop.queuedBytes(for: id) > Self.maxUnreadBytes {
             end(id, now)
             loop.loop.abort(id)

@@ -7,8 +7,8 @@ package import LeaseholdSystem
 /// Serves HTTP clients through a client of the cluster, on one thread.
 ///
 /// The gateway decides nothing about leases. ``ClientCore`` finds the leader, retries, and renews the claims of waiting
-/// callers. `serve` runs a gateway beside a node. It has a thread, a loop and connections of its own, so that HTTP clients
-/// cannot delay the node.
+/// callers. `serve` runs a gateway beside a node. It has a thread, a loop and connections of its own, so that HTTP
+/// clients cannot delay the node.
 package struct Gateway: ~Copyable {
     let configuration: GatewayConfiguration
     let policy: HTTPOriginPolicy
@@ -33,6 +33,9 @@ package struct Gateway: ~Copyable {
     /// The bytes of one response.
     var output: [UInt8] = []
 
+    /// No timer of a call ends before this.
+    var nextTimer = MonotonicTime.never
+
     private var folder: CertificateFolder?
     private var nextCheck = MonotonicTime.zero
     private var checkCount = 0
@@ -45,7 +48,7 @@ package struct Gateway: ~Copyable {
     private static var tag: Int { 0 }
     /// How often timeouts are checked.
     private static var checkInterval: Nanoseconds { .seconds(1) }
-    /// After this many checks, event streams get a heartbeat, and certificate files are read again.
+    /// After this many checks, event streams get a heartbeat.
     private static var rareCheckInterval: Int { 10 }
     /// How long a stopping gateway waits until the acquires of its callers are cancelled.
     private static var stopTimeout: Nanoseconds { .seconds(1) }
@@ -141,7 +144,7 @@ package struct Gateway: ~Copyable {
         if !unfinished.isEmpty { loop.flush() }
         let canContinue = unfinished.contains { loop.loop.queuedBytes(for: $0) <= Self.highWatermark }
         let mustCheck = connectionCount > 0 || callers.count > 0 || folder != nil
-        try loop.runTurn(until: canContinue ? .zero : mustCheck ? nextCheck : .never)
+        try loop.runTurn(until: canContinue ? .zero : mustCheck ? min(nextCheck, nextTimer) : .never)
         // Read the clock after the data has arrived. A lease is valid from the time at which its request was sent.
         let now = SystemClocks.monotonic
         // Handle the results of requests first: a caller that has disconnected in the same turn may have got a lease.
@@ -156,6 +159,7 @@ package struct Gateway: ~Copyable {
         var waiting: [ConnectionID] = []
         swap(&waiting, &unfinished)
         for connection in waiting { continueRequests(of: connection, now) }
+        if now >= nextTimer { handleTimers(now) }
         if now >= nextCheck { check(now) }
     }
 
@@ -167,7 +171,7 @@ package struct Gateway: ~Copyable {
         nextCheck = now + Self.checkInterval
         checkCount += 1
         let isRare = checkCount % Self.rareCheckInterval == 0
-        if isRare { reloadCertificate() }
+        reloadCertificate()
         removeIdleClients(now)
         for slot in connections.indices {
             guard let id = connections[slot].id else { continue }
@@ -193,8 +197,8 @@ package struct Gateway: ~Copyable {
         }
     }
 
-    /// Uses changed certificate files for new connections. Files that cannot be used are ignored: they may be in the middle
-    /// of a change, and the node reports them.
+    /// Uses changed certificate files for new connections. Files that cannot be used are ignored: they may be in the
+    /// middle of a change, and the node reports them.
     private mutating func reloadCertificate() {
         guard let folder, let files = try? CertificateFolder(folder.path), files != folder,
             let context = try? TLSContext(files, .accepting, .http)

@@ -10,29 +10,37 @@ struct GatewayConnection {
     struct Stream {
         let format: HTTPEventStream
         let watch: WatchHandle
+        let showsContent: Bool
     }
 
     /// How the cluster knows a caller, and what a client needs to act for it.
     typealias Caller = (identity: CallerIdentity, credential: ClientCredential)
     /// A valid request: as it has arrived, and what it asks for.
-    typealias Request = (http: HTTPRequest, operation: APIOperation, api: APIRequest)
+    typealias Request = (http: HTTPRequest, routed: RoutedRequest)
 
     /// Nil if the slot is free.
     var id: ConnectionID?
     /// The address of the client, as a label.
     var address = ""
-    /// Whether a request has had a valid identity.
-    var isIdentified = false
+    /// The last valid identity in a request.
+    var caller: CallerIdentity?
+    /// What holders of Kubernetes leases have written over this connection.
+    var holderWrites = HolderWrites()
     var parser = HTTPRequestParser()
     /// The request whose caller is being checked.
     var check: (handle: RequestHandle, caller: Caller, request: Request)?
     /// The client that performs the call or the stream.
     var client = Gateway.ownClient
     /// The request that the cluster has not answered yet.
-    var call: APICall?
+    var call: (any HTTPCall)?
+    /// Whether the call has begun a response without an end.
+    var isCallStreaming = false
+    /// Whether the call or the stream counts against the limit of streams.
+    var hasReservedStream = false
     var stream: Stream?
 
     // The request that is being answered.
+    var interface = HTTPInterface.leasehold
     var hasBody = true
     var isChunked = true
     var keepsConnection = true

@@ -32,7 +32,8 @@ extension Replica {
         }
     }
 
-    /// Reports that a client was accepted over TLS and has not proved who it is. Only a bearer token can still identify it.
+    /// Reports that a client was accepted over TLS and has not proved who it is. Only a bearer token can still identify
+    /// it.
     /// - Parameter problem: Why its certificate does not identify it, or that there is none.
     public mutating func acceptedClient(
         _ connection: ConnectionID, withoutIdentity problem: String, now: TimeReading
@@ -54,7 +55,7 @@ extension Replica {
         case .anonymous, .administrator, .node: return nil
         case .client, .other, nil: break
         }
-        if count > limit - ReplicaLimits.reservedConnections {
+        if count > limit - min(ReplicaLimits.reservedConnections, limit / 2) {
             return "the last connections of this node are reserved for administrators; try another"
         }
         // No principal can have more connections than there are.

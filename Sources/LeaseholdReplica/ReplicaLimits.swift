@@ -9,7 +9,7 @@ public enum ReplicaLimits {
     public static let clientConnections = 10_000
     /// Client connections of one principal. Further ones are closed with `too_many_connections`.
     public static let connectionsPerPrincipal = 2_500
-    /// The last client connections are reserved for administrators and nodes.
+    /// The last client connections are reserved for administrators and nodes, but at most half of all.
     public static let reservedConnections = 64
     /// Connections to and from other nodes. Further ones are closed.
     public static let peerConnections = 128
@@ -82,6 +82,12 @@ public enum ReplicaLimits {
     public static let forwardedBytes = 2 << 20
     /// The length at which a forwarded page of leases ends, in bytes.
     public static let forwardedPageBytes = 64 << 10
+    /// A response that has reached this size gets no further record. Its client asks again.
+    public static let recordBytesPerResponse = 64 << 10
+    /// Once a turn has this much output, grants are answered without their records. Their clients ask again.
+    public static let recordBytesPerTurn = 8 << 20
+    /// The watches of one principal that is not an administrator.
+    public static let watchesPerPrincipal = watches / 4
     /// How long a forwarded request waits for its response, even if its client would wait longer.
     public static let forwardingTimeout: Nanoseconds = .seconds(60)
     /// The shortest time between two log lines about forwarding.

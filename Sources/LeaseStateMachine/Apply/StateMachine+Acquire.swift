@@ -121,7 +121,7 @@ extension StateMachine {
 
     /// The holder that has held the lease longest. Without any holder: the most recent claim whose lock-delay is still
     /// running.
-    private func currentHolder(ofLease lease: UInt32) -> LeaseError.CurrentHolder {
+    func currentHolder(ofLease lease: UInt32) -> LeaseError.CurrentHolder {
         let holder = claimStore.leases[lease].holders.first
         let slot = holder == noSlot ? claimStore[.lockDelayed, lease].last : holder
         let claim = claimStore.claims[slot]

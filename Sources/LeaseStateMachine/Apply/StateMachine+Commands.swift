@@ -23,6 +23,7 @@ extension StateMachine {
                 }
                 for position in 0..<groupCount {
                     output.statuses.append(renew(try RenewalView(&reader), at: slots[position], into: &output))
+                    if !recordStore.isEmpty { output.renewedClaims.append(ids[position]) }
                 }
                 remaining -= groupCount
             }
@@ -79,6 +80,8 @@ extension StateMachine {
             if hasLostRight(slot) { return renewWithoutRight(slot, into: &output) }
             output.renewalMargins.append(record.deadline - logTime)
             claimStore.extendDeadline(of: slot, to: logTime + record.ttl)
+            // One entry may renew a session many times.
+            if recordStore.hasLockedKeys, record.deadline < logTime + record.ttl { extendKeys(ofSession: slot) }
         }
         return record.phase == .waiting ? .waiting(position: queuePosition(ofWaiter: slot)) : status(ofLive: slot)
     }

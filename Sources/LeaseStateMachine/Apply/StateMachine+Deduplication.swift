@@ -39,6 +39,11 @@ extension StateMachine {
             marks.hit(.requestBelowLowestUnanswered)
             return .answered(.refused(.requestExpired))
         }
+        let isKeyed = command.lowestUnanswered >= .keyed && settings.level >= Settings.recordLevel
+        // Otherwise instances could move from one limit to the other without end.
+        if isKeyed, let instance, requestStore.instances[instance].lowestUnanswered < .keyed {
+            return .answered(.refused(.requestReused))
+        }
         if let instance, let request = requestStore.request(id.sequence, of: instance) {
             let answer = answerDuplicate(command, of: request, into: &output)
             requestStore.recordContact(with: instance, at: logTime, lowestUnanswered: command.lowestUnanswered)
@@ -46,7 +51,11 @@ extension StateMachine {
         }
         if instance == nil, !mayStoreRequests(of: principal) { return .new(owner: nil) }
         let reserve = command.kind.mayUseReserve ? Limits.operatorReserve : 0
-        if instance == nil, !hasRoomForInstance(of: principal, reserve: reserve) { return acceptWithoutRecord(command) }
+        if instance == nil {
+            let hasRoom =
+                isKeyed ? hasRoomForKeyedRequest(of: principal) : hasRoomForInstance(of: principal, reserve: reserve)
+            guard hasRoom else { return acceptWithoutRecord(command) }
+        }
         let owner = instance ?? requestStore.addInstance(id.instance, of: principal, at: logTime)
         requestStore.recordContact(with: owner, at: logTime, lowestUnanswered: command.lowestUnanswered)
         return hasRoomForRequest(of: owner, reserve: reserve) ? .new(owner: owner) : acceptWithoutRecord(command)
@@ -60,7 +69,7 @@ extension StateMachine {
             marks.hit(.doneWithoutRecord)
             return .new(owner: nil)
         case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens:
+            .changeBearerTokens, .writeRecord:
             return .answered(refuseOverloaded())
         }
     }
@@ -80,8 +89,17 @@ extension StateMachine {
 
     /// Whether a new client instance of a principal can be stored.
     func hasRoomForInstance(of principal: RawSpan, reserve: UInt64 = 0) -> Bool {
-        UInt64(requestStore.instances.count) < settings.instances + reserve
-            && requestStore.instanceCount(of: principal) < Limits.principalShare(of: settings.instances) + reserve
+        var (total, own) = (UInt64(requestStore.instances.count), requestStore.instanceCount(of: principal))
+        if settings.level >= Settings.recordLevel {
+            total -= requestStore.keyedCount
+            own -= requestStore.keyedCount(of: principal)
+        }
+        return total < settings.instances + reserve && own < Limits.principalShare(of: settings.instances) + reserve
+    }
+
+    private func hasRoomForKeyedRequest(of principal: RawSpan) -> Bool {
+        requestStore.keyedCount < Limits.keyedRequests
+            && requestStore.keyedCount(of: principal) < Limits.principalShare(of: Limits.keyedRequests)
     }
 
     /// Whether a new client instance of a principal can be stored with a request.
@@ -113,6 +131,14 @@ extension StateMachine {
             return .acquired(claim: request.claimID, status)
         }
         marks.hit(.duplicateOther)
+        let outcome = storedOutcome(of: slot)
+        // The remaining time of a claim counts from the attempt that is answered (trap 67).
+        guard case .recordWritten(let version, let claim, _) = outcome else { return outcome }
+        _ = findLiveClaim(claim, at: claimStore.claim(claim), into: &output)
+        return .recordWritten(version: version, claim: claim, status(of: claim))
+    }
+
+    private func storedOutcome(of slot: UInt32) -> Outcome {
         var reader = ByteReader(requestStore.answer(slot))
         var statuses: [ClaimStatus] = []
         do {

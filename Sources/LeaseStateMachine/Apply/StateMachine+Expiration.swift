@@ -4,7 +4,7 @@ internal import LeaseholdBase
 /// continues from the last entry, so a leader change never restarts a TTL (trap 47).
 extension StateMachine {
     /// Ends a waiting or holding claim, and stores why it ended. After an involuntary end, a holder's slot stays taken
-    /// until its lock-delay has passed, counted from its deadline.
+    /// until its lock-delay has passed, counted from its deadline or from its end, whichever is earlier.
     mutating func endClaim(
         _ slot: UInt32, _ reason: EndReason, note: EndNote? = nil, skippingLockDelay: Bool = false,
         into output: inout ApplyOutput
@@ -15,12 +15,16 @@ extension StateMachine {
         recordEndedClaim(slot, reason, note)
         if claim.phase == .holding { recordTenure(of: slot, reason, note) }
         quotaStore.remove(slot, of: claimStore)
+        if !recordStore.isEmpty, claim.phase == .holding {
+            updateRecord(atEndOf: slot, reason, into: &output)
+            endKeys(ofSession: claim.id, into: &output)
+        }
         if claim.phase == .waiting { lastCountedWaiter = nil }
         #if PLANTED_BUGS
         let skippingLockDelay = skippingLockDelay || planted(.lockDelayIgnored)
         #endif
         if claim.phase == .holding, reason.appliesLockDelay, !skippingLockDelay {
-            let end = claim.deadline + claimStore.details(ofClaim: slot).lockDelay
+            let end = min(claim.deadline, logTime) + claimStore.details(ofClaim: slot).lockDelay
             if end > logTime {
                 marks.hit(.lockDelayBegun)
                 return claimStore.beginLockDelay(of: slot, until: end)
@@ -70,6 +74,7 @@ extension StateMachine {
         _ = updatePendingGrants()
         for lease in deferredGrants { claimStore.updatePendingGrant(ofLease: lease) }
         if !deferredGrants.isEmpty { deferredGrants.removeAll(keepingCapacity: true) }
+        if recordStore.expirations.count > 0 { deleteExpiredRecords(atMost: limit, into: &output) }
         if let next = nextDue, next <= logTime { marks.hit(.expirationLimitReached) }
         countClaimsUnderNewQuotas(atMost: limit)
         if requestStore.removeInactiveInstances(before: retentionFloor, atMost: limit) { marks.hit(.instanceForgotten) }

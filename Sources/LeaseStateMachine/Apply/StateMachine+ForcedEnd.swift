@@ -19,6 +19,7 @@ extension StateMachine {
             case .revoked: (.revoked, .zero)
             case .revokedNow: (.revoked, nil)
             }
+        if !recordStore.isEmpty { removeHolder(slot, mayDelete: true, into: &output) }
         guard let grace, claimStore.claims[slot].phase == .holding else {
             marks.hit(.endForcedAtOnce)
             endClaimAndGrantWaiters(slot, reason, note: note, into: &output)
@@ -35,8 +36,8 @@ extension StateMachine {
         return .endForced(claim: id, status(ofLive: slot))
     }
 
-    /// Who ends the claim, and why. From ``Settings/rightsLevel`` on, that is the verified principal, if there is one. The
-    /// name that the administrator has given is not verified, and becomes part of the note.
+    /// Who ends the claim, and why. From ``Settings/rightsLevel`` on, that is the verified principal, if there is one.
+    /// The name that the administrator has given is not verified, and becomes part of the note.
     private func endNote(of command: borrowing CommandView) -> EndNote {
         let (name, note) = (Text.string(command.holder), Text.string(command.note))
         guard settings.level >= Settings.rightsLevel, command.principal.byteCount > 0 else {

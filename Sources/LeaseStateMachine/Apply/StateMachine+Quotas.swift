@@ -3,7 +3,8 @@ internal import LeaseholdBase
 extension StateMachine {
     mutating func setQuota(_ command: borrowing CommandView) -> Outcome {
         let limit = command.maxClaims == .max ? nil : command.maxClaims
-        return quotaStore.setQuota(prefix: command.name, maxClaims: limit) ? .quotaChanged : refuseOverloaded()
+        let isSet = quotaStore.setQuota(prefix: command.name, maxClaims: limit, records: recordStore)
+        return isSet ? .quotaChanged : refuseOverloaded()
     }
 
     /// Returns the error for the limit that one more claim would exceed, or nil. A claim that is granted immediately
@@ -77,7 +78,7 @@ extension StateMachine {
 extension ClaimStore {
     /// Counts the active claims of up to `limit` leases whose names begin with `prefix` and come after `after`. Returns
     /// the count, and the name of the last lease counted or nil if there are no more.
-    fileprivate func countClaims(prefix: RawSpan, after: RawSpan, atMost limit: Int) -> (UInt64, [UInt8]?) {
+    func countClaims(prefix: RawSpan, after: RawSpan, atMost limit: Int) -> (UInt64, [UInt8]?) {
         guard var cursor = nameCursor(prefix: prefix, after: after) else { return (0, nil) }
         var count: UInt64 = 0
         for number in 1...max(1, limit) {

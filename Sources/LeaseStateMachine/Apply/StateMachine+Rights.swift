@@ -18,6 +18,7 @@ extension StateMachine {
                 return error
             }
             return authorizationError(for: principal, .hold, name: command.name)
+        case .writeRecord: return authorizationError(for: principal, .hold, name: command.name)
         case .update, .transfer: return authorizationError(forClaimOf: command, .hold)
         case .forceEnd: return authorizationError(forClaimOf: command, .manage)
         case .quota: return authorizationError(for: principal, .manage, name: command.name)
@@ -50,7 +51,9 @@ extension StateMachine {
         guard let slot = claimStore.claim(command.claimID) else {
             // The claim may be in an entry that is not applied yet. At older levels, apply would not check again. They
             // have no rules, so the name does not matter.
-            guard settings.level < Settings.rightsLevel else { return nil }
+            // Only an administrator's command finds the ended claims of others, so it needs the right to all leases.
+            let isOfAnyPrincipal = command.kind == .forceEnd && settings.level >= Settings.recordLevel
+            guard settings.level < Settings.rightsLevel || isOfAnyPrincipal else { return nil }
             return authorizationError(for: command.principal, right, name: RawSpan())
         }
         let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
@@ -58,6 +61,12 @@ extension StateMachine {
         guard error != nil, !rights.allows(command.principal, .read, name) else { return error }
         // Claim IDs are easy to guess. Otherwise a client could try them all, and learn the names of all leases.
         return .denied(principal: Text.string(command.principal), right, name: "")
+    }
+
+    /// How many claims a principal may name in a renewal. One that may hold no lease can still ask about its own
+    /// claims, and about a few that have ended.
+    public func maxRenewedClaims(of principal: RawSpan) -> Int {
+        mayStoreRequests(of: principal) ? .max : claimStore.principalUsage.usage(of: principal).count + 16
     }
 
     /// Whether the owner of a claim has lost the right to hold its lease.

@@ -61,6 +61,7 @@ public struct StateMachine: Sendable {
     var historyStore: HistoryStore
     var quotaStore: QuotaStore
     var completionStore: CompletionStore
+    var recordStore: RecordStore
     /// Who may do what.
     public internal(set) var rights = ClusterRights()
     /// The bearer tokens, which identify clients without a certificate.
@@ -111,14 +112,20 @@ public struct StateMachine: Sendable {
         historyStore = HistoryStore(hash: SeededHash(seed: hashSeed ^ 3))
         quotaStore = QuotaStore(hash: SeededHash(seed: hashSeed ^ 4))
         completionStore = CompletionStore(hash: SeededHash(seed: hashSeed ^ 5))
+        recordStore = RecordStore(hash: SeededHash(seed: hashSeed ^ 6))
         if settings.level >= Settings.completionLevel { longestHold = LongestHold() }
     }
 
-    /// The log time at which the next deadline, wait, lock-delay or grace period ends, or zero if a waiter can be
-    /// granted now. Nil if nothing is pending. The leader appends an empty entry when its log clock reaches this time.
+    /// The log time at which the next deadline, wait, lock-delay, grace period or TTL of a record ends, or zero if a
+    /// waiter can be granted now. Nil if nothing is pending. The leader appends an empty entry when its log clock
+    /// reaches this time.
     ///
     /// May be too early after renewals, but never too late.
-    public var nextDue: LogTime? { claimStore.dueHeap.first.map { LogTime($0.key) } }
+    public var nextDue: LogTime? {
+        let claim = claimStore.dueHeap.first?.key
+        guard let record = recordStore.expirations.first?.key else { return claim.map { LogTime($0) } }
+        return LogTime(min(record, claim ?? record))
+    }
 
     /// Whether any deadline is pending, so that the leader must append entries regularly. Otherwise a leader change
     /// could delay expirations indefinitely.
@@ -161,7 +168,7 @@ public struct StateMachine: Sendable {
         if identityFloor > .zero { position.add(identityFloor.rawValue) }
         let stores = claimStore.digest &+ requestStore.digest &+ endedClaimStore.digest &+ historyStore.digest
         let others = quotaStore.digest &+ completionStore.digest &+ rights.digest &+ bearerTokens.digest
-        return Digest(stores &+ others &+ position.value &+ hash(of: settings))
+        return Digest(stores &+ others &+ recordStore.digest &+ position.value &+ hash(of: settings))
     }
 
     private func hash(of settings: Settings) -> UInt128 {
@@ -266,6 +273,7 @@ public struct StateMachine: Sendable {
         case .endQuarantine: return endQuarantine()
         case .changeRights: return changeRights(command, into: &output)
         case .changeBearerTokens: return changeBearerTokens(command)
+        case .writeRecord: return writeRecord(command, into: &output)
         case .renew: return .refused(.malformed)
         }
     }

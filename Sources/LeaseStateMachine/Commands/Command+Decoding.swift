@@ -11,14 +11,15 @@ extension Command {
         let reference = ClaimReference(id: view.claimID, name: Text.string(view.name))
         switch view.kind {
         case .acquire:
-            self = .acquire(
-                head,
+            var acquire =
                 Acquire(
                     name: reference.name, holder: Text.string(view.holder),
                     ttl: Nanoseconds(Int64(clamping: view.ttl)), value: view.value.array, capacity: view.capacity,
                     wait: view.wait, lockDelay: Nanoseconds(Int64(clamping: view.lockDelay)),
                     budget: view.budget.map { BudgetRule($0, of: Text.string(view.service)) },
-                    oncePer: view.oncePer > 0 ? Nanoseconds(Int64(clamping: view.oncePer)) : nil))
+                    oncePer: view.oncePer > 0 ? Nanoseconds(Int64(clamping: view.oncePer)) : nil)
+            acquire.wantsRecord = view.wantedRecordCount > 0
+            self = .acquire(head, acquire)
         case .renew:
             var renewals: [Renewal] = []
             var reader = ByteReader(view.items)
@@ -28,6 +29,7 @@ extension Command {
                     Renewal(
                         claimID: item.claimID, name: Text.string(item.name), principal: Text.string(item.principal)))
             }
+            for position in 0..<view.wantedRecordCount { renewals[position].wantsRecord = true }
             self = .renew(renewals)
         case .release: self = .release(head, reference)
         case .cancel: self = .cancel(head, Cancel(target: view.target, name: reference.name))
@@ -59,6 +61,7 @@ extension Command {
             case .block: self = .changeRights(head, .block(reference.name))
             case .unblock: self = .changeRights(head, .unblock(reference.name))
             }
+        case .writeRecord: self = .writeRecord(head, RecordWrite(view))
         case .changeBearerTokens:
             if let hash = BearerTokenHash(view.value) {
                 self = .changeBearerTokens(

@@ -27,13 +27,18 @@ public import LeaseholdBase
 ///               right 1, principal length 1, prefix length 1, principal, prefix; or principal length 2, principal
 ///     changeBearerTokens  action 1 (1 create, 2 revoke), then either hash 32, principal length 2, note length 2,
 ///               principal, note; or token 8
+///     writeRecord  action 1 (0 none, 1 keep, 2 renew, 3 release, 4 complete, 5 acquire, 6 lock, 7 vacate), options 1
+///               (1 deletes, 2 has a version, 4 has a TTL, 8 deletes with its session), version 8, flags 8, claim 8, TTL
+///               of the record 8, TTL of the claim 8, lock-delay 8; name, holder or session, and content with a two-byte
+///               length each
 ///
 /// An acquire with a period has kind 10, and the period (8 bytes, not zero) precedes the usual body of an acquire. A
 /// separate kind makes older programs reject the command instead of ignoring the period.
 ///
 /// Length fields are wider than the limits, so that a text that is too long arrives and is refused with its own error.
 ///
-/// Later versions may add an extension. This version writes none and skips any that it finds.
+/// The extension never changes what a command does, so older programs skip it. That of an acquire or a renewal begins
+/// with the number of its first claims whose records the answer should have (2 bytes). The rest is skipped.
 extension Command {
     /// The format version that this build reads and writes.
     public static let format: UInt8 = 1
@@ -45,7 +50,8 @@ extension Command {
     public func encode(into bytes: inout [UInt8]) {
         bytes.append(Self.format)
         bytes.append(hasPeriod ? Self.acquireOncePerKind : kind.rawValue)
-        bytes.append(uint16: 0)
+        let wantedRecordCount = self.wantedRecordCount
+        bytes.append(uint16: wantedRecordCount > 0 ? 2 : 0)
         switch self {
         case .acquire(let head, let acquire):
             head.encode(into: &bytes)
@@ -98,6 +104,18 @@ extension Command {
         case .changeBearerTokens(let head, let change):
             head.encode(into: &bytes)
             change.encode(into: &bytes)
+        case .writeRecord(let head, let write):
+            head.encode(into: &bytes)
+            write.encode(into: &bytes)
+        }
+        if wantedRecordCount > 0 { bytes.append(uint16: UInt16(clamping: wantedRecordCount)) }
+    }
+
+    private var wantedRecordCount: Int {
+        switch self {
+        case .acquire(_, let acquire): acquire.wantsRecord ? 1 : 0
+        case .renew(let renewals): renewals.firstIndex { !$0.wantsRecord } ?? renewals.count
+        default: 0
         }
     }
 
@@ -122,6 +140,7 @@ extension Command {
         case .endQuarantine: .endQuarantine
         case .changeRights: .changeRights
         case .changeBearerTokens: .changeBearerTokens
+        case .writeRecord: .writeRecord
         }
     }
 }

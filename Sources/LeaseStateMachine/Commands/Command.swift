@@ -30,6 +30,8 @@ public enum Command: Hashable, Sendable {
     case changeRights(RequestHeader, RightsChange)
     /// Creates or revokes a bearer token, on behalf of an administrator.
     case changeBearerTokens(RequestHeader, BearerTokenChange)
+    /// Writes or deletes the record of a lease, and optionally acquires, renews or releases the lease.
+    case writeRecord(RequestHeader, RecordWrite)
 }
 
 /// The fields that every command except a renewal carries, so that it takes effect once over all its retries (trap 24).
@@ -101,6 +103,8 @@ public struct Acquire: Hashable, Sendable {
     /// enough, the acquire is refused with ``LeaseError/alreadyDone(_:)``, immediately or while it waits. Requires
     /// capacity 1.
     public var oncePer: Nanoseconds?
+    /// Whether a grant is answered with the record of the lease (``GrantedRecord``).
+    public var wantsRecord = false
 
     /// Creates a value from its fields.
     public init(
@@ -128,6 +132,9 @@ public struct Renewal: Hashable, Sendable {
     public var name: String
     /// The principal that the claim must belong to. Claims made without authentication have an empty principal.
     public var principal: String
+    /// Whether the answer has the record of the lease if the claim holds it (``GrantedRecord``). Such claims must come
+    /// first in their renewal.
+    public var wantsRecord = false
 
     /// Creates a value from its fields.
     public init(claimID: ClaimID, name: String = "", principal: String = "") {
@@ -217,8 +224,8 @@ public struct ForcedEnd: Hashable, Sendable {
     public var claim: ClaimReference
     /// When the end takes effect.
     public var mode: ForcedEndMode
-    /// Who ends the claim: 1 to 255 bytes of printable text. From ``Settings/rightsLevel`` on, the verified principal is
-    /// recorded instead, if there is one, and this becomes part of the note.
+    /// Who ends the claim: 1 to 255 bytes of printable text. From ``Settings/rightsLevel`` on, the verified principal
+    /// is recorded instead, if there is one, and this becomes part of the note.
     public var by: String
     /// The reason: up to 255 bytes of printable text.
     public var note: String

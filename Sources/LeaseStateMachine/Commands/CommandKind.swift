@@ -27,4 +27,6 @@ public enum CommandKind: UInt8, Sendable, CaseIterable {
     case changeRights = 13
     /// Creates or revokes a bearer token.
     case changeBearerTokens = 14
+    /// Writes or deletes a record.
+    case writeRecord = 15
 }

@@ -13,7 +13,8 @@ extension CommandView {
         if kind != .renew, !hasValidHeader { return .malformed }
         if requiredLevel > settings.level { return .notSupported }
         switch kind {
-        case .acquire: return acquireValidationError(under: settings)
+        case .acquire: return acquireValidationError(under: settings) ?? reservationError(under: settings)
+        case .writeRecord: return recordValidationError(under: settings)
         case .renew: return itemCount <= Limits.claimsPerRenewal ? nil : .malformed
         case .release, .complete: return Self.validationError(forOptionalName: name)
         case .endQuarantine: return nil
@@ -50,7 +51,7 @@ extension CommandView {
             else { return .malformed }
             if case .broken(let grace) = endMode, grace > Limits.ttl.upperBound { return .malformed }
             return Self.validationError(forOptionalName: name)
-        case .transfer: return Self.validationError(forOptionalName: name)
+        case .transfer: return Self.validationError(forOptionalName: name) ?? reservationError(under: settings)
         case .quota: return Self.validationError(forName: name)
         }
     }
@@ -61,6 +62,7 @@ extension CommandView {
         case .acquire: oncePer > 0 ? Settings.completionLevel : 1
         case .complete, .endQuarantine: Settings.completionLevel
         case .changeRights, .changeBearerTokens: Settings.rightsLevel
+        case .writeRecord: Settings.recordLevel
         case .renew, .release, .cancel, .update, .settings, .forceEnd, .transfer, .quota: 1
         }
     }
@@ -71,10 +73,7 @@ extension CommandView {
             return .holderInvalid
         }
         if value.byteCount > Limits.valueBytes { return .valueTooLong }
-        let duration = Nanoseconds(Int64(clamping: ttl))
-        guard settings.ttlMinimum <= duration, duration <= settings.ttlMaximum else {
-            return .ttlOutOfRange(minimum: settings.ttlMinimum, maximum: settings.ttlMaximum)
-        }
+        if let error = ttlError(under: settings) { return error }
         guard capacity > 0, lockDelay <= Limits.ttl.upperBound.rawValue.magnitude else { return .malformed }
         if oncePer > 0 {
             guard Limits.oncePer.contains(Nanoseconds(Int64(clamping: oncePer))), capacity == 1 else {
@@ -85,6 +84,37 @@ extension CommandView {
         // A lease that depends on its own members could never be granted.
         guard budget.isValid, !service.hasSameBytes(as: name) else { return .budgetInvalid }
         return Self.validationError(forName: service)
+    }
+
+    private func ttlError(under settings: Settings) -> LeaseError? {
+        let duration = Nanoseconds(Int64(clamping: ttl))
+        if settings.ttlMinimum <= duration, duration <= settings.ttlMaximum { return nil }
+        return .ttlOutOfRange(minimum: settings.ttlMinimum, maximum: settings.ttlMaximum)
+    }
+
+    private func reservationError(under settings: Settings) -> LeaseError? {
+        settings.level >= Settings.recordLevel && ReservedNamespace(of: name) != nil ? .nameReserved : nil
+    }
+
+    private func recordValidationError(under settings: Settings) -> LeaseError? {
+        if let error = Self.validationError(forName: name) { return error }
+        if items.byteCount > Limits.recordBytes { return .recordTooLong }
+        let namespace = ReservedNamespace(of: name)
+        guard record.isAllowed(in: namespace) else { return namespace == nil ? .malformed : .nameReserved }
+        if let ttl = record.ttl, ttl != .zero, !Limits.recordTTL.contains(ttl) { return .malformed }
+        if record.version == nil, record.action == .none || namespace == .kubernetes { return .versionRequired }
+        switch record.action {
+        case .none, .vacate: return claimID.rawValue == 0 ? nil : .malformed
+        case .keep, .release, .complete: return nil
+        case .renew: return ttlError(under: settings)
+        case .acquire:
+            return claimID.rawValue == 0 && lockDelay == 0 ? acquireValidationError(under: settings) : .malformed
+        case .lock:
+            guard holder.hasPrefix(text: ReservedNamespace.sessionPrefix),
+                lockDelay <= Limits.ttl.upperBound.rawValue.magnitude
+            else { return .malformed }
+            return Self.validationError(forName: holder)
+        }
     }
 
     /// Returns the error for an invalid lease name, or nil.

@@ -16,16 +16,16 @@ public struct CommandView: ~Escapable {
     public let principal: RawSpan
     /// Everything after the header. It must be the same in all attempts of a request.
     public let content: RawSpan
-    /// The lease name: acquire, release, complete, cancel, update, forceEnd and transfer. The prefix: quota. The blocked
-    /// principal: changeRights. The principal of a new token: changeBearerTokens.
+    /// The lease name: acquire, release, complete, cancel, update, forceEnd, transfer and writeRecord. The prefix:
+    /// quota. The blocked principal: changeRights. The principal of a new token: changeBearerTokens.
     public var name: RawSpan
-    /// The holder's label: acquire. The administrator: forceEnd.
+    /// The holder's label: acquire and writeRecord, where it may name a session. The administrator: forceEnd.
     public var holder: RawSpan
     /// The administrator's reason: forceEnd. What a new token is for: changeBearerTokens.
     public var note: RawSpan
     /// The value: acquire and update. The hash of a new token: changeBearerTokens.
     public var value: RawSpan
-    /// The claim: release, complete, update, forceEnd and transfer.
+    /// The claim: release, complete, update, forceEnd, transfer and writeRecord.
     public var claimID = ClaimID(0)
     /// The claim that receives the lease: transfer.
     public var successor = ClaimID(0)
@@ -63,9 +63,13 @@ public struct CommandView: ~Escapable {
     var bearerTokenID = BearerTokenID(0)
     /// The number of claims, settings or rules in ``items``: renew, settings and changeRights.
     public var itemCount = 0
-    /// The claims, settings or rules, encoded one after the other: renew, settings and changeRights. Claims and settings
-    /// are known to be well-formed.
+    /// The claims, settings or rules, encoded one after the other: renew, settings and changeRights. Claims and
+    /// settings are known to be well-formed. The content: writeRecord.
     public var items: RawSpan
+    /// How the record changes: writeRecord.
+    var record = RecordWriteFields()
+    /// How many of the first claims are answered with their records: acquire and renew.
+    public var wantedRecordCount = 0
     /// Whether any of the claims names a principal: renew.
     private var hasItemPrincipals = false
 
@@ -109,8 +113,20 @@ public struct CommandView: ~Escapable {
             guard oncePer > 0 else { throw .invalid }
         }
         try readBody(&reader)
-        _ = try reader.slice(extensionBytes)
+        let fields = try reader.slice(extensionBytes)
+        if extensionBytes >= 2 {
+            wantedRecordCount = min(Int(fields[0]) | Int(fields[1]) << 8, claimCount)
+        }
         try reader.expectEnd()
+    }
+
+    /// The number of claims that the answer reports on.
+    private var claimCount: Int { kind == .acquire ? 1 : kind == .renew ? itemCount : 0 }
+
+    /// Whether the command may create a claim or a record, and so needs room.
+    public var mayGrowState: Bool {
+        kind == .acquire
+            || kind == .writeRecord && (record.action == .acquire || record.action == .lock || record.version == 0)
     }
 
     @_lifetime(self: copy reader)
@@ -202,13 +218,38 @@ public struct CommandView: ~Escapable {
             case 2: bearerTokenID = BearerTokenID(try reader.uint64())
             default: throw .invalid
             }
+        case .writeRecord:
+            guard let action = RecordWriteFields.Action(rawValue: try reader.byte()) else { throw .invalid }
+            record.action = action
+            record.options = try reader.byte()
+            record.expectedVersion = try reader.uint64()
+            record.flags = try reader.uint64()
+            claimID = ClaimID(try reader.uint64())
+            record.newTTL = Nanoseconds(Int64(clamping: try reader.uint64()))
+            ttl = try reader.uint64()
+            lockDelay = try reader.uint64()
+            capacity = 1
+            name = try reader.slice(Int(try reader.uint16()))
+            holder = try reader.slice(Int(try reader.uint16()))
+            items = try reader.slice(Int(try reader.uint16()))
         }
     }
 }
 
 extension CommandView {
-    /// Whether the command acts for this principal and for no other. The header of the command names the principal; in a
-    /// renewal, each claim does.
+    /// Whether a renewal names a lease that cannot exist. A node refuses it, so that the log stays small.
+    /// - Complexity: O(claims).
+    public var hasOverlongName: Bool {
+        guard kind == .renew, items.byteCount > Limits.nameBytes else { return false }
+        var reader = ByteReader(items)
+        while let item = try? RenewalView(&reader) {
+            if item.name.byteCount > Limits.nameBytes { return true }
+        }
+        return false
+    }
+
+    /// Whether the command acts for this principal and for no other. The header of the command names the principal; in
+    /// a renewal, each claim does.
     ///
     /// A node proposes a client's command only if this is true for the principal that it has verified. The log then
     /// contains no other identities.

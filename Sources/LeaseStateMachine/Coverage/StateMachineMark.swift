@@ -102,4 +102,18 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case renewalWithoutRight
     /// A waiter ended instead of being granted, because its owner has lost the right to hold the lease.
     case waiterWithoutRight
+    /// A record was written or deleted by a command.
+    case recordWritten
+    /// A write was refused, because it did not come from the holder of the lease.
+    case recordFenced
+    /// A write was refused, because the record had another version.
+    case recordVersionMismatch
+    /// A record was deleted after its TTL.
+    case recordExpired
+    /// A record stopped naming its holder, because the claim was revoked or its session ended.
+    case holderRemovedFromRecord
+    /// A session locked a key.
+    case keyLocked
+    /// A key ended together with its session.
+    case keyEndedWithSession
 }

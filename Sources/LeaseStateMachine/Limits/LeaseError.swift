@@ -44,7 +44,17 @@ public enum LeaseError: Error, Hashable, Sendable {
     case budgetInvalid
     /// The acquire asked for the lease once per period, and its work has already succeeded in this period.
     case alreadyDone(Completion)
-
+    /// The content of a record is longer than 16 KiB.
+    case recordTooLong
+    /// The record does not have the version that the write names. Zero means that it does not exist.
+    case versionMismatch(current: UInt64)
+    /// The write of a record names neither a claim nor a version, or only a claim although others share the lease.
+    case versionRequired
+    /// The quota of this prefix allows no further record; or, with an empty prefix, the records of the cluster or of
+    /// this principal have reached their limit.
+    case recordQuotaExceeded(prefix: String)
+    /// The name is in a ``ReservedNamespace``, which does not allow the command.
+    case nameReserved
     /// No rule gives this principal the right to this lease or prefix. For reads, `readable` has the prefixes of the
     /// names that it may read.
     case denied(principal: String, Right, name: String, readable: [String] = [])
@@ -95,11 +105,15 @@ public enum LeaseError: Error, Hashable, Sendable {
         case .quarantined: "quarantined"
         case .malformed, .settingInvalid: "usage"
         case .notWaiting: "not_waiting"
-        case .quotaExceeded: "quota_exceeded"
+        case .quotaExceeded, .recordQuotaExceeded: "quota_exceeded"
         case .budgetExceeded: "budget_exceeded"
         case .budgetInvalid: "budget_invalid"
         case .alreadyDone: "already_done"
         case .denied: "denied"
+        case .recordTooLong: "record_too_long"
+        case .versionMismatch: "version_mismatch"
+        case .versionRequired: "version_required"
+        case .nameReserved: "name_reserved"
         }
     }
 
@@ -107,7 +121,9 @@ public enum LeaseError: Error, Hashable, Sendable {
     /// may succeed.
     public var isAttemptSpecific: Bool {
         switch self {
-        case .requestExpired, .requestReused, .overloaded, .quarantined, .malformed, .quotaExceeded, .denied: true
+        case .requestExpired, .requestReused, .overloaded, .quarantined, .malformed, .quotaExceeded,
+            .recordQuotaExceeded, .denied:
+            true
         default: false
         }
     }

@@ -13,6 +13,19 @@ public enum Limits {
     public static let principalBytes = Principal.maxBytes
     /// A value has up to 4 KiB, otherwise ``LeaseError/valueTooLong``.
     public static let valueBytes = 4096
+    /// The content of a record has up to 16 KiB, otherwise ``LeaseError/recordTooLong``.
+    public static let recordBytes = 16 << 10
+    /// There are up to 100,000 records, otherwise ``LeaseError/recordQuotaExceeded(prefix:)``. ``Settings/valueBytes``
+    /// limits their total size.
+    public static let records = 100_000
+    /// The range of the TTL of a record that has one, otherwise ``LeaseError/malformed``.
+    public static let recordTTL: ClosedRange<Nanoseconds> = .seconds(1)...(.seconds(366 * 86_400))
+    /// A session locks up to 1,000 keys, because one entry ends them all. Otherwise
+    /// ``LeaseError/quotaExceeded(prefix:limit:)``.
+    public static let keysPerSession = 1_000
+    /// Up to 100,000 requests with a key of their own are stored (`RequestSequence.keyed`), otherwise
+    /// ``LeaseError/overloaded``. They do not count against ``Settings/instances``.
+    public static let keyedRequests: UInt64 = 100_000
     /// A client's renewal names up to 1,000 claims, otherwise ``LeaseError/malformed``.
     public static let claimsPerRenewal = 1_000
     /// An entry that combines the renewals of several clients names up to 16,000 claims, otherwise
@@ -23,9 +36,9 @@ public enum Limits {
     /// How many client instances and requests are stored beyond their limits for changes of settings. Without this
     /// reserve, an operator could not raise a limit once it is reached.
     public static let operatorReserve: UInt64 = 16
-    /// One principal uses up to a quarter of the claims, of the bytes for values, and of the stored client instances,
-    /// requests and successes. So no client can take them from all others. Anonymous clients count as many, and have no
-    /// such limit.
+    /// One principal uses up to a quarter of the claims, of the records, of the bytes for values, and of the stored
+    /// client instances, requests and successes. So no client can take them from all others. Anonymous clients count as
+    /// many, and have no such limit.
     static func principalShare(of limit: UInt64) -> UInt64 { max(1, limit / 4) }
     /// A request's sequence number is less than 1,048,576 above its client's lowest unanswered one, otherwise
     /// ``LeaseError/malformed``. This bounds how many stored requests a single client can hold back.

@@ -11,18 +11,22 @@ public import LeaseholdBase
 /// |---|---|
 /// | 1 | everything of the first version |
 /// | 2 | ``Acquire/oncePer``, ``Command/complete(_:_:)``, ``Command/endQuarantine(_:)``, ``StateMachine/longestHold`` |
-/// | 3 | request IDs that belong to a principal, shares of principals, limited expirations in renewals, principals in the history, ``Command/changeRights(_:_:)``, ``Command/changeBearerTokens(_:_:)`` |
+/// | 3 | request IDs that belong to a principal, shares of principals, limited expirations in renewals, principals in
+/// the history, ``Command/changeRights(_:_:)``, ``Command/changeBearerTokens(_:_:)`` |
+/// | 4 | ``Command/writeRecord(_:_:)``, ``ReservedNamespace``, a separate limit for requests with a key |
 ///
 /// A node stops when it meets a level that it does not support, in the log or in a snapshot: applying the entry would
 /// make its state diverge. So nodes can be upgraded one by one, in any order. A member that is down for good holds the
 /// level back until it is removed. After the level has been raised, nodes cannot be downgraded.
 extension Settings {
     /// The highest level that this build supports.
-    public static let knownLevel: UInt64 = 3
+    public static let knownLevel: UInt64 = 4
     /// The level that introduced recorded successes and the early end of a quarantine.
     public static let completionLevel: UInt64 = 2
     /// The level from which on a principal cannot affect the requests of another one.
     public static let rightsLevel: UInt64 = 3
+    /// The level that introduced records and sessions.
+    public static let recordLevel: UInt64 = 4
 
     /// Returns the command with which a leader raises the level. The request ID follows from the level, so repeating
     /// the command has no effect.
@@ -41,6 +45,12 @@ extension ClientInstance {
     public static let cluster = ClientInstance(.max)
     /// Whether only the cluster itself uses this number.
     public var isReserved: Bool { rawValue >= .max - 1 }
+}
+
+extension RequestSequence {
+    /// The sequence of a request that is a client instance of its own. The caller chooses the instance, so that it can
+    /// repeat the request through any client. The sequence is also the request's lowest unanswered one.
+    public static let keyed = RequestSequence(1 << 62)
 }
 
 /// A log entry or snapshot contains a command, setting or level that this build does not support. The node must stop,

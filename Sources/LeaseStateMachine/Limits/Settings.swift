@@ -37,7 +37,7 @@ public struct Settings: Hashable, Sendable {
     public var tenuresPerLease: UInt64
     /// The maximum number of past tenures kept for all leases. The oldest is removed first.
     public var tenures: UInt64
-    /// The maximum total size of all claims' values in bytes (trap 51).
+    /// The maximum total size of all claims' values in bytes, and separately of all records (trap 51).
     public var valueBytes: UInt64
 
     /// The settings of a new cluster.

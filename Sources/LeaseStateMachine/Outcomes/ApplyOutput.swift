@@ -6,6 +6,8 @@ public struct ApplyOutput: Sendable {
     public internal(set) var outcome: Outcome?
     /// The state of each renewed claim, in the order of the renewal.
     public internal(set) var statuses: [ClaimStatus] = []
+    /// The claim of each status. Empty while there are no records, which are its only use.
+    public internal(set) var renewedClaims: [ClaimID] = []
     /// The time that each extended claim had left before the renewal.
     public internal(set) var renewalMargins: [Nanoseconds] = []
     /// The events of the entry in order: first those of the command, then expirations.
@@ -39,7 +41,7 @@ public struct ApplyOutput: Sendable {
         return unsafe texts.span.bytes.extracting(start..<start + event.holderCount)
     }
 
-    /// The value of a claim that was granted or updated; empty for other events.
+    /// The value of a claim that was granted or updated, or an encoded ``StoredRecord``. Empty for other events.
     @_lifetime(borrow self)
     public func valueBytes(of event: AppliedEvent) -> RawSpan {
         let start = event.textStart + event.nameCount + event.holderCount
@@ -51,6 +53,11 @@ public struct ApplyOutput: Sendable {
     public func principalBytes(of event: AppliedEvent) -> RawSpan {
         let start = event.textStart + event.nameCount + event.holderCount + event.valueCount
         return unsafe texts.span.bytes.extracting(start..<start + event.principalCount)
+    }
+
+    /// Whether the claim of an event belongs to a principal, whose name is empty without identities.
+    public func belongs(_ event: AppliedEvent, to principal: [UInt8]) -> Bool {
+        unsafe principalBytes(of: event).hasSameBytes(as: principal.span.bytes)
     }
 
     /// Appends the encoded outcome, including the statuses of a renewal. Appends nothing if there is no outcome.
@@ -69,6 +76,7 @@ public struct ApplyOutput: Sendable {
         if scheduledEnd != nil { scheduledEnd = nil }
         if replacedRules != nil { replacedRules = nil }
         if !statuses.isEmpty { statuses.removeAll(keepingCapacity: true) }
+        if !renewedClaims.isEmpty { renewedClaims.removeAll(keepingCapacity: true) }
         if !renewalMargins.isEmpty { renewalMargins.removeAll(keepingCapacity: true) }
         if !events.isEmpty { events.removeAll(keepingCapacity: true) }
         if !texts.isEmpty { texts.removeAll(keepingCapacity: true) }
@@ -78,6 +86,19 @@ public struct ApplyOutput: Sendable {
     mutating func appendEvent(
         _ kind: AppliedEvent.Kind, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote? = nil
     ) { events.append(makeEvent(kind, slot, of: claimStore, note: note)) }
+
+    /// Appends an event with a record.
+    mutating func appendEvent(_ change: RecordChange, _ record: StoredRecord) {
+        let start = texts.count
+        texts.append(contentsOf: record.name.utf8)
+        let nameCount = texts.count - start
+        record.encode(into: &texts)
+        events.append(
+            AppliedEvent(
+                kind: .record(change), claimID: ClaimID(0), token: record.token, deadline: .never,
+                client: ClientInstance(0), note: nil, textStart: start, nameCount: nameCount, holderCount: 0,
+                valueCount: texts.count - start - nameCount, principalCount: 0))
+    }
 
     /// Records that an administrator has ended a claim that keeps its lease for some more time. Watchers learn of the
     /// actual end.
@@ -119,6 +140,8 @@ public struct AppliedEvent: Hashable, Sendable {
         case ended(EndReason)
         /// The value of a claim changed.
         case updated
+        /// The record of the lease changed. Only watches of records receive these events.
+        case record(RecordChange)
     }
 
     /// What happened.

@@ -16,6 +16,7 @@ public import LeaseholdBase
 ///     12 rights changed    version 8
 ///     13 rights unchanged  version 8
 ///     14 bearer token      result 1 (1 created, 2 revoked, 3 unknown, 4 limit reached), index 8 (zero for none)
+///     15 record written    version 8, claim 8 (zero for none), status
 extension Outcome {
     /// Appends the encoded outcome. `statuses` are the results of a renewal, and ignored for other outcomes.
     public func encode(statuses: Span<ClaimStatus> = Span(), into bytes: inout [UInt8]) {
@@ -61,6 +62,11 @@ extension Outcome {
         case .bearerToken(let outcome):
             bytes.append(14)
             outcome.encode(into: &bytes)
+        case .recordWritten(let version, let claim, let status):
+            bytes.append(15)
+            bytes.append(uint64: version)
+            bytes.append(uint64: claim.rawValue)
+            status.encode(into: &bytes)
         case .refused(let error):
             bytes.append(7)
             error.encode(into: &bytes)
@@ -98,6 +104,9 @@ extension Outcome {
         case 12: self = .rightsChanged(version: try reader.uint64())
         case 13: self = .rightsUnchanged(version: try reader.uint64())
         case 14: self = .bearerToken(try BearerTokenOutcome(decoding: &reader))
+        case 15:
+            let (version, claim) = (try reader.uint64(), ClaimID(try reader.uint64()))
+            self = .recordWritten(version: version, claim: claim, try ClaimStatus(decoding: &reader))
         default: throw .unsupported
         }
     }
@@ -143,6 +152,8 @@ extension Cancellation {
 ///     quotaExceeded   limit 8, prefix with a two-byte length
 ///     budgetExceeded  available 4, expected 4, service with a two-byte length
 ///     alreadyDone     ``Completion``
+///     versionMismatch      version 8
+///     recordQuotaExceeded  prefix with a two-byte length
 ///     denied          right 1, principal and name with a two-byte length each, count 1, readable prefixes like the name
 extension LeaseError {
     /// Appends the encoded error.
@@ -169,6 +180,8 @@ extension LeaseError {
             bytes.append(uint32: expected)
             bytes.append(shortText: service)
         case .alreadyDone(let completion): completion.encode(into: &bytes)
+        case .versionMismatch(let version): bytes.append(uint64: version)
+        case .recordQuotaExceeded(let prefix): bytes.append(shortText: prefix)
         case .denied(let principal, let right, let name, let readable):
             bytes.append(right.rawValue)
             bytes.append(shortText: principal)
@@ -224,6 +237,11 @@ extension LeaseError {
             var readable: [String] = []
             for _ in 0..<(try reader.byte()) { readable.append(try reader.shortText()) }
             self = .denied(principal: principal, right, name: name, readable: readable)
+        case 22: self = .recordTooLong
+        case 23: self = .versionMismatch(current: try reader.uint64())
+        case 24: self = .versionRequired
+        case 25: self = .recordQuotaExceeded(prefix: try reader.shortText())
+        case 26: self = .nameReserved
         default: throw .unsupported
         }
     }
@@ -251,6 +269,11 @@ extension LeaseError {
         case .budgetInvalid: 19
         case .alreadyDone: 20
         case .denied: 21
+        case .recordTooLong: 22
+        case .versionMismatch: 23
+        case .versionRequired: 24
+        case .recordQuotaExceeded: 25
+        case .nameReserved: 26
         }
     }
 }

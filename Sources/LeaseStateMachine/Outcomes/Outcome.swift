@@ -28,6 +28,9 @@ public enum Outcome: Hashable, Sendable {
     case rightsUnchanged(version: UInt64)
     /// The result of creating or revoking a bearer token.
     case bearerToken(BearerTokenOutcome)
+    /// The record was written or deleted by the entry with this index. The status is that of the claim that the write
+    /// has named or acquired, as of the answering entry.
+    case recordWritten(version: UInt64, claim: ClaimID, ClaimStatus)
     /// The command was refused and had no effect.
     case refused(LeaseError)
 }

@@ -52,6 +52,8 @@ internal import LeaseholdBase
 ///     completion claim 8, token 8, acquired 8, period 8, started 8 and ended 8 in wall-clock time, name length 1,
 ///                label length 1, name, label; from level 3 on also principal length 1, principal; after the
 ///                tenures, in the order of recording
+///     record     ``StoredRecord``, expiration 8, session 8, whether it is deleted with the session 1, creator with a
+///                two-byte length; after the completions, in the byte order of names
 ///     end        total size of all payloads before this record 8, checksum of their checksums 4
 enum SnapshotFormat {
     /// The format version that this build reads and writes. No released version wrote an earlier one.
@@ -125,6 +127,7 @@ enum SnapshotRecordKind: UInt8 {
     case rule = 13
     case block = 14
     case bearerToken = 15
+    case storedRecord = 16
 }
 
 /// The header of a chunk.

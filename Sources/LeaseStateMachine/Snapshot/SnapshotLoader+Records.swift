@@ -30,6 +30,7 @@ extension SnapshotLoader {
         case (.tenure, .tenures): try readTenure(&body)
         case (.quota, .settings): try readQuota(&body)
         case (.completion, .tenures): try readCompletion(&body)
+        case (.storedRecord, .tenures): try readStoredRecord(&body)
         case (.rights, .settings): rules.version = try body.uint64()
         case (.rule, .settings):
             guard rules.list.count < Limits.rules else { throw SnapshotRecordError("too many rules") }
@@ -109,7 +110,9 @@ extension SnapshotLoader {
         let prefix = try body.slice(Int(try body.byte()))
         let before = machine.quotaStore.quotas.last?.bytes ?? []
         guard CommandView.validationError(forName: prefix) == nil, before.precedes(prefix),
-            machine.quotaStore.setQuota(prefix: prefix, maxClaims: limit), isCounting <= 1,
+            machine.quotaStore.setQuota(
+                prefix: prefix, maxClaims: limit, records: RecordStore(hash: machine.claimStore.hash)),
+            isCounting <= 1,
             isCounting == 1 || previous.byteCount == 0
         else { throw SnapshotRecordError("invalid quota") }
         let index = machine.quotaStore.quotas.count - 1
@@ -279,6 +282,37 @@ extension SnapshotLoader {
         lastSequence = sequence
         machine.requestStore.add(
             sequence, of: instance, kind: kind, contentHash: contentHash, claimID: claim, answer: answer)
+    }
+
+    // MARK: Records of leases
+
+    @_lifetime(body: copy body)
+    private mutating func readStoredRecord(_ body: inout ByteReader) throws {
+        let record = try StoredRecord(decoding: &body)
+        var entry = RecordStore.Entry(record: record, key: Array(record.name.utf8), owner: [])
+        entry.expiresAt = LogTime(try body.uint64())
+        entry.session = ClaimID(try body.uint64())
+        entry.deletesWithSession = try body.byte() != 0
+        let owner = try body.slice(Int(try body.uint16()))
+        entry.owner = owner.array
+        let key = entry.key
+        let name = unsafe key.span.bytes
+        guard CommandView.validationError(forName: name) == nil, lastRecordName.precedes(name) else {
+            throw SnapshotRecordError("records are out of order")
+        }
+        guard record.byteCount == record.content.count, record.byteCount <= Limits.recordBytes,
+            record.holder.utf8.count <= Limits.holderBytes, owner.byteCount <= Limits.principalBytes,
+            machine.recordStore.count < Limits.records,
+            machine.recordStore.keys(ofSession: entry.session).count < Limits.keysPerSession
+        else { throw SnapshotRecordError("record exceeds a limit") }
+        guard 0 < record.createdIndex, record.createdIndex <= record.version,
+            record.version <= machine.appliedIndex.rawValue,
+            record.ttl == .zero ? entry.expiresAt == .never : Limits.recordTTL.contains(record.ttl),
+            record.ttl == .zero || entry.session.rawValue == 0, machine.hasValidSession(entry)
+        else { throw SnapshotRecordError("invalid record of a lease") }
+        lastRecordName = key
+        machine.recordStore.store(entry)
+        machine.quotaStore.countRecord(named: name, by: 1)
     }
 
     // MARK: Ended claims

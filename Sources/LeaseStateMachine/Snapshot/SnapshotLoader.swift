@@ -16,6 +16,7 @@ public struct SnapshotLoader: Sendable {
     var instance = noSlot
     var lastName: [UInt8] = []
     var lastClaim = ClaimID(0)
+    var lastRecordName: [UInt8] = []
     var lastSequence = RequestSequence(0)
     var lastSetting: UInt16 = 0
     /// The rules, until all have been read, and their version.
@@ -69,6 +70,7 @@ public struct SnapshotLoader: Sendable {
         if planted(.requestsMissingFromSnapshot) { machine.requestStore = RequestStore(hash: SeededHash(seed: 1)) }
         if planted(.waitersMissingFromSnapshot) { machine.removeWaiters() }
         if planted(.successMissingFromSnapshot) { machine.completionStore.removeAll() }
+        if planted(.recordsMissingFromSnapshot) { machine.recordStore = RecordStore(hash: SeededHash(seed: 1)) }
         if planted(.snapshotLosesLogTime) { machine.logTime = .zero }
         #endif
         return machine

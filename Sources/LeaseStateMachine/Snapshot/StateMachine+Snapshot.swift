@@ -24,7 +24,8 @@ extension StateMachine {
             index: appliedIndex, logTime: logTime, wallTime: wallTime, chunks: chunks,
             bearerTokens: BearerTokenCapture(bearerTokens),
             history: HistoryCapture(
-                historyStore, completionStore, withPrincipals: settings.level >= Settings.rightsLevel))
+                historyStore, completionStore, withPrincipals: settings.level >= Settings.rightsLevel),
+            records: RecordCapture(recordStore))
         marks.hit(.snapshotBegun)
     }
 
@@ -54,8 +55,9 @@ extension StateMachine {
             case .leases: if claimStore.writeLeases(into: &progress.chunks) { progress.part = .instances }
             case .instances: if requestStore.writeInstances(into: &progress.chunks) { progress.part = .endedClaims }
             case .endedClaims: if endedClaimStore.writeEndedClaims(into: &progress.chunks) { progress.part = .history }
-            case .history:
-                isDone = progress.history.write(into: &progress.chunks)
+            case .history: if progress.history.write(into: &progress.chunks) { progress.part = .records }
+            case .records:
+                isDone = progress.records.write(into: &progress.chunks)
                 if isDone { progress.chunks.finish() }
             }
         }
@@ -138,7 +140,7 @@ public struct SnapshotPosition: Hashable, Sendable {
 
 /// The progress of a snapshot.
 struct SnapshotProgress: Sendable {
-    enum Part: Sendable { case bearerTokens, leases, instances, endedClaims, history }
+    enum Part: Sendable { case bearerTokens, leases, instances, endedClaims, history, records }
 
     let index: LogIndex
     let logTime: LogTime
@@ -146,5 +148,6 @@ struct SnapshotProgress: Sendable {
     var chunks: SnapshotChunkWriter
     var bearerTokens: BearerTokenCapture
     var history: HistoryCapture
+    var records: RecordCapture
     var part = Part.bearerTokens
 }

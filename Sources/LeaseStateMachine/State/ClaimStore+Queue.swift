@@ -135,6 +135,15 @@ extension ClaimStore {
         recordUnreplacedMember(slot)
     }
 
+    /// Changes the TTL of a waiting or holding claim.
+    mutating func setTTL(of slot: UInt32, to ttl: Nanoseconds) {
+        guard claims[slot].ttl != ttl else { return }
+        if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
+        digest &-= hashOfClaim(slot)
+        claims[slot].ttl = ttl
+        digest &+= hashOfClaim(slot)
+    }
+
     private mutating func updateClaim(_ slot: UInt32, _ body: (inout ClaimRecord) -> Void) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         unlink(slot)

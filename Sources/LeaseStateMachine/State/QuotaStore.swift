@@ -2,15 +2,18 @@ internal import LeaseholdBase
 
 /// The quotas of name prefixes, and the number of claims under each prefix and of each principal (trap 51).
 ///
-/// The limits are replicated, and the counts are derived from the claims. Quotas only restrict acquires.
+/// The limits are replicated, and the counts are derived from the claims. Quotas only restrict acquires and new
+/// records.
 struct QuotaStore: Sendable {
     /// The quota of a name prefix.
     struct PrefixQuota: Sendable {
         var bytes: [UInt8]
-        /// The maximum number of claims.
+        /// The maximum number of claims, and separately of records.
         var maxClaims: UInt64
         /// The number of claims under names up to ``countedThrough``.
         var count: UInt64 = 0
+        /// The number of records.
+        var recordCount = 0
         /// The last name whose claims are counted, while a new quota counts the existing claims over several entries.
         /// Nil once it is complete; only then does the quota apply.
         var countedThrough: [UInt8]? = []
@@ -61,7 +64,20 @@ struct QuotaStore: Sendable {
         for index in quotas.indices where quotas[index].includesClaims(named: name) { update(&quotas[index].count) }
     }
 
+    /// Counts a record that was created or deleted.
+    mutating func countRecord(named name: RawSpan, by change: Int) {
+        for index in quotas.indices where quotas[index].bytes.isPrefix(of: name) { quotas[index].recordCount += change }
+    }
+
     // MARK: Limits
+
+    /// The prefix of the quota that one more record with this name would exceed.
+    func exceededRecordQuota(forName name: RawSpan) -> String? {
+        for quota in quotas where UInt64(quota.recordCount) >= quota.maxClaims && quota.bytes.isPrefix(of: name) {
+            return String(decoding: quota.bytes, as: UTF8.self)
+        }
+        return nil
+    }
 
     /// The quota that one more claim under this name would exceed.
     func exceededQuota(forName name: RawSpan) -> PrefixQuota? {
@@ -72,7 +88,8 @@ struct QuotaStore: Sendable {
     }
 
     /// Sets the quota of a prefix, or removes it. Returns false if there are too many quotas.
-    mutating func setQuota(prefix: RawSpan, maxClaims: UInt64?) -> Bool {
+    /// - Complexity: O(records under the prefix) for a new quota.
+    mutating func setQuota(prefix: RawSpan, maxClaims: UInt64?, records: borrowing RecordStore) -> Bool {
         var index = 0
         while index < quotas.count, quotas[index].bytes.precedes(prefix) { index += 1 }
         // The first prefix that does not precede the given one is either equal to it or comes after it.
@@ -87,7 +104,12 @@ struct QuotaStore: Sendable {
             quotas[index].maxClaims = maxClaims
         } else {
             guard quotas.count < Limits.quotas else { return false }
-            quotas.insert(PrefixQuota(bytes: prefix.array, maxClaims: maxClaims), at: index)
+            var quota = PrefixQuota(bytes: prefix.array, maxClaims: maxClaims)
+            records.visit(prefix: prefix) { _ in
+                quota.recordCount += 1
+                return true
+            }
+            quotas.insert(quota, at: index)
         }
         return true
     }

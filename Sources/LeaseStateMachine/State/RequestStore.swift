@@ -27,6 +27,8 @@ struct RequestOwner: BitwiseCopyable, Sendable {
     var nameLength: UInt8
     var instanceCount: UInt64 = 0
     var requestCount: UInt64 = 0
+    /// How many of the instances are requests with a key.
+    var keyedCount: UInt64 = 0
 }
 
 /// A request with a stored outcome.
@@ -64,6 +66,8 @@ struct RequestStore: Sendable {
     var requestByID = LookupTable(segmentBits: 10)
     private var principals = SlotPool<RequestOwner>()
     private var principalByName = LookupTable(segmentBits: 4)
+    /// How many instances are requests with a key.
+    private(set) var keyedCount: UInt64 = 0
     /// The instances with the least and most recent contact.
     var leastRecent: UInt32 = noSlot
     var mostRecent: UInt32 = noSlot
@@ -99,6 +103,11 @@ struct RequestStore: Sendable {
     /// How many instances a principal has. Zero without an identity.
     func instanceCount(of principal: RawSpan) -> UInt64 {
         slot(ofPrincipal: principal).map { principals[$0].instanceCount } ?? 0
+    }
+
+    /// How many of a principal's instances are requests with a key. Zero without an identity.
+    func keyedCount(of principal: RawSpan) -> UInt64 {
+        slot(ofPrincipal: principal).map { principals[$0].keyedCount } ?? 0
     }
 
     /// How many requests a principal has. Zero without an identity.
@@ -192,6 +201,10 @@ struct RequestStore: Sendable {
         instances[slot].lastContact = time
         instances[slot].lowestUnanswered = lowestUnanswered
         digest &+= hashOfInstance(slot)
+        if previous < .keyed, lowestUnanswered >= .keyed {
+            keyedCount += 1
+            if instances[slot].principal != noSlot { principals[instances[slot].principal].keyedCount += 1 }
+        }
         if lowestUnanswered > previous { removeRequests(of: slot, from: previous, below: lowestUnanswered) }
     }
 
@@ -235,6 +248,10 @@ struct RequestStore: Sendable {
             while instances[slot].firstRequest != noSlot { removeRequest(instances[slot].firstRequest) }
             digest &-= hashOfInstance(slot)
             instanceByNumber.remove(slot, hash: hash(instances[slot].instance.rawValue))
+            if instances[slot].lowestUnanswered >= .keyed {
+                keyedCount -= 1
+                if instances[slot].principal != noSlot { principals[instances[slot].principal].keyedCount -= 1 }
+            }
             removeInstance(fromPrincipal: instances[slot].principal)
             unlink(slot)
             instances.remove(slot)

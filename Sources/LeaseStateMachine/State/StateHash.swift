@@ -24,6 +24,7 @@ struct StateHash {
         case completion = 14
         case rights = 15
         case bearerToken = 16
+        case record = 17
     }
 
     private var low: UInt64

@@ -57,7 +57,9 @@ struct AcquireOptions: Sendable {
     func request(holder: String) -> CallRequest {
         var checkInterval: Nanoseconds?
         if case .whileChecked(let interval) = renewal { checkInterval = Nanoseconds(interval) }
-        return .acquire(acquire(holder: holder), resuming: previousLease, checkInterval: checkInterval, for: use)
+        var acquire = acquire(holder: holder)
+        acquire.wantsRecord = use != .registration
+        return .acquire(acquire, resuming: previousLease, checkInterval: checkInterval, for: use)
     }
 }
 

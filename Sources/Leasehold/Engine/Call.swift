@@ -11,6 +11,8 @@ enum CallRequest: Sendable {
     case transfer(SharedTenure, to: ClaimID)
     case administer(ForcedEnd)
     case quota(Quota)
+    case writeRecord(RecordWrite)
+    case records(RecordsRequest)
     /// The reader of a sequence or an observation ends with the client's drain, and must not wait for an answer then.
     case get(name: String, isStale: Bool, endsWhenDraining: Bool = false)
     case list(prefix: String, after: String, limit: Int, isStale: Bool)
@@ -27,7 +29,8 @@ enum CallRequest: Sendable {
     var continuesWhenAbandoned: Bool {
         switch self {
         case .release, .transfer: true
-        case .acquire, .update, .administer, .quota, .get, .list, .check, .history, .queue, .quotas, .pause, .drain:
+        case .acquire, .update, .administer, .quota, .get, .list, .check, .history, .queue, .quotas, .writeRecord,
+            .records, .pause, .drain:
             false
         }
     }
@@ -57,6 +60,7 @@ enum CallRequest: Sendable {
         case .transfer: .transfer
         case .administer: .administer
         case .quota, .quotas: .quota
+        case .writeRecord, .records: .record
         case .get: .get
         case .list: .list
         case .check: .check
@@ -77,6 +81,8 @@ enum CallAnswer: Sendable {
     case transferred(Lease.Token)
     case administered(ClaimStatus)
     case quotaChanged
+    case recordWritten(version: UInt64)
+    case records(RecordPage)
     case lease(LeaseResponse)
     case page(LeasePageResponse)
     case checked(TokenValidity)
@@ -90,7 +96,7 @@ enum CallAnswer: Sendable {
     /// Whether the call has changed the state of the cluster.
     var isChange: Bool {
         switch self {
-        case .acquired, .ended, .updated, .transferred, .administered, .quotaChanged: true
+        case .acquired, .ended, .updated, .transferred, .administered, .quotaChanged, .recordWritten: true
         default: false
         }
     }

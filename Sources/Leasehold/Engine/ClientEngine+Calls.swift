@@ -119,6 +119,8 @@ extension ClientEngine {
         case .administer(let administration):
             return try loop.cores[0].administer(administration, timeout: timeout, now: now)
         case .quota(let quota): return try loop.cores[0].setQuota(quota, timeout: timeout, now: now)
+        case .writeRecord(let write): return try loop.cores[0].writeRecord(write, timeout: timeout, now: now)
+        case .records(let request): return try loop.cores[0].getRecords(request, timeout: timeout, now: now)
         case .get(let name, let isStale, _):
             return try loop.cores[0].get(name: name, stale: isStale, timeout: timeout, now: now)
         case .list(let prefix, let after, let limit, let isStale):
@@ -238,6 +240,8 @@ extension ClientEngine {
         case .queue(let queue): .success(.queue(queue.waiters))
         case .settings(let settings): .success(.quotas(settings.quotas))
         case .outcome(.released(_, let reason)): .success(.ended(TenureEndReason(reason)))
+        case .records(let response): .success(.records(response.page))
+        case .outcome(.recordWritten(let version, _, _)): .success(.recordWritten(version: version))
         case .outcome(.updated): .success(.updated)
         case .outcome(.transferred(_, let token)): .success(.transferred(Lease.Token(token)))
         case .outcome(.endForced(_, let status)): .success(.administered(status))

@@ -20,6 +20,7 @@ extension ClientEngine {
         let now = thread.now
         let tenure = SharedTenure(
             details, lease: lease, for: use, checkInterval: checkInterval, now: now, clock: thread.environment)
+        if let record = acquired.record { tenure.setRecord(LeaseRecord(record), version: record.version) }
         thread.callbackQueue.notify(.acquired(name: details.name, token: Lease.Token(details.token)))
         // The grant may arrive in the same turn in which the client begins to drain.
         let isUnwanted = call.isAbandoned || isDraining && call.request.endsWhenDraining

@@ -28,6 +28,11 @@ extension LeaseholdError {
         case .budgetExceeded(let service, let available, let expected):
             self = .refused(.budgetExceeded(service: service, available: Int(available), expected: Int(expected)))
         case .budgetInvalid: self = .refused(.budgetInvalid)
+        case .recordTooLong: self = .refused(.recordTooLong)
+        case .versionMismatch(let current): self = .refused(.versionMismatch(current: current))
+        case .versionRequired: self = .refused(.versionRequired)
+        case .recordQuotaExceeded(let prefix): self = .refused(.recordQuotaExceeded(prefix: prefix))
+        case .nameReserved: self = .refused(.nameReserved)
         case .denied(let principal, let right, let name, let readable):
             self = .notDone(.denied(Self.describeDenial(of: right, to: principal, name: name, readable: readable)))
         // `alreadyDone` answers only an acquire with a period, which handles it as a result.

@@ -10,9 +10,11 @@ extension LeaseholdError {
         switch self {
         case .refused(let refusal):
             switch refusal {
-            case .held, .ended, .claimUnknown, .notWaiting, .quotaExceeded, .budgetExceeded, .requestExpired: true
+            case .held, .ended, .claimUnknown, .notWaiting, .quotaExceeded, .recordQuotaExceeded, .budgetExceeded,
+                .requestExpired:
+                true
             case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,
-                .notSupported, .malformed:
+                .notSupported, .malformed, .recordTooLong, .versionMismatch, .versionRequired, .nameReserved:
                 false
             }
         case .notDone(.stopped), .notDone(.system), .notDone(.leaseLost), .notDone(.deadlock), .unknown(.stopped): false

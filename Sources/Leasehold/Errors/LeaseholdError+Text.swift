@@ -44,9 +44,13 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .ended: "ended"
         case .claimUnknown: "claim_unknown"
         case .notWaiting: "not_waiting"
-        case .quotaExceeded: "quota_exceeded"
+        case .quotaExceeded, .recordQuotaExceeded: "quota_exceeded"
         case .budgetExceeded: "budget_exceeded"
         case .budgetInvalid: "budget_invalid"
+        case .recordTooLong: "record_too_long"
+        case .versionMismatch: "version_mismatch"
+        case .versionRequired: "version_required"
+        case .nameReserved: "name_reserved"
         case .requestExpired: "request_expired"
         case .malformed: "malformed"
         }
@@ -83,6 +87,16 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
             "no other member of \(service) may be unavailable now: \(available) of \(expected) are available"
         case .budgetInvalid:
             "such a budget would allow every request or none, or it counts the holders of the lease itself"
+        case .recordTooLong:
+            "a record can have at most \(Limits.recordBytes) bytes; store larger data elsewhere and its address here"
+        case .versionMismatch(0): "the record does not exist"
+        case .versionMismatch(let current): "the record has version \(current): read it again, then repeat the change"
+        case .versionRequired: "the write must name the version that it replaces, or the claim of an exclusive lease"
+        case .recordQuotaExceeded(""):
+            "the records of the cluster or of this principal have reached their limit: delete some"
+        case .recordQuotaExceeded(let prefix): "the quota of \(prefix) allows no further record: delete some"
+        case .nameReserved:
+            "leases under k8s/ and consul/ are acquired only through the interfaces for Kubernetes and Consul"
         case .requestExpired: "the cluster no longer remembers requests of that age; send a new one"
         case .malformed: "the cluster could not decode the request"
         }

@@ -59,6 +59,17 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case budgetExceeded(service: String, available: Int, expected: Int)
         /// The ``DisruptionBudget`` can never be met, is always met, or refers to the lease itself.
         case budgetInvalid
+        /// The content of a record is longer than 16 KiB.
+        case recordTooLong
+        /// The record has another version than the write names. Zero means that it does not exist.
+        case versionMismatch(current: UInt64)
+        /// The write of a record must name the version that it replaces.
+        case versionRequired
+        /// There are as many records as an operator allows under this prefix of names. If it is empty, the records of
+        /// the cluster or of this principal have reached their limit.
+        case recordQuotaExceeded(prefix: String)
+        /// Leases under `k8s/` and `consul/` are acquired only through the interfaces for these systems.
+        case nameReserved
         /// The request arrived so late that the cluster no longer knows whether it was executed.
         case requestExpired
         /// The cluster did not understand the request.

@@ -1,8 +1,8 @@
 extension LeaseClient {
     /// Receives the events of a client. Attach logging, metrics or tracing here.
     ///
-    /// Each handler has a thread of its own, which calls it with one event at a time. A handler that blocks delays neither
-    /// a renewal nor another handler. If too many events wait for it, further ones are dropped, and
+    /// Each handler has a thread of its own, which calls it with one event at a time. A handler that blocks delays
+    /// neither a renewal nor another handler. If too many events wait for it, further ones are dropped, and
     /// ``LeaseClient/Event/eventsDropped(_:)`` reports their number. The library itself writes no logs.
     ///
     /// ```swift
@@ -33,23 +33,23 @@ extension LeaseClient {
         case atRisk(name: String, token: Lease.Token, remaining: Duration)
         /// An administrator ends the lease. It is held for the remaining time, and not renewed.
         case ending(name: String, token: Lease.Token, TenureEndReason, remaining: Duration)
-        /// The program dropped its last reference to a lease without releasing it. The lease is not renewed any more, and
-        /// is held for the remaining time.
+        /// The program dropped its last reference to a lease without releasing it. The lease is not renewed any more,
+        /// and is held for the remaining time.
         case dropped(name: String, token: Lease.Token, remaining: Duration)
         /// An acquire waits for a lease that this client holds through `acquire`. It hangs unless another task releases
         /// the lease. Reported once for each tenure.
         case waitingForOwnLease(name: String, token: Lease.Token)
         /// A tenure has ended, also by a normal release. Only `bodyStillRunning` and `releaseFailed` may follow for it.
         case lost(LeaseLostError)
-        /// The body of `lead` threw an error while the lease was held. It runs again after the delay; without a delay, the
-        /// client was being stopped.
+        /// The body of `lead` threw an error while the lease was held. It runs again after the delay; without a delay,
+        /// the client was being stopped.
         case bodyFailed(name: String, token: Lease.Token, error: String, retryAfter: Duration?)
         /// The body of `withLease` or `lead` did not return within its grace period after the loss.
         case bodyStillRunning(LeaseLostError)
         /// A release failed that no caller waits for. Others may have to wait until the lease expires.
         case releaseFailed(name: String, token: Lease.Token, LeaseholdError)
-        /// A call has completed. The time is that from the call to its result, with the time in a queue. Without an error,
-        /// the call has succeeded.
+        /// A call has completed. The time is that from the call to its result, with the time in a queue. Without an
+        /// error, the call has succeeded.
         case requestCompleted(Request, Duration, LeaseholdError?)
         /// A connection to a node is established.
         case connected(address: String)
@@ -107,6 +107,8 @@ extension LeaseClient {
             case administer
             /// A quota was set, or all were read.
             case quota
+            /// A record was read, saved or deleted.
+            case record
         }
     }
 }

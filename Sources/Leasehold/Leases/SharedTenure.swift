@@ -20,6 +20,8 @@ final class SharedTenure: Sendable {
     private struct State {
         var validity: TenureValidity
         var work: Work?
+        /// The newest known record, or its absence, with the version of that knowledge.
+        var record: (value: LeaseRecord?, version: UInt64) = (nil, 0)
         var waiters: [Waiter] = []
         var lastWaiterID: UInt64 = 0
 
@@ -65,6 +67,13 @@ final class SharedTenure: Sendable {
     }
 
     private var now: MonotonicTime { environment?.now ?? SystemClocks.monotonic }
+
+    var record: LeaseRecord? { state.withLock { $0.record.value } }
+
+    /// Remembers a record, unless a newer one is known. Concurrent writes can return in any order.
+    func setRecord(_ record: LeaseRecord?, version: UInt64) {
+        state.withLock { if version > $0.record.version { $0.record = (record, version) } }
+    }
 
     var name: String { details.name }
     var token: Lease.Token { Lease.Token(details.token) }

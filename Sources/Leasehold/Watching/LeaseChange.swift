@@ -33,7 +33,8 @@ public struct LeaseChange: Hashable, Sendable {
         switch event.kind {
         case .queued: .queued
         case .granted: .granted
-        case .updated: .updated
+        // A watch of claims receives no events of records.
+        case .updated, .record: .updated
         case .ended(let reason): .ended(TenureEndReason(LossReason(reason, event.note)))
         }
     }

@@ -87,3 +87,38 @@ package indirect enum JSON: Sendable {
         text += "\""
     }
 }
+
+extension JSON {
+    /// The value of a key of an object. Nil if this is no object, or if the key is missing or null.
+    package subscript(key: String) -> JSON? {
+        guard case .object(let members) = self, let value = members.first(where: { $0.key == key })?.value else {
+            return nil
+        }
+        if case .null = value { return nil }
+        return value
+    }
+
+    /// The text of a string. Nil for other values.
+    package var stringValue: String? { if case .string(let text) = self { text } else { nil } }
+
+    /// An object with the members that have a value.
+    package static func object(omittingNil members: [(key: String, value: JSON?)]) -> JSON {
+        .object(members.compactMap { member in member.value.map { (member.key, $0) } })
+    }
+
+    /// This value with a JSON merge patch applied (RFC 7386).
+    package func merging(_ patch: JSON) -> JSON {
+        guard case .object(let changes) = patch else { return patch }
+        var members: [Member] = if case .object(let members) = self { members } else { [] }
+        // Never iterated.
+        var positions = Dictionary(members.enumerated().map { ($1.key, $0) }) { first, _ in first }
+        for (key, change) in changes {
+            if positions[key] == nil {
+                positions[key] = members.count
+                members.append((key, .null))
+            }
+            if let position = positions[key] { members[position].value = members[position].value.merging(change) }
+        }
+        return .object(members.filter { if case .null = $0.value { false } else { true } })
+    }
+}

@@ -149,6 +149,15 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case validityIgnoresSuspension = "validity-ignores-suspension"
     case validityIgnoresDrift = "validity-ignores-drift"
 
+    // MARK: Records
+    case recordWrittenByEndedClaim = "record-written-by-ended-claim"
+    case recordWrittenWhileHeld = "record-written-while-held"
+    case olderRecordVersionAccepted = "older-record-version-accepted"
+    case recordsMissingFromSnapshot = "records-missing-from-snapshot"
+    case queuedGrantWithoutRecord = "queued-grant-without-record"
+    case keysNotRenewedWithSession = "keys-not-renewed-with-session"
+    case keysOutliveSession = "keys-outlive-session"
+
     // MARK: Audit
     case auditedAtProposal = "audited-at-proposal"
 }

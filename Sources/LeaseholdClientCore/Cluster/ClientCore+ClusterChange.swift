@@ -46,7 +46,7 @@ extension ClientCore {
             return
         }
         switch requests[index].kind {
-        case .renew, .release, .update, .transferLease:
+        case .renew, .release, .update, .transferLease, .writeRecord:
             // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.
             complete(index, with: .notDone(.declined(.ended(.restored))))
         case .changeSettings, .administer, .quota, .endQuarantine, .changeRights, .changeBearerTokens,
@@ -54,8 +54,7 @@ extension ClientCore {
             // An operator's request is meant for one cluster only.
             complete(index, with: .notDone(.unreachable(.wrongCluster)))
         case .acquire, .cancel, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens,
-            .checkCaller,
-            .members:
+            .checkCaller, .members, .records:
             restart(index)
         case .keepAlive, .undo: break
         }

@@ -21,6 +21,8 @@ struct ClientContext: Sendable {
 
     /// The claim statuses of the answer that is being handled.
     var statuses: [ClaimStatus] = []
+    /// The records of that answer.
+    var grantedRecords: [GrantedRecord] = []
     var counts = ClientCounts()
     var marks = MarkSet<ClientMark>()
     private var correlationCount: UInt64 = 0

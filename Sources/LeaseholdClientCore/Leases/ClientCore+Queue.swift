@@ -49,6 +49,7 @@ extension ClientCore {
             requestID: request, clusterID: cluster.id)
         let lease = leases.add(details, .waiting, expiresAt: sentAt + acquire.ttl, sentAt: sentAt, &context)
         leases[lease].waitEndsAt = requests[index].waitEndsAt
+        leases[lease].wantsRecord = acquire.wantsRecord
         leases[lease].waitingRequest = requests.handle(index)
         requests.setQueued(index, claim: leases.handle(lease))
         leases.scheduleQueuedRenewal(lease, sentAt: sentAt, &context)
@@ -67,14 +68,21 @@ extension ClientCore {
     }
 
     /// Handles what a renewal reports about a queued claim.
-    mutating func handleQueueStatus(_ status: ClaimStatus, of lease: Int, sentAt: MonotonicTime) {
+    mutating func handleQueueStatus(
+        _ status: ClaimStatus, _ granted: GrantedRecord?, of lease: Int, sentAt: MonotonicTime
+    ) {
         guard let index = leases[lease].waitingRequest.flatMap(requests.index) else { return }
         let details = leases[lease].details
         switch status {
         case .waiting(let position):
             requests[index].queuePosition = Int(position)
             leases.recordWaiting(lease, sentAt: sentAt, &context)
-        case .holding(let token, _): handleQueuedGrant(of: lease, token, status, to: index, sentAt: sentAt)
+        // The answer had no room for the record.
+        case .holding where granted != nil && granted?.record == nil: leases.renewNow(lease, now: context.now)
+        case .holding(let token, _):
+            handleQueuedGrant(of: lease, token, status, granted?.record, to: index, sentAt: sentAt)
+        case .ended where requests[index].key != nil, .unknown where requests[index].key != nil:
+            complete(index, with: .done(.acquired(unheldClaim(details.claim, status))))
         case .ended(_, .alreadyDone(let completion)): complete(index, alreadyDone: completion)
         case .ended(.expired, _), .ended(.restored, _), .unknown: requeue(index)
         // The wait has ended. Earlier, another client has cancelled the acquire.
@@ -93,7 +101,8 @@ extension ClientCore {
     }
 
     private mutating func handleQueuedGrant(
-        of lease: Int, _ token: FencingToken, _ status: ClaimStatus, to index: Int, sentAt: MonotonicTime
+        of lease: Int, _ token: FencingToken, _ status: ClaimStatus, _ record: StoredRecord?, to index: Int,
+        sentAt: MonotonicTime
     ) {
         let end = cluster.validityEnd(of: status, sentAt: sentAt, now: context.now)
         if end <= context.now, leases[lease].lateGrants < Self.maxLateGrants {
@@ -104,6 +113,7 @@ extension ClientCore {
         context.marks.hit(requests[index].isResuming ? .claimResumed : .grantConfirmed)
         var result = AcquiredClaim(
             claim: leases[lease].details.claim, status: status, sentAt: sentAt, heldUntil: end)
+        result.record = record
         requests[index].lease = nil
         if requests[index].isManaged {
             // The lease takes over the reservation of the acquire.

@@ -65,11 +65,12 @@ extension ClientCore {
         let handles = requests[index].renewedLeases
         guard context.statuses.count == handles.count else { return handleFailedRenewal(index, at: context.now) }
         let isLate = requests[index].phase == .awaitingLateAnswer
-        for (status, handle) in zip(context.statuses, handles) {
+        for (position, (status, handle)) in zip(context.statuses, handles).enumerated() {
             guard let lease = leases.index(of: handle) else { continue }
             if isLate { context.marks.hit(.lateRenewalUsed) } else { leases[lease].isRenewing = false }
             if leases[lease].isWaiting {
-                handleQueueStatus(status, of: lease, sentAt: attempt.sentAt)
+                let granted = context.grantedRecords.first { $0.position == position }
+                handleQueueStatus(status, granted, of: lease, sentAt: attempt.sentAt)
             } else {
                 apply(status, to: lease, sentAt: attempt.sentAt)
             }

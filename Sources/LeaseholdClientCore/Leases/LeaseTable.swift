@@ -147,6 +147,14 @@ struct LeaseTable: Sendable {
     /// - Returns: False if no lease is left.
     mutating func encodeRenewal(_ request: inout PendingRequest, principal: String, now: MonotonicTime) -> Bool {
         renewalItems.removeAll(keepingCapacity: true)
+        // A node sends records for the first claims of a renewal.
+        func wantsRecord(_ handle: LeaseHandle) -> Bool {
+            index(of: handle).map { leases[$0].wantsRecord && leases[$0].isWaiting } ?? false
+        }
+        if request.renewedLeases.contains(where: wantsRecord) {
+            request.renewedLeases =
+                request.renewedLeases.filter(wantsRecord) + request.renewedLeases.filter { !wantsRecord($0) }
+        }
         request.renewedLeases.removeAll { handle in
             guard let index = index(of: handle) else { return true }
             guard leases[index].isRenewable(now: now) else {
@@ -155,6 +163,9 @@ struct LeaseTable: Sendable {
             }
             let details = leases[index].details
             renewalItems.append(Renewal(claimID: details.claim, name: details.name, principal: principal))
+            if leases[index].wantsRecord, leases[index].isWaiting {
+                renewalItems[renewalItems.count - 1].wantsRecord = true
+            }
             return false
         }
         guard !renewalItems.isEmpty else { return false }

@@ -35,6 +35,8 @@ struct ManagedLease: Sendable {
     var waitEndsAt = MonotonicTime.never
     /// The request that completes when a renewal reports the state of the claim.
     var waitingRequest: RequestHandle?
+    /// Whether the grant of the queued claim must come with the record of the lease.
+    var wantsRecord = false
     /// The lease is not renewed after this.
     var renewalLimit = MonotonicTime.never
     var isRenewing = false

@@ -63,7 +63,14 @@ extension ClientCore {
         case .outcome:
             var reader = ByteReader(answer.body)
             let outcome = try Outcome(decoding: &reader, statuses: &context.statuses)
-            try reader.expectEnd()
+            if !context.grantedRecords.isEmpty { context.grantedRecords.removeAll() }
+            while reader.remaining > 0 { context.grantedRecords.append(try GrantedRecord(decoding: &reader)) }
+            if case .acquired = outcome, let granted = context.grantedRecords.first, granted.record == nil {
+                // The node had no room for the record. A retry finds the same claim.
+                requests[index].resolveAttempt(at: position, isOutcomeUnknown: true)
+                if isNewest { retry(index, at: context.now) }
+                return
+            }
             requests[index].resolveAttempt(at: position)
             handleOutcome(outcome, of: index, attempt)
         case .invalidRequest:
@@ -91,6 +98,7 @@ extension ClientCore {
         switch (answer.header.kind, kind) {
         case (.lease, .get): .lease(try LeaseResponse(decoding: answer.body))
         case (.page, .list): .page(try LeasePageResponse(decoding: answer.body))
+        case (.records, .records): .records(try RecordsResponse(decoding: answer.body))
         case (.status, .status): .status(try NodeStatus(decoding: answer.body))
         case (.token, .token): .token(try TokenResponse(decoding: answer.body))
         case (.history, .history): .history(try HistoryResponse(decoding: answer.body))
@@ -223,7 +231,7 @@ extension ClientCore {
     ) {
         guard case .acquire(let acquire) = requests[index].command, let sequence = requests[index].sequence
         else { return }
-        let request = RequestID(instance: instance, sequence: sequence)
+        let request = RequestID(instance: requests[index].key ?? instance, sequence: sequence)
         let isCancelled = requests[index].isCancelled
         var (status, mustCancel) = (status, false)
         switch status {
@@ -233,11 +241,13 @@ extension ClientCore {
         // The acquire waited until the work was done. This answers a retry.
         case .ended(_, .alreadyDone(let completion)): return complete(index, alreadyDone: completion)
         // The claim expired before the client knew of it.
-        case .ended(.expired, _) where acquire.wait != .none && !isCancelled: return requeue(index)
+        case .ended(.expired, _) where acquire.wait != .none && !isCancelled && requests[index].key == nil:
+            return requeue(index)
         default: break
         }
         let end = cluster.validityEnd(of: status, sentAt: attempt.sentAt, now: context.now)
         var result = AcquiredClaim(claim: claim, status: status, sentAt: attempt.sentAt, heldUntil: end)
+        if let granted = context.grantedRecords.first { result.record = granted.record }
         var mustRelease = false
         if requests[index].isManaged, case .holding(let token, _) = status {
             let details = HeldLease(
@@ -282,7 +292,7 @@ extension ClientCore {
         context.effects.append(.completed(requests.handle(index), result))
         if requests[index].isManaged { leases.cancelReservation() }
         guard case .unknown = result, !isShutDown, case .acquire(let acquire) = requests[index].command,
-            let sequence = requests[index].sequence
+            let sequence = requests[index].sequence, requests[index].key == nil
         else { return requests.complete(index) }
         #if PLANTED_BUGS
         if planted(.waitNeverCancelled), acquire.wait != .none { return requests.remove(index) }

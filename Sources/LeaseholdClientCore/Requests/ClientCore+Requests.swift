@@ -59,8 +59,8 @@ extension ClientCore {
 
     /// Renews claims that the client does not manage, up to ``ClientLimits/claimsPerRenewal`` in one request.
     ///
-    /// The request has no ID, because a repeated renewal does no harm. It is retried until its timeout. The principals in
-    /// the items are replaced by the client's own.
+    /// The request has no ID, because a repeated renewal does no harm. It is retried until its timeout. The principals
+    /// in the items are replaced by the client's own.
     public mutating func renew(
         _ items: [Renewal], timeout: Nanoseconds? = nil, attemptTimeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
@@ -84,11 +84,16 @@ extension ClientCore {
         guard claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
         let index = try submit(.release, timeout: timeout, now: now)
         requests[index].command = hasSucceeded ? .complete(claim) : .release(claim)
+        endLocally(claim)
+        return requests.handle(index)
+    }
+
+    /// Stops managing a claim that the caller releases.
+    mutating func endLocally(_ claim: ClaimReference) {
         for lease in leases.indices where leases[lease].isActive && leases[lease].details.claim == claim.id {
             // The cluster rejects a claim under the name of another lease, and so does the client.
             if claim.name.isEmpty || claim.name == leases[lease].details.name { endLocally(lease, .released) }
         }
-        return requests.handle(index)
     }
 
     /// Releases a managed lease. Returns nil, and sends nothing, if it is already lost.
@@ -154,7 +159,19 @@ extension ClientCore {
     /// Returns the ID of a request in the log, after it was sent.
     public func requestID(of request: RequestHandle) -> RequestID? {
         guard let index = requests.index(of: request), let sequence = requests[index].sequence else { return nil }
-        return RequestID(instance: instance, sequence: sequence)
+        return RequestID(instance: requests[index].key ?? instance, sequence: sequence)
+    }
+
+    /// Identifies a command by a key of the caller, so that any client can repeat it without a second effect. Call this
+    /// in the turn that has submitted the command.
+    ///
+    /// An acquire with a key is not cancelled if its outcome is unknown, and is not queued again after its claim has
+    /// ended. Nodes do not announce its grant, so it learns of that with the next renewal.
+    public mutating func setKey(_ key: ClientInstance, of request: RequestHandle) {
+        guard let index = requests.index(of: request), requests[index].kind.hasRequestID,
+            requests[index].sequence == nil
+        else { return }
+        requests[index].key = key
     }
 
     /// The number of requests in flight, with queued acquires, and with acquires that are being cancelled.

@@ -48,6 +48,7 @@ struct PendingRequest: Sendable {
         case endQuarantine
         case changeRights(RightsChange)
         case changeBearerTokens(BearerTokenChange)
+        case writeRecord(RecordWrite)
     }
 
     /// Counts the requests that have used this slot.
@@ -63,6 +64,8 @@ struct PendingRequest: Sendable {
     /// The encoded body, the same for all attempts (trap 24).
     var body: [UInt8] = []
     var sequence: RequestSequence?
+    /// The client instance that the caller has chosen for this command alone.
+    var key: ClientInstance?
     /// The number of the acquire that this request cancels. It counts as unanswered until the cancel is answered.
     var cancelledSequence: RequestSequence?
     /// Any node may answer from its own state.

@@ -1,8 +1,8 @@
 /// What a request asks for, and which limits apply to it.
 enum RequestKind: Sendable {
-    case acquire, renew, release, update, cancel, changeSettings
+    case acquire, renew, release, update, cancel, changeSettings, writeRecord
     case transferLease, administer, quota, endQuarantine, changeRights, changeBearerTokens
-    case get, list, token, history, queue, status, settings, rights, bearerTokens, checkCaller
+    case get, list, token, history, queue, status, settings, rights, bearerTokens, checkCaller, records
     /// Moves the leadership to another node.
     case transferLeadership
     case changeMembers, members
@@ -17,10 +17,10 @@ enum RequestKind: Sendable {
     var hasRequestID: Bool {
         switch self {
         case .acquire, .release, .update, .cancel, .changeSettings, .transferLease, .administer, .quota, .endQuarantine,
-            .changeRights, .changeBearerTokens, .undo:
+            .changeRights, .changeBearerTokens, .writeRecord, .undo:
             true
         case .renew, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller,
-            .transferLeadership, .changeMembers, .members, .snapshot, .keepAlive:
+            .transferLeadership, .changeMembers, .members, .snapshot, .records, .keepAlive:
             false
         }
     }
@@ -31,8 +31,7 @@ enum RequestKind: Sendable {
         case .renew, .release, .cancel, .transferLease, .keepAlive, .undo: true
         case .acquire, .update, .changeSettings, .administer, .quota, .endQuarantine, .changeRights,
             .changeBearerTokens, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens,
-            .checkCaller,
-            .transferLeadership, .changeMembers, .members, .snapshot:
+            .checkCaller, .transferLeadership, .changeMembers, .members, .snapshot, .writeRecord, .records:
             false
         }
     }
@@ -41,10 +40,11 @@ enum RequestKind: Sendable {
     var isReadOnly: Bool {
         switch self {
         case .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller, .members,
-            .snapshot:
+            .snapshot, .records:
             true
         case .acquire, .renew, .release, .update, .cancel, .changeSettings, .transferLease, .administer, .quota,
-            .endQuarantine, .changeRights, .changeBearerTokens, .transferLeadership, .changeMembers, .keepAlive, .undo:
+            .endQuarantine, .changeRights, .changeBearerTokens, .transferLeadership, .changeMembers, .writeRecord,
+            .keepAlive, .undo:
             false
         }
     }

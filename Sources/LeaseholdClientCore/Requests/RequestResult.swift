@@ -39,6 +39,8 @@ public enum RequestAnswer: Sendable, Equatable {
     indirect case lease(LeaseResponse)
     /// To ``ClientCore/list(prefix:after:limit:stale:timeout:now:)``.
     indirect case page(LeasePageResponse)
+    /// To ``ClientCore/getRecords(_:timeout:now:)``.
+    indirect case records(RecordsResponse)
     /// To ``ClientCore/getStatus(of:timeout:now:)``.
     indirect case status(NodeStatus)
     /// To ``ClientCore/check(_:of:timeout:now:)``.
@@ -75,6 +77,13 @@ public struct AcquiredClaim: Sendable, Hashable {
     public var heldUntil: MonotonicTime
     /// The managed lease, if the acquire asked for one and got it.
     public var lease: LeaseHandle?
+    /// The record of the lease at the grant, if the acquire asked for it and it exists.
+    public var record: StoredRecord? {
+        get { boxedRecord.first }
+        set { boxedRecord = newValue.map { [$0] } ?? [] }
+    }
+    /// At most one element. Every effect is as large as its largest case, and few grants have a record.
+    private var boxedRecord: [StoredRecord] = []
 
     /// Creates a claim.
     public init(

@@ -213,7 +213,7 @@ struct RequestTable: Sendable {
 
     /// Whether the request has a number, needs none, or can get one.
     func canNumber(_ index: Int) -> Bool {
-        !slots[index].kind.hasRequestID || slots[index].sequence != nil || sequences.hasRoom
+        !slots[index].kind.hasRequestID || slots[index].sequence != nil || slots[index].key != nil || sequences.hasRoom
     }
 
     /// Gives a command its number and encodes it, at its first attempt.
@@ -224,14 +224,17 @@ struct RequestTable: Sendable {
     ///   another one, it refuses the command, whose claim would not belong to the client.
     mutating func encode(_ index: Int, instance: ClientInstance, principal: String, newestLogTime: LogTime) {
         guard slots[index].kind.hasRequestID else { return encodeRenewal(index, principal: principal) }
+        let key = slots[index].key
         if slots[index].sequence != nil {
+            guard key == nil else { return }
             return Command.setLowestUnanswered(sequences.lowestUnanswered, in: &slots[index].body)
         }
-        guard let sequence = sequences.allocate() else { return }
+        guard let sequence = key == nil ? sequences.allocate() : .keyed else { return }
         slots[index].sequence = sequence
         let head = RequestHeader(
-            request: RequestID(instance: instance, sequence: sequence),
-            lowestUnanswered: sequences.lowestUnanswered, newestSeen: newestLogTime, principal: principal)
+            request: RequestID(instance: key ?? instance, sequence: sequence),
+            lowestUnanswered: key == nil ? sequences.lowestUnanswered : sequence, newestSeen: newestLogTime,
+            principal: principal)
         let command: Command
         switch slots[index].command {
         case .none, .renew: return
@@ -249,6 +252,7 @@ struct RequestTable: Sendable {
         case .endQuarantine: command = .endQuarantine(head)
         case .changeRights(let change): command = .changeRights(head, change)
         case .changeBearerTokens(let change): command = .changeBearerTokens(head, change)
+        case .writeRecord(let write): command = .writeRecord(head, write)
         }
         command.encode(into: &slots[index].body)
     }

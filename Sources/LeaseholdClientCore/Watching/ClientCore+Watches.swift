@@ -13,7 +13,7 @@ extension ClientCore {
         guard !isShutDown else { throw .shutDown }
         guard watches.count < ClientLimits.watches else { throw .tooManyRequests }
         let byteCount = scope.text.utf8.count
-        if case .name = scope, byteCount == 0 { throw .invalid(.nameInvalid) }
+        if !scope.isPrefix, byteCount == 0 { throw .invalid(.nameInvalid) }
         guard byteCount <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
         advance(to: now)
         return watches.add(scope, after: position)

@@ -1,183 +1,135 @@
 internal import LeaseStateMachine
 package import LeaseholdBase
 package import LeaseholdClientCore
-package import LeaseholdReports
+internal import LeaseholdReports
 internal import LeaseholdWire
 
-/// Performs one request through a client core, in one or several steps.
-///
-/// The owner passes the results of the requests in ``pending`` to ``handle(_:_:_:now:)``, until there is a response.
-package struct APICall: Sendable {
-    /// What a response depends on beside the request.
-    package struct Context: Sendable {
-        /// When the first byte of the request was read, or later. The caller has sent it before.
-        package var receivedAt: MonotonicTime
-        /// The nodes of the cluster, for messages.
-        package var endpoints: String
-        /// How long the cluster may take to answer.
-        package var timeout: Nanoseconds
-        /// The phrases for errors of the cluster.
-        package var words: ErrorReport.Words
-
-        /// Creates a context.
-        package init(
-            receivedAt: MonotonicTime, endpoints: String, timeout: Nanoseconds,
-            words: @escaping ErrorReport.Words
-        ) {
-            self.receivedAt = receivedAt
-            self.endpoints = endpoints
-            self.timeout = timeout
-            self.words = words
-        }
-    }
-
+/// Performs a request of the JSON API.
+package struct APICall: HTTPCall {
     private let request: APIRequest
-    private let context: Context
-    /// The requests that the core has not completed yet.
-    package private(set) var pending: [RequestHandle] = []
+    /// The client instance that follows from `Idempotency-Key`.
+    private let key: ClientInstance?
+    /// What the call waits for.
+    package var channel: CallChannel
     /// The lease that the response grants.
     private var granted: ClaimReference?
+    /// The grant to a repeated acquire, while it is being renewed.
+    private var repeatedGrant: AcquiredClaim?
     /// A lease whose queue is being read.
     private var lease: LeaseResponse?
     private var statuses: [NodeStatus] = []
+
+    private var context: CallContext { channel.context }
 
     /// How long a node may take to report its status after another one has.
     private static var statusTimeout: Nanoseconds { .milliseconds(800) }
 
     /// Creates a call. Nothing is sent yet.
-    package init(_ request: APIRequest, _ context: Context) {
+    /// - Parameter key: The value of `Idempotency-Key`.
+    package init(_ request: APIRequest, key: String? = nil, _ context: CallContext) {
         self.request = request
-        self.context = context
+        // All nodes and all versions must agree on this hash. The cluster keeps the instances of principals apart. Zero
+        // and the highest numbers are not instances.
+        self.key = key.map { unsafe ClientInstance(SeededHash(seed: 0)(Array($0.utf8).span.bytes) >> 1 | 1) }
+        channel = CallChannel(context)
     }
 
-    /// Sends the first request. Returns the response if that needs no answer.
-    package mutating func begin(_ core: inout ClientCore, now: MonotonicTime) -> HTTPResponse? {
-        do throws(HTTPError) { return try submitFirst(&core, now) } catch { return HTTPResponse(error) }
-    }
-
-    /// Handles the result of a pending request. Returns the response, if it is complete.
+    /// Takes the next step.
     package mutating func handle(
-        _ handle: RequestHandle, _ result: RequestResult, _ core: inout ClientCore, now: MonotonicTime
-    ) -> HTTPResponse? {
-        pending.removeAll { $0 == handle }
-        do throws(HTTPError) {
-            if case .status = request { return try handleStatus(result, &core, now) }
-            return try handleAnswer(try answer(result), &core, now)
-        } catch { return HTTPResponse(error) }
-    }
-
-    /// The error for a result after the caller has lost its identity. Nil if the result has to be reported as it is.
-    package func error(for result: RequestResult, after refusal: HTTPError) -> HTTPError? {
-        switch (result, request) {
-        case (.notDone, _): refusal
-        case (.unknown, .acquire):
-            .unauthenticated(
-                "\(refusal.report.message); the acquire could not be cancelled, and at worst holds the lease until its "
-                    + "TTL has passed")
-        case (.done, _), (.unknown, _): nil
+        _ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime
+    ) throws(HTTPError) -> CallStep {
+        let response: HTTPResponse?
+        switch (event, request) {
+        case (.begin, _): response = try submitFirst(&core, now)
+        case (.result(let result), .status): response = try handleStatus(result, &core, now)
+        case (.result(let result), _): response = try handleAnswer(try answer(result), &core, now)
+        case (.watch, _), (.timer, _): response = nil
         }
+        return response.map(CallStep.respond) ?? .wait
     }
 
-    /// Stops waiting, because the caller has disconnected. An acquire is cancelled.
-    package mutating func abandon(_ core: inout ClientCore, now: MonotonicTime) {
-        for handle in pending { core.abandon(handle, now: now) }
-        pending.removeAll()
-    }
-
-    /// Releases the lease that the response grants, because the caller will never read it.
+    /// Releases the lease that the response grants, because the caller will never read it. A caller with a key can ask
+    /// for it again.
     package func undo(_ core: inout ClientCore, now: MonotonicTime) {
-        if let granted { _ = try? core.release(granted, now: now) }
+        if let granted, key == nil { _ = try? core.release(granted, now: now) }
     }
 
     // MARK: Requests
 
     private mutating func submit(
-        _ core: inout ClientCore, _ body: (inout ClientCore) throws(SubmissionError) -> RequestHandle
+        _ core: inout ClientCore, _ body: (inout ClientCore, Nanoseconds) throws(SubmissionError) -> RequestHandle
     ) throws(HTTPError) {
-        do throws(SubmissionError) { pending.append(try body(&core)) } catch {
-            switch error {
-            case .invalid(let error): throw HTTPError(ErrorReport(error, words: context.words))
-            case .tooManyRequests, .tooManyLeases:
-                throw HTTPError(
-                    .tooManyRequests, "overloaded", "nothing was done: this server has too many requests in flight")
-            case .shutDown: throw HTTPError(.unavailable, "not_ready", "nothing was done: this server is stopping")
-            }
-        }
+        try channel.submit(&core, body)
+        if let key, let request = channel.pending.last { core.setKey(key, of: request) }
     }
 
     private mutating func submitFirst(_ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) -> HTTPResponse?
     {
-        let timeout = context.timeout
         switch request {
-        case .acquire(let acquire):
-            try submit(&core) { (core) throws(SubmissionError) in
-                try core.acquire(acquire, isManaged: false, timeout: timeout, now: now)
-            }
-        case .renew(let claims, _):
-            try submit(&core) { (core) throws(SubmissionError) in try core.renew(claims, timeout: timeout, now: now) }
-        case .release(let claim):
-            try submit(&core) { (core) throws(SubmissionError) in try core.release(claim, timeout: timeout, now: now) }
-        case .transfer(let claim, let successor):
-            try submit(&core) { (core) throws(SubmissionError) in
-                try core.transfer(claim, to: successor, timeout: timeout, now: now)
-            }
-        case .cancel(let cancel):
-            try submit(&core) { (core) throws(SubmissionError) in try core.cancel(cancel, timeout: timeout, now: now) }
-        case .update(let update):
-            try submit(&core) { (core) throws(SubmissionError) in try core.update(update, timeout: timeout, now: now) }
-        case .check(let token, let name):
-            try submit(&core) { (core) throws(SubmissionError) in
-                try core.check(token, of: name, timeout: timeout, now: now)
-            }
-        case .lease(let name, let claim, let stale, _), .service(let name, let claim, let stale):
-            try submit(&core) { (core) throws(SubmissionError) in
-                try core.get(name: name, stale: stale, after: claim, wantsCompletion: true, timeout: timeout, now: now)
-            }
-        case .leases(let prefix, let after, let limit, let stale):
-            try submit(&core) { (core) throws(SubmissionError) in
-                try core.list(prefix: prefix, after: after, limit: limit, stale: stale, timeout: timeout, now: now)
-            }
-        case .history(let name):
-            try submit(&core) { (core) throws(SubmissionError) in
-                try core.getHistory(of: name, timeout: timeout, now: now)
-            }
-        case .forceEnd(let end) where end.claim.id.rawValue == 0:
-            try submit(&core) { (core) throws(SubmissionError) in
-                try core.get(name: end.claim.name, timeout: timeout, now: now)
-            }
-        case .forceEnd(let end):
-            try submit(&core) { (core) throws(SubmissionError) in try core.administer(end, timeout: timeout, now: now) }
-        case .status:
-            try submit(&core) { (core) throws(SubmissionError) in try core.getStatus(timeout: timeout, now: now) }
         case .openAPI: return HTTPResponse(APIRoute.description)
         case .live, .ready: return HTTPResponse("ok\n")
         case .page: return .page
-        case .watch, .metrics: throw HTTPError(.internalError, "internal", "the gateway answers this request itself")
+        case .forceEnd(let end) where end.claim.id.rawValue == 0 && key != nil:
+            throw .usage("with Idempotency-Key, give 'claim': a retry could otherwise end the next holder")
+        default: break
+        }
+        let request = request
+        try submit(&core) { (core, timeout) throws(SubmissionError) in
+            try Self.submit(request, to: &core, timeout: timeout, now: now)
         }
         return nil
+    }
+
+    private static func submit(
+        _ request: APIRequest, to core: inout ClientCore, timeout: Nanoseconds, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        switch request {
+        case .acquire(var acquire):
+            acquire.wantsRecord = true
+            return try core.acquire(acquire, isManaged: false, timeout: timeout, now: now)
+        case .renew(let claims, _): return try core.renew(claims, timeout: timeout, now: now)
+        case .release(let claim): return try core.release(claim, timeout: timeout, now: now)
+        case .transfer(let claim, let successor):
+            return try core.transfer(claim, to: successor, timeout: timeout, now: now)
+        case .cancel(let cancel): return try core.cancel(cancel, timeout: timeout, now: now)
+        case .update(let update): return try core.update(update, timeout: timeout, now: now)
+        case .check(let token, let name): return try core.check(token, of: name, timeout: timeout, now: now)
+        case .lease(let name, let claim, let stale, _), .service(let name, let claim, let stale):
+            return try core.get(
+                name: name, stale: stale, after: claim, wantsCompletion: true, timeout: timeout, now: now)
+        case .leases(let prefix, let after, let limit, let stale):
+            return try core.list(prefix: prefix, after: after, limit: limit, stale: stale, timeout: timeout, now: now)
+        case .history(let name): return try core.getHistory(of: name, timeout: timeout, now: now)
+        case .records(let read): return try core.getRecords(read, timeout: timeout, now: now)
+        case .writeRecord(let write): return try core.writeRecord(write, timeout: timeout, now: now)
+        case .forceEnd(let end) where end.claim.id.rawValue == 0:
+            return try core.get(name: end.claim.name, timeout: timeout, now: now)
+        case .forceEnd(let end): return try core.administer(end, timeout: timeout, now: now)
+        case .status: return try core.getStatus(timeout: timeout, now: now)
+        // The gateway answers these itself.
+        case .openAPI, .live, .ready, .page, .watch, .metrics: throw .invalid(.notSupported)
+        }
     }
 
     // MARK: Answers
 
     /// Returns the answer of the cluster, or throws the reason why there is none.
     private func answer(_ result: RequestResult) throws(HTTPError) -> RequestAnswer {
-        switch result {
-        case .done(.outcome(.refused(let error))): throw HTTPError(ErrorReport(error, words: context.words))
-        case .done(let answer): return answer
-        case .notDone(let reason):
+        if key != nil, result.refusal == .requestReused {
             throw HTTPError(
-                ErrorReport(reason, asking: context.endpoints, within: context.timeout, words: context.words))
-        case .unknown:
-            guard case .acquire = request else {
-                throw HTTPError(
-                    ErrorReport.unknownOutcome(within: context.timeout, shownBy: "GET /leasehold/v1/leases/NAME"))
-            }
-            throw HTTPError(
-                ErrorReport(
-                    "outcome_unknown",
-                    "the acquire was not answered in time; it is being cancelled, and at worst holds the lease until its "
-                        + "TTL has passed"))
+                ErrorReport("key_reused", "this Idempotency-Key was used for another request: choose a new one"))
         }
+        guard case .unknown = result else { return try channel.answer(result) }
+        let advice: String
+        if key != nil {
+            advice = "repeat it with the same Idempotency-Key"
+        } else if case .acquire = request {
+            advice = "it is being cancelled, and at worst holds the lease until its TTL has passed"
+        } else {
+            let isRecord = if case .writeRecord = request { true } else { false }
+            return try channel.answer(result, check: "GET /leasehold/v1/\(isRecord ? "records" : "leases")/NAME")
+        }
+        throw HTTPError(ErrorReport("outcome_unknown", "the request was not answered in time; \(advice)"))
     }
 
     private mutating func handleAnswer(
@@ -185,6 +137,15 @@ package struct APICall: Sendable {
     ) throws(HTTPError) -> HTTPResponse? {
         switch (request, answer) {
         case (.acquire(let acquire), .acquired(let claim)): return try grant(acquire, claim, &core, now)
+        case (.acquire(let acquire), .renewed(let range)):
+            guard var claim = repeatedGrant, let renewed = core.renewedClaims[range].first else { break }
+            (claim.status, claim.heldUntil) = (renewed.status, renewed.heldUntil)
+            return try grant(acquire, claim, &core, now)
+        case (.records(let read), .records(let found)): return try response(to: read, found.page)
+        case (.writeRecord(let write), .outcome(.recordWritten(let version, _, _))):
+            var response = HTTPResponse(.recordWritten(write.name, version: version))
+            if write.content != nil { response.fields = [("ETag", "\"\(version)\"")] }
+            return response
         case (.renew(let claims, let isList), .renewed(let range)):
             let results = zip(claims, core.renewedClaims[range]).map { renewal(of: $0, $1, now) }
             if isList { return HTTPResponse(.object([("claims", .array(results.map { $0.json }))])) }
@@ -203,8 +164,7 @@ package struct APICall: Sendable {
         case (.lease(_, _, let stale, let details), .lease(let found)):
             guard details else { return HTTPResponse(json(found, queue: nil, stale: stale)) }
             lease = found
-            let timeout = context.timeout
-            try submit(&core) { (core) throws(SubmissionError) in
+            try submit(&core) { (core, timeout) throws(SubmissionError) in
                 try core.getQueue(of: found.lease.name, timeout: timeout, now: now)
             }
             return nil
@@ -226,7 +186,21 @@ package struct APICall: Sendable {
             return HTTPResponse(.endForced(reference, remaining: status.remainingAfterForcedEnd))
         default: break
         }
-        throw HTTPError(.internalError, "internal", "the cluster sent an answer of the wrong type")
+        throw .unexpectedAnswer
+    }
+
+    private func response(to read: RecordsRequest, _ page: RecordPage) throws(HTTPError) -> HTTPResponse {
+        if read.isPrefix {
+            let records = page.records.map { JSON.record($0, hasContent: read.wantsContent) }
+            let last = page.hasMore ? page.records.last?.name : nil
+            return HTTPResponse(.object([("records", .array(records)), ("next", .nullable(last.map(JSON.string)))]))
+        }
+        guard let record = page.records.first else {
+            throw HTTPError(.notFound, "not_found", "the lease has no record")
+        }
+        var response = HTTPResponse(content: record.content)
+        response.fields = [("ETag", "\"\(record.version)\"")]
+        return response
     }
 
     private static var validityKey: String { "valid_ms_from_request" }
@@ -234,24 +208,37 @@ package struct APICall: Sendable {
     /// The keys of a held lease. The caller adds the last one to the time at which it has sent the request.
     private func json(
         _ name: String, _ claim: ClaimID, _ token: FencingToken, holder: String?, ttl: Nanoseconds,
-        until: MonotonicTime, now: MonotonicTime
+        record: StoredRecord?? = nil, until: MonotonicTime, now: MonotonicTime
     ) -> JSON {
         // The caller's clock may run faster or slower than this one, which matters after a long wait.
         let drift = (now - context.receivedAt) / 1_000
         let validFor = max(until - context.receivedAt - drift, .zero)
-        let report = HeldLeaseReport(
+        var report = HeldLeaseReport(
             name: name, claim: claim, token: token, holder: holder, ttl: ttl, validFor: validFor)
-        return .object(report.members + [(Self.validityKey, .number(validFor.milliseconds))])
+        report.record = record
+        return report.json(validityKey: Self.validityKey)
     }
 
     private mutating func grant(
         _ acquire: Acquire, _ claim: AcquiredClaim, _ core: inout ClientCore, _ now: MonotonicTime
-    ) throws(HTTPError) -> HTTPResponse {
+    ) throws(HTTPError) -> HTTPResponse? {
         let reference = ClaimReference(id: claim.claim, name: acquire.name)
-        guard case .holding(let token, _) = claim.status else {
+        if key != nil, acquire.wait != .none, case .ended(.cancelled, _) = claim.status {
+            let message = "\(acquire.name) was not granted within the wait; try again with a new Idempotency-Key"
+            throw HTTPError(ErrorReport("held", message, details: ErrorReport.noHolderDetails(name: acquire.name)))
+        }
+        guard case .holding(let token, let validFor) = claim.status else {
             throw HTTPError(
                 ErrorReport(notExtended: claim.status, claim.claim, of: acquire.name, words: context.words)
                     ?? .ended(.expired, words: context.words))
+        }
+        if key != nil, validFor < acquire.ttl, repeatedGrant == nil {
+            // An earlier attempt has made the claim. The caller expects a whole TTL.
+            repeatedGrant = claim
+            try submit(&core) { (core, timeout) throws(SubmissionError) in
+                try core.renew([Renewal(claimID: claim.claim, name: acquire.name)], timeout: timeout, now: now)
+            }
+            return nil
         }
         guard claim.heldUntil > now else {
             // The answer came too late. Nobody would use the lease.
@@ -261,7 +248,8 @@ package struct APICall: Sendable {
         granted = reference
         return HTTPResponse(
             json(
-                acquire.name, claim.claim, token, holder: acquire.holder, ttl: acquire.ttl, until: claim.heldUntil,
+                acquire.name, claim.claim, token, holder: acquire.holder, ttl: acquire.ttl, record: .some(claim.record),
+                until: claim.heldUntil,
                 now: now))
     }
 
@@ -302,8 +290,9 @@ package struct APICall: Sendable {
         }
         var order = end
         order.claim.id = holder.claimID
-        let timeout = context.timeout
-        try submit(&core) { (core) throws(SubmissionError) in try core.administer(order, timeout: timeout, now: now) }
+        try submit(&core) { (core, timeout) throws(SubmissionError) in
+            try core.administer(order, timeout: timeout, now: now)
+        }
         return nil
     }
 
@@ -317,14 +306,14 @@ package struct APICall: Sendable {
             let isFirst = statuses.isEmpty
             statuses.append(status)
             for member in status.members where isFirst && member.node != status.identity.node {
-                try? submit(&core) { (core) throws(SubmissionError) in
+                try? submit(&core) { (core, _) throws(SubmissionError) in
                     try core.getStatus(of: member.clientAddress, timeout: Self.statusTimeout, now: now)
                 }
             }
         } else if statuses.isEmpty {
             _ = try answer(result)
         }
-        guard pending.isEmpty else { return nil }
+        guard channel.pending.isEmpty else { return nil }
         return ClusterStatus(statuses).map { HTTPResponse($0.json) }
     }
 }

@@ -1,6 +1,6 @@
 internal import LeaseholdBase
 
-/// A parameter of a route: a key of the JSON body, or of the query.
+/// A parameter of a route: a key of the JSON body or of the query, or a field of the header.
 package struct APIParameter: Sendable {
     /// What values a parameter takes.
     package enum Kind: Hashable, Sendable {
@@ -30,6 +30,9 @@ package struct APIParameter: Sendable {
         self.help = help
         self.isRequired = isRequired
     }
+
+    /// Whether the parameter is a field of the header. Only their names begin with a capital letter.
+    var isField: Bool { name.first?.isUppercase == true }
 
     /// The JSON schema of the values.
     var schema: JSON {
@@ -72,20 +75,18 @@ struct APIArguments {
 
     /// Reads the query or the body. Refuses unknown keys, because a misspelled one would silently have no effect.
     init(_ request: HTTPRequest, _ route: APIRoute) throws(HTTPError) {
-        guard let query = parseQuery(request.query) else { throw .usage("the query cannot be decoded") }
-        // The query of a request ends up in logs and in the history of browsers.
-        for pair in query where pair.name == "token" || pair.name == "access_token" {
-            throw .usage(
-                "the URL contains a secret, which may already be in a log: revoke it, and send the next one in the field "
-                    + "Authorization")
-        }
-        let isBody = !route.method.isSafe
-        if isBody {
+        let query = try HTTPQuery(request).pairs
+        if route.hasJSONBody {
             guard query.isEmpty else { throw .usage("\(route.path) takes its parameters in the body, as JSON") }
             values = try Self.members(of: request.body, for: route)
         } else {
-            guard request.body.isEmpty else { throw .usage("\(route.path) takes its parameters in the query") }
-            values = query.map { ($0.name, .string($0.value)) }
+            guard request.body.isEmpty || route.method == .put else {
+                throw .usage("\(route.path) takes its parameters in the query")
+            }
+            let fields = route.parameters.filter(\.isField).compactMap { parameter in
+                request.value(of: parameter.name.lowercased()).map { (name: parameter.name, value: $0) }
+            }
+            values = (query + fields).map { ($0.name, .string($0.value)) }
         }
         var names: [String] = []
         for (name, _) in values {

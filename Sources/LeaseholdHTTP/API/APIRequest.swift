@@ -18,16 +18,14 @@ package enum APIRequest: Hashable, Sendable {
     case service(name: String, after: ClaimID, stale: Bool)
     case history(name: String)
     case forceEnd(ForcedEnd)
-    case watch(WatchScope, after: EventPosition?)
+    case records(RecordsRequest)
+    case writeRecord(RecordWrite)
+    case watch(WatchScope, after: EventPosition?, showsContent: Bool = false)
     case status, openAPI, live, ready, metrics, page
 
     /// Reads a request.
     /// - Parameter caller: The address of the caller, as the default label.
     package init(_ request: HTTPRequest, _ route: APIRoute, caller: String) throws(HTTPError) {
-        // A client relies on this field to make a retry safe.
-        if request.value(of: "idempotency-key") != nil {
-            throw HTTPError(.notImplemented, "not_supported", "this version does not support Idempotency-Key")
-        }
         let arguments = try APIArguments(request, route)
         let name = route.hasName ? try route.name(in: request) : try arguments.text("name") ?? ""
         let claim = ClaimID(try arguments.identifier("claim") ?? 0)
@@ -63,6 +61,18 @@ package enum APIRequest: Hashable, Sendable {
                 limit: try arguments.number("limit", in: 1...WireLimits.pageLeases) ?? WireLimits.pageLeases,
                 stale: try arguments.boolean("stale"))
         case .history: self = .history(name: name)
+        case .record:
+            var read = RecordsRequest(name: name)
+            read.isStale = try arguments.boolean("stale")
+            self = .records(read)
+        case .records:
+            var read = RecordsRequest(
+                prefix: try arguments.text("prefix") ?? "", after: try arguments.text("after") ?? "")
+            read.limit = try arguments.number("limit", in: 1...WireLimits.pageLeases) ?? WireLimits.pageLeases
+            (read.wantsContent, read.isStale) = (try arguments.boolean("content"), try arguments.boolean("stale"))
+            self = .records(read)
+        case .putRecord: self = .writeRecord(try Self.write(name, request.body, arguments))
+        case .deleteRecord: self = .writeRecord(try Self.write(name, nil, arguments))
         case .watch: self = try Self.watch(request, arguments)
         case .breakLease:
             let grace = try arguments.duration("grace") ?? .zero
@@ -139,6 +149,30 @@ package enum APIRequest: Hashable, Sendable {
         return .renew(renewals, isList: true)
     }
 
+    private static func write(
+        _ name: String, _ content: [UInt8]?, _ arguments: APIArguments
+    ) throws(HTTPError) -> RecordWrite {
+        var write = RecordWrite(name: name, content: content, ttl: try arguments.duration("ttl"))
+        if let ttl = write.ttl, ttl != .zero, !Limits.recordTTL.contains(ttl) {
+            throw .usage("'ttl' takes 0s, or 1s to \(formatDuration(Limits.recordTTL.upperBound))")
+        }
+        let releases = try arguments.boolean("release")
+        if let claim = try arguments.identifier("Leasehold-Claim") {
+            write.claim = releases ? .release(ClaimID(claim)) : .keep(ClaimID(claim))
+        } else if releases {
+            throw .usage("'release' needs the field Leasehold-Claim")
+        }
+        switch (try arguments.text("If-Match"), try arguments.text("If-None-Match")) {
+        case (nil, nil): break
+        case (nil, "*"): write.version = 0
+        case (let tag?, nil):
+            write.version = UInt64(tag.filter { $0 != "\"" })
+            if write.version == nil { throw .usage("If-Match takes one version from ETag, not \(tag)") }
+        default: throw .usage("give either If-Match with a version, or If-None-Match: *")
+        }
+        return write
+    }
+
     private static func start(_ arguments: APIArguments) throws(HTTPError) -> ClaimID {
         ClaimID(try arguments.identifier("after") ?? 0)
     }
@@ -153,7 +187,9 @@ package enum APIRequest: Hashable, Sendable {
         guard text == nil || position != nil else {
             throw .usage("'after' takes a position such as 1234.0, or a log index")
         }
-        return .watch(name.map(WatchScope.name) ?? .prefix(prefix ?? ""), after: position)
+        let scope = WatchScope(
+            name ?? prefix ?? "", isPrefix: name == nil, isOfRecords: try arguments.boolean("records"))
+        return .watch(scope, after: position, showsContent: try arguments.boolean("content"))
     }
 
     private static func end(

@@ -40,19 +40,28 @@ extension APIRoute {
         var members: [JSON.Member] = [
             ("operationId", .string(operation.rawValue)), ("summary", .string(summary)),
         ]
-        if method.isSafe {
-            let name = APIParameter("name", .text, "the lease; slashes may be escaped", isRequired: true)
-            let query = parameters.map { $0.openAPI(in: "query") }
-            members.append(("parameters", .array((hasName ? [name.openAPI(in: "path")] : []) + query)))
-        } else {
-            members.append(("requestBody", requestBody))
-        }
+        let name = APIParameter("name", .text, "the lease; slashes may be escaped", isRequired: true)
+        var outsideBody = hasName ? [name.openAPI(in: "path")] : []
+        if !hasJSONBody { outsideBody += parameters.map { $0.openAPI(in: $0.isField ? "header" : "query") } }
+        if !method.isSafe { outsideBody.append(Self.idempotencyKey.openAPI(in: "header")) }
+        members.append(("parameters", .array(outsideBody)))
+        if hasJSONBody { members.append(("requestBody", requestBody)) }
+        if method == .put { members.append(("requestBody", .object([("content", Self.recordContent)]))) }
         let error = JSON.object([
             ("description", .string("Nothing was done, unless the code is outcome_unknown")),
             ("content", Self.content("application/json", .object([("$ref", .string("#/components/schemas/Error"))]))),
         ])
         members.append(("responses", .object([("200", success), ("default", error)])))
         return .object(members)
+    }
+
+    private static let idempotencyKey = APIParameter(
+        "Idempotency-Key", .text,
+        "1 to 255 bytes. A request with the same key has no second effect at any node, until ten minutes after its last "
+            + "attempt")
+
+    private static var recordContent: JSON {
+        content("application/octet-stream", .object([("type", .string("string"))]))
     }
 
     private var requestBody: JSON {
@@ -65,12 +74,16 @@ extension APIRoute {
     }
 
     private var success: JSON {
+        if operation == .record { return .object([("description", .string("Done")), ("content", Self.recordContent)]) }
         guard !result.isEmpty else { return .object([("description", .string("Done"))]) }
         var schema = Self.objectSchema(result)
         if operation == .renew {
             // Many claims have a list of results, each with the keys of a lease or of an error.
             let list = Self.objectSchema("claims")
             schema = .object([("anyOf", .array([schema, list]))])
+        }
+        if operation == .watch {
+            schema = .object([("anyOf", .array([schema, Self.objectSchema("position event name record time_ms")]))])
         }
         let mediaType = operation == .watch ? "application/x-ndjson" : "application/json"
         return .object([("description", .string("Done")), ("content", Self.content(mediaType, schema))])
@@ -87,6 +100,7 @@ extension APIRoute {
     /// The keys of objects in a response. A key has the same meaning everywhere.
     package static let nestedKeys: [(key: String, keys: String)] = [
         ("holders", "claim token holder value remaining_ms"), ("members", "claim token holder value remaining_ms"),
+        ("record", recordKeys), ("records", recordKeys),
         ("leases", leaseKeys), ("last_success", "holder token claim granted_at_ms ended_at_ms remaining_ms"),
         (
             "tenures",
@@ -99,9 +113,10 @@ extension APIRoute {
         ),
     ]
     private static let leaseKeys = "name capacity holders waiter_count index"
+    private static let recordKeys = "name version created_version bytes ttl_ms content"
     private static let numbers = [
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
-        "plaintext_connections", "capacity", "waiter_count", "index",
+        "plaintext_connections", "capacity", "waiter_count", "index", "bytes",
     ]
     private static let booleans = ["quorum", "released", "cancelled", "current", "ended", "succeeded"]
     private static let alwaysPresent = ["name", "claim", "error", "message", "position", "event", "index", "capacity"]
@@ -118,8 +133,8 @@ extension APIRoute {
         if key == "claims" { return .object([("type", .string("array")), ("items", .object([]))]) }
         if let nested = nestedKeys.first(where: { $0.key == key }) {
             let object = objectSchema(nested.keys)
-            // The only object that is not in a list.
-            if key == "last_success" {
+            // The only objects that are not in a list.
+            if key == "last_success" || key == "record" {
                 return .object([("anyOf", .array([object, .object([("type", .string("null"))])]))])
             }
             return .object([("type", .string("array")), ("items", object)])

@@ -2,11 +2,12 @@
 package enum APIOperation: String, Hashable, Sendable, CaseIterable {
     case acquire, renew, release, transfer, cancel, update, check
     case lease, leases, history, service, watch, status
+    case record, records, putRecord, deleteRecord
     case breakLease, revoke
     case openAPI, live, ready, metrics, page
 
-    /// Whether the response contains nothing about the cluster. Such requests need no identity, and any host name will do:
-    /// a supervisor may know the node by another one.
+    /// Whether the response contains nothing about the cluster. Such requests need no identity, and any host name will
+    /// do: a supervisor may know the node by another one.
     package var isPublic: Bool { self == .live || self == .ready || self == .openAPI || self == .page }
     /// Whether the request concerns leases. Every identified caller may make the others.
     package var needsRights: Bool { !isPublic && self != .status && self != .metrics }
@@ -30,6 +31,9 @@ package struct APIRoute: Sendable {
     /// Whether a lease name follows the path.
     package var hasName: Bool { path.hasSuffix("/") && path != "/" }
 
+    /// Whether the parameters are a JSON object in the body. Otherwise they are in the query or in the header.
+    package var hasJSONBody: Bool { method == .post }
+
     private init(
         _ method: HTTPMethod, _ path: String, _ operation: APIOperation, _ summary: String,
         _ parameters: [APIParameter] = [], result: String = ""
@@ -52,6 +56,13 @@ package struct APIRoute: Sendable {
     ]
     private static let heldLease = "name claim token holder ttl_ms valid_ms_from_request"
     private static let leaseView = "name capacity holders waiter_count index"
+    private static let content = APIParameter("content", .boolean, "include the contents of records")
+    private static let recordWrite = [
+        APIParameter("Leasehold-Claim", .identifier, "the claim ID that holds the lease; required while it is held"),
+        APIParameter("If-Match", .text, "the version that the record must have, as in ETag"),
+        APIParameter("If-None-Match", .text, "*: the record must not exist"),
+        APIParameter("release", .boolean, "release the claim in the same step"),
+    ]
     private static let forcedEnd = [
         APIParameter("claim", .identifier, "the claim ID; required if several clients hold the lease"),
         APIParameter("by", .text, "the administrator (default: the address of the caller)"),
@@ -71,7 +82,7 @@ package struct APIRoute: Sendable {
                     "capacity", .number(1...Int(UInt32.max) - 1, or: "unlimited"),
                     "how many clients can hold it at once (default 1)"),
                 APIParameter("lock_delay", .duration(), "how long an expired lease stays blocked for others"),
-            ] + value, result: heldLease),
+            ] + value, result: heldLease + " record"),
         APIRoute(
             .post, prefix + "renew", .renew, "Extend a lease by another TTL, or many at once",
             [
@@ -120,7 +131,21 @@ package struct APIRoute: Sendable {
                 APIParameter("prefix", .text, "the beginning of the names"),
                 APIParameter("name", .text, "instead of prefix: one lease"),
                 APIParameter("after", .text, "continue after this position (default: now)"),
+                APIParameter("records", .boolean, "follow records instead of claims"), content,
             ], result: "position event name claim token holder value by note successor succeeded time_ms"),
+        APIRoute(
+            .get, prefix + "records", .records, "List records in the order of their names",
+            [
+                APIParameter("prefix", .text, "the beginning of the names"),
+                APIParameter("after", .text, "continue after this name, from next"),
+                APIParameter("limit", .number(1...1_000), "the most records to return (default 1000)"), content, stale,
+            ], result: "records next"),
+        APIRoute(.get, prefix + "records/", .record, "Read the content of a record; ETag has its version", [stale]),
+        APIRoute(
+            .put, prefix + "records/", .putRecord, "Write a record: the body is its content, at most 16 KiB",
+            recordWrite + [APIParameter("ttl", .duration(), "delete it after this long without a holder; 0s: never")],
+            result: "name version"),
+        APIRoute(.delete, prefix + "records/", .deleteRecord, "Delete a record", recordWrite, result: "name version"),
         APIRoute(
             .get, prefix + "status", .status, "Read the status of all nodes",
             result: "cluster quorum leader nodes quarantine_ms"),
@@ -152,12 +177,7 @@ package struct APIRoute: Sendable {
         }
         let method = request.method == .head ? .get : request.method
         if let route = matching.first(where: { $0.method == method }) { return route }
-        var error = HTTPError(
-            .methodNotAllowed, "method_not_allowed", "\(matching[0].path) does not support this method")
-        error.allowedMethods = matching.flatMap { route -> [HTTPMethod] in
-            route.method == .get ? [.get, .head] : [route.method]
-        }
-        throw error
+        throw .methodNotAllowed(matching[0].path, allowing: matching.map(\.method))
     }
 
     /// Returns the lease name after the path. It may contain slashes, with or without escape sequences.

@@ -27,17 +27,29 @@ package struct HTTPError: Error, Sendable {
     package static func unauthenticated(_ message: String) -> HTTPError {
         HTTPError(.unauthorized, "unauthenticated", message)
     }
+    /// The cluster has answered another request than the one that was sent.
+    static var unexpectedAnswer: HTTPError {
+        HTTPError(.internalError, "internal", "the cluster sent an answer of the wrong type")
+    }
+    /// The resource exists, but supports only other methods.
+    static func methodNotAllowed(_ path: String, allowing methods: [HTTPMethod]) -> HTTPError {
+        var error = HTTPError(.methodNotAllowed, "method_not_allowed", "\(path) does not support this method")
+        error.allowedMethods = methods.flatMap { $0 == .get ? [.get, .head] : [$0] }
+        return error
+    }
     /// A parameter is missing or wrong.
     static func usage(_ message: String) -> HTTPError { HTTPError(.badRequest, "usage", message) }
 }
 
 extension HTTPStatus {
-    /// The error codes of the command line and of this interface, with the status of the response. Errors that only nodes
-    /// and commands report have none.
+    /// The error codes of the command line and of this interface, with the status of the response. Errors that only
+    /// nodes and commands report have none.
     package static let errorCodes: [(code: String, status: HTTPStatus)] = [
         ("usage", .badRequest), ("malformed", .badRequest), ("name_invalid", .badRequest),
         ("holder_invalid", .badRequest), ("value_too_long", .badRequest), ("ttl_out_of_range", .badRequest),
-        ("budget_invalid", .badRequest), ("tls_required", .badRequest), ("unauthenticated", .unauthorized),
+        ("budget_invalid", .badRequest), ("name_reserved", .badRequest), ("version_mismatch", .preconditionFailed),
+        ("version_required", .preconditionRequired), ("record_too_long", .contentTooLarge),
+        ("key_reused", .unprocessableContent), ("tls_required", .badRequest), ("unauthenticated", .unauthorized),
         ("denied", .forbidden), ("cross_origin", .forbidden), ("not_found", .notFound), ("claim_unknown", .notFound),
         ("method_not_allowed", .methodNotAllowed), ("request_timeout", .requestTimeout), ("held", .conflict),
         ("capacity_mismatch", .conflict), ("budget_exceeded", .conflict), ("not_waiting", .conflict),

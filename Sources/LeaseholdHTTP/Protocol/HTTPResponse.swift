@@ -16,8 +16,20 @@ package struct HTTPResponse: Sendable {
     /// What a page may load and run, for the field `Content-Security-Policy`.
     package var contentSecurityPolicy: String?
 
+    /// Further fields of the header. Their values come from this program, never from a client.
+    package var fields: [(name: String, value: String)] = []
+
+    /// The media type of text.
+    package static let plainText = "text/plain; charset=utf-8"
+
+    /// Creates a response with bytes that clients have stored. A browser never shows them.
+    package init(content: [UInt8]) {
+        self.init("", mediaType: "application/octet-stream")
+        body = content
+    }
+
     /// Creates a response with a text.
-    package init(_ text: String, status: HTTPStatus = .ok, mediaType: String = "text/plain; charset=utf-8") {
+    package init(_ text: String, status: HTTPStatus = .ok, mediaType: String = plainText) {
         self.status = status
         self.mediaType = mediaType
         body = Array(text.utf8)
@@ -54,6 +66,7 @@ package struct HTTPResponse: Sendable {
         }
         if let retryAfter { bytes.append(text: "Retry-After: \(retryAfter)\r\n") }
         if let contentSecurityPolicy { bytes.append(text: "Content-Security-Policy: \(contentSecurityPolicy)\r\n") }
+        for field in fields { bytes.append(text: "\(field.name): \(field.value)\r\n") }
         if status == .unauthorized { bytes.append(text: "WWW-Authenticate: Bearer\r\n") }
         if !keepsConnection { bytes.append(text: "Connection: close\r\n") }
         bytes.append(text: "\r\n")
@@ -62,8 +75,8 @@ package struct HTTPResponse: Sendable {
 
     /// Appends the status line and the fields that all responses have.
     ///
-    /// The last three keep browsers from guessing a type, from storing what a caller may read, and from telling other sites
-    /// the name of a lease.
+    /// The last three keep browsers from guessing a type, from storing what a caller may read, and from telling other
+    /// sites the name of a lease.
     static func encodeHead(
         into bytes: inout [UInt8], _ status: HTTPStatus, _ mediaType: String, allowedOrigin: String?, time: WallTime
     ) {
@@ -81,8 +94,10 @@ package struct HTTPResponse: Sendable {
         bytes.append(
             text: """
                 Access-Control-Allow-Origin: \(allowedOrigin)\r
-                Access-Control-Allow-Headers: Authorization, Content-Type, Last-Event-ID\r
-                Access-Control-Expose-Headers: Retry-After\r
+                Access-Control-Allow-Headers: Authorization, Content-Type, Last-Event-ID, Idempotency-Key, If-Match, \
+                If-None-Match, Leasehold-Claim\r
+                Access-Control-Allow-Methods: GET, POST, PUT, DELETE\r
+                Access-Control-Expose-Headers: Retry-After, ETag\r
 
                 """)
     }

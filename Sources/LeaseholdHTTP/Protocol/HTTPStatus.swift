@@ -1,6 +1,7 @@
 /// The status codes of responses.
 package enum HTTPStatus: Int, Hashable, Sendable, CaseIterable {
     case ok = 200
+    case created = 201
     case badRequest = 400
     case unauthorized = 401
     case forbidden = 403
@@ -9,10 +10,14 @@ package enum HTTPStatus: Int, Hashable, Sendable, CaseIterable {
     case requestTimeout = 408
     case conflict = 409
     case gone = 410
+    case preconditionFailed = 412
     case contentTooLarge = 413
     case uriTooLong = 414
+    case unsupportedMediaType = 415
     case expectationFailed = 417
     case misdirectedRequest = 421
+    case unprocessableContent = 422
+    case preconditionRequired = 428
     case tooManyRequests = 429
     case headerTooLarge = 431
     case internalError = 500
@@ -25,6 +30,7 @@ package enum HTTPStatus: Int, Hashable, Sendable, CaseIterable {
     package var reason: String {
         switch self {
         case .ok: "OK"
+        case .created: "Created"
         case .badRequest: "Bad Request"
         case .unauthorized: "Unauthorized"
         case .forbidden: "Forbidden"
@@ -33,10 +39,14 @@ package enum HTTPStatus: Int, Hashable, Sendable, CaseIterable {
         case .requestTimeout: "Request Timeout"
         case .conflict: "Conflict"
         case .gone: "Gone"
+        case .preconditionFailed: "Precondition Failed"
         case .contentTooLarge: "Content Too Large"
         case .uriTooLong: "URI Too Long"
+        case .unsupportedMediaType: "Unsupported Media Type"
         case .expectationFailed: "Expectation Failed"
         case .misdirectedRequest: "Misdirected Request"
+        case .unprocessableContent: "Unprocessable Content"
+        case .preconditionRequired: "Precondition Required"
         case .tooManyRequests: "Too Many Requests"
         case .headerTooLarge: "Request Header Fields Too Large"
         case .internalError: "Internal Server Error"

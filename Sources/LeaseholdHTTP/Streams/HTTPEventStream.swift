@@ -6,6 +6,8 @@ package enum HTTPEventStream: Hashable, Sendable {
     case serverSentEvents
     /// One JSON object per line.
     case jsonLines
+    /// The same, with the media type that clients of Kubernetes expect.
+    case jsonValues
 
     /// Chooses the format that a client accepts.
     package init(accept: String?) {
@@ -16,6 +18,7 @@ package enum HTTPEventStream: Hashable, Sendable {
         switch self {
         case .serverSentEvents: "text/event-stream"
         case .jsonLines: "application/x-ndjson"
+        case .jsonValues: "application/json"
         }
     }
 
@@ -23,7 +26,7 @@ package enum HTTPEventStream: Hashable, Sendable {
     /// - Parameter isChunked: Whether the client speaks HTTP/1.1. Otherwise the response ends with the connection.
     package func encodeHead(into bytes: inout [UInt8], isChunked: Bool, allowedOrigin: String?, time: WallTime) {
         HTTPResponse.encodeHead(into: &bytes, .ok, mediaType, allowedOrigin: allowedOrigin, time: time)
-        bytes.append(text: isChunked ? "Transfer-Encoding: chunked\r\n\r\n" : "Connection: close\r\n\r\n")
+        bytes.append(text: (isChunked ? "Transfer-Encoding: chunked\r\n" : "") + "Connection: close\r\n\r\n")
     }
 
     /// Appends events, as one chunk.
@@ -58,6 +61,12 @@ package enum HTTPEventStream: Hashable, Sendable {
         let text = self == .serverSentEvents ? "data: \(error.text)\n\n" : error.text + "\n"
         Self.encode(text, into: &bytes, isChunked: isChunked)
         if isChunked { bytes.append(text: "0\r\n\r\n") }
+    }
+
+    /// Appends lines as they are, and optionally ends the response.
+    package func encode(lines: String, isLast: Bool, into bytes: inout [UInt8], isChunked: Bool) {
+        Self.encode(lines, into: &bytes, isChunked: isChunked)
+        if isLast, isChunked { bytes.append(text: "0\r\n\r\n") }
     }
 
     private static func encode(_ text: String, into bytes: inout [UInt8], isChunked: Bool) {

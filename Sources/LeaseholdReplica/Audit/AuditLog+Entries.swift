@@ -4,7 +4,8 @@ internal import Raft
 
 /// What the lines say about each entry.
 ///
-/// To audit a new command, extend ``writeChange(_:_:_:)``. Both of its switches name every case, so that none is forgotten.
+/// To audit a new command, extend ``writeChange(_:_:_:)``. Both of its switches name every case, so that none is
+/// forgotten.
 extension AuditLog {
     // MARK: Leases
 
@@ -14,7 +15,7 @@ extension AuditLog {
         if output.isExecuted, case .endForced(let claim, .ended) = output.outcome { forced = claim }
         for event in output.events {
             switch event.kind {
-            case .queued, .updated: continue
+            case .queued, .updated, .record: continue
             case .granted: write(event, of: output, "grant", header)
             case .ended(let reason) where event.claimID == forced:
                 write(event, of: output, reason == .broken ? "break" : "revoke", outcome: "ended", header)
@@ -67,7 +68,7 @@ extension AuditLog {
         // A repeated command returns the token of an earlier entry.
         case .bearerToken(.created(let id)) where id.rawValue == header.index.rawValue: break
         case .acquired, .renewed, .released, .cancelled, .updated, .endForced, .transferred, .rightsUnchanged,
-            .bearerToken, .refused:
+            .bearerToken, .recordWritten, .refused:
             return
         }
         guard let view = try? CommandView(payload), let command = try? Command(decoding: payload) else { return }
@@ -94,7 +95,7 @@ extension AuditLog {
             write(change, "create_token", subject: "\(header.index)", note: note, outcome: principal)
         case .changeBearerTokens(_, .revoke(let id)): write(change, "revoke_token", subject: "\(id)")
         // Their effects are events of leases.
-        case .acquire, .renew, .release, .cancel, .update, .forceEnd, .transfer, .complete: return
+        case .acquire, .renew, .release, .cancel, .update, .forceEnd, .transfer, .complete, .writeRecord: return
         }
     }
 

@@ -84,14 +84,14 @@ extension Replica {
         }
         switch operation {
         case .command: handleCommand(body, requester, as: principal, now: now)
-        case .get, .list, .token, .history, .queue, .settings, .members, .rights, .bearerTokens, .readIndex:
+        case .get, .list, .token, .history, .queue, .settings, .members, .rights, .bearerTokens, .readIndex, .records:
             handleRead(operation ?? .get, body, requester, as: principal, now: now)
         case .checkCaller: handleCallerCheck(body, requester, now: now)
         case .status: respondStatus(to: requester, now: now)
         case .transfer: handleTransferRequest(body, requester, now: now)
         case .changeMembers: handleMembershipChange(body, requester, as: principal, now: now)
         case .snapshot: handleSnapshotRequest(body, requester, now: now)
-        case .watch: handleWatchRequest(body, requester, now: now)
+        case .watch: handleWatchRequest(body, requester, as: principal, now: now)
         case .cancelWatch: handleCancelWatchRequest(body, requester)
         case nil:
             refuseRequest(

@@ -32,6 +32,9 @@ extension Replica {
         case .history, .queue:
             guard let request = try? HistoryRequest(decoding: body) else { return nil }
             return machine.readError(for: principal, name: request.name)
+        case .records:
+            guard let request = try? RecordsRequest(decoding: body) else { return nil }
+            return unsafe machine.readError(for: principal, name: Array(request.name.utf8).span.bytes)
         case .watch:
             guard let request = try? WatchRequest(decoding: body) else { return nil }
             return machine.readError(for: principal, name: request.text)
@@ -43,6 +46,8 @@ extension Replica {
         switch query {
         case .settings, .members, .denial, .readIndex, .caller: return nil
         case .rights, .bearerTokens: return administrationError(for: principal)
+        case .records(let request):
+            return unsafe machine.authorizationError(for: principal, .read, name: Array(request.name.utf8).span.bytes)
         case .get(let name, _, _), .list(let name, _, _, _), .token(_, let name), .history(let name, _),
             .queue(let name):
             return unsafe machine.authorizationError(for: principal, .read, name: name.span.bytes)
@@ -74,6 +79,7 @@ extension Replica {
         switch operation {
         case .get: if let request = try? GetRequest(decoding: body) { request.stale } else { true }
         case .list: if let request = try? ListRequest(decoding: body) { request.stale } else { true }
+        case .records: (try? RecordsRequest(decoding: body))?.isStale ?? true
         default: !operation.isForwardable
         }
     }

@@ -36,7 +36,7 @@ extension Replica {
             refuseRequest(requester, with: Refusal(.malformed, message: "the request is too long"))
             return true
         }
-        let bytes = request.body.byteCount + estimatedResponseBytes(operation, request.body)
+        let bytes = request.body.byteCount + estimatedResponseBytes(operation, request.body, for: principal)
         let isUrgent = Self.isUrgent(operation, request.body)
         // A client that does not read its responses gets no more of them. At the leader, such reads are paused.
         let isSlow = sessions[requester.connection]?.hasBackpressure == true && !isUrgent
@@ -46,10 +46,12 @@ extension Replica {
             refuseRequest(requester, with: Refusal(.overloaded, retryAfter: retryDelay, message: message))
             return true
         }
+        // The leader answers whatever the timeout is. A short one must not free the room for that answer.
+        let timeout = min(max(request.timeout, .seconds(1)), ReplicaLimits.forwardingTimeout)
         let correlation = forwarded.add(
             ForwardedRequests.Request(
                 requester: requester, route: route, sentAt: now.monotonic,
-                expiresAt: now.monotonic + min(request.timeout, ReplicaLimits.forwardingTimeout), byteCount: bytes,
+                expiresAt: now.monotonic + timeout, byteCount: bytes,
                 outlivesLeadership: operation == .transfer))
         output.hit(.requestForwarded)
         output.counters.requestsForwarded &+= 1
@@ -80,14 +82,23 @@ extension Replica {
         switch CommandKind(rawValue: byte) {
         case .renew, .release, .complete, .cancel: return true
         case .acquire, .update, .settings, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens, nil:
+            .changeBearerTokens, .writeRecord, nil:
             return false
         }
     }
 
     /// The estimated size of a response. This node's own state shows how many claims a lease has.
-    private func estimatedResponseBytes(_ operation: RequestOperation, _ body: RawSpan) -> Int {
+    private func estimatedResponseBytes(_ operation: RequestOperation, _ body: RawSpan, for principal: RawSpan) -> Int {
         if operation == .list { return ReplicaLimits.forwardedPageBytes }
+        // The estimate decides whether the request is refused. It must not reveal the size of a lease (or whether there
+        // is one) to a client that may not read it.
+        guard authorizationError(for: principal, operation, body) == nil else { return 256 }
+        if operation == .command { return 256 + estimatedRecordBytes(inResponseTo: body) }
+        if operation == .records, let request = try? RecordsRequest(decoding: body) {
+            let name = Array(request.name.utf8)
+            if request.isPrefix { return ReplicaLimits.forwardedPageBytes }
+            return unsafe 1_024 + (machine.record(named: name.span.bytes)?.byteCount ?? 0)
+        }
         if operation == .get, let request = try? GetRequest(decoding: body) {
             return 256 + machine.viewByteCount(ofLeaseNamed: request.name)
         }
@@ -98,6 +109,16 @@ extension Replica {
             return 256 + min(machine.claimCount(ofLeaseNamed: request.name), Limits.holdersPerView) * 128
         }
         return 256
+    }
+
+    /// The estimated size of the records in the response to a command.
+    private func estimatedRecordBytes(inResponseTo body: RawSpan) -> Int {
+        guard machine.recordCount > 0, let command = try? CommandView(body), command.wantedRecordCount > 0 else {
+            return 0
+        }
+        // Most renewals of a waiting claim grant nothing.
+        guard command.kind == .acquire, machine.authorizationError(for: command) == nil else { return 0 }
+        return machine.record(named: command.name)?.byteCount ?? 0
     }
 
     /// Records that requests of a client are forwarded. This node now tells the client about grants. The operator is

@@ -5,10 +5,12 @@ internal import Raft
 
 extension Replica {
     /// Adds the metrics of this node to a page.
-    /// - Complexity: O(watches).
+    /// - Complexity: O(watches + sessions).
     public func writeMetrics(to page: inout MetricsPage, now: WallTime) {
         page.addGauge("leasehold_leases_held", "Claims that hold a lease.", machine.claimCount - machine.waiterCount)
         page.addGauge("leasehold_claims_waiting", "Claims that wait in a queue.", machine.waiterCount)
+        page.addGauge("leasehold_records", "Stored records.", machine.recordCount)
+        page.addGauge("leasehold_sessions", "Sessions of Consul clients.", machine.sessionCount)
         output.metrics.value.write(to: &page)
         page.addGauge("leasehold_raft_is_leader", "Whether this node is the leader.", raft.isLeader ? 1 : 0)
         page.addGauge("leasehold_raft_term", "The Raft term of this node.", raft.term.rawValue)

@@ -11,7 +11,8 @@ struct ReplicaMetrics: Sendable {
     private var grants: UInt64 = 0
     private var renewals: UInt64 = 0
     private var endedTenures = EndReason.allCases.map { (reason: $0, count: UInt64(0)) }
-    /// Has at most one element for each error code. Codes with alerts begin at zero, so that their first increase shows.
+    /// Has at most one element for each error code. Codes with alerts begin at zero, so that their first increase
+    /// shows.
     private var refusals: [(code: String, count: UInt64)] = [("overloaded", 0), ("disk_low", 0), ("quota_exceeded", 0)]
     private var grantWait = DurationHistogram()
     private var renewalMargin = DurationHistogram()
@@ -47,7 +48,7 @@ struct ReplicaMetrics: Sendable {
                     endedTenures[index].count &+= 1
                 }
                 if reason == .expired { expiryLag.record(header.logTime - event.deadline) }
-            case .ended, .queued, .updated: break
+            case .ended, .queued, .updated, .record: break
             }
         }
     }

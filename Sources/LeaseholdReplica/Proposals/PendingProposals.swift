@@ -18,6 +18,8 @@ struct PendingProposals: Sendable {
         var requester: Requester
         /// How many claims of a renewal entry belong to this request.
         var claimCount: Int
+        /// How many of the first claims are answered with their records.
+        var wantedRecordCount = 0
     }
 
     private struct Entry: Sendable, BitwiseCopyable {
@@ -36,9 +38,9 @@ struct PendingProposals: Sendable {
     var isEmpty: Bool { entries.isEmpty }
 
     /// Adds a command that was appended.
-    mutating func add(_ requester: Requester, index: LogIndex, term: Term) {
+    mutating func add(_ requester: Requester, wantedRecordCount: Int = 0, index: LogIndex, term: Term) {
         appendEntry(Entry(index: index, term: term, requestCount: 1))
-        requests.append(Request(requester: requester, claimCount: 0))
+        requests.append(Request(requester: requester, claimCount: 0, wantedRecordCount: wantedRecordCount))
     }
 
     /// Adds renewals that were appended as one entry.

@@ -56,8 +56,8 @@ struct Proposals: Sendable {
     }
 
     /// Adds a command that was appended to the log.
-    mutating func add(_ requester: Requester, index: LogIndex, term: Term) {
-        pending.add(requester, index: index, term: term)
+    mutating func add(_ requester: Requester, wantedRecordCount: Int = 0, index: LogIndex, term: Term) {
+        pending.add(requester, wantedRecordCount: wantedRecordCount, index: index, term: term)
     }
 
     // MARK: Renewals
@@ -66,8 +66,9 @@ struct Proposals: Sendable {
     var acceptsRenewals: Bool { pending.count + renewals.requests.count < ReplicaLimits.pendingCommands }
 
     /// Adds a renewal to the batch of this turn. The batch must have room for it.
-    mutating func addRenewal(_ claims: RawSpan, claimCount: Int, from requester: Requester) {
-        renewals.add(claims, claimCount: claimCount, from: requester)
+    mutating func addRenewal(_ claims: RawSpan, claimCount: Int, wantedRecordCount: Int = 0, from requester: Requester)
+    {
+        renewals.add(claims, claimCount: claimCount, wantedRecordCount: wantedRecordCount, from: requester)
     }
 
     /// Proposes the renewals of this turn as one entry. Unless they were appended, they stay in ``renewals`` until

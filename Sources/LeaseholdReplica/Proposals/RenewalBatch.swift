@@ -24,11 +24,13 @@ struct RenewalBatch: Sendable {
     }
 
     /// Adds the claims of a renew command.
-    mutating func add(_ claims: RawSpan, claimCount: Int, from requester: Requester) {
+    mutating func add(_ claims: RawSpan, claimCount: Int, wantedRecordCount: Int = 0, from requester: Requester) {
         if isEmpty { RenewalEntry.begin(in: &payload) }
         payload.append(bytes: claims)
         self.claimCount += claimCount
-        requests.append(PendingProposals.Request(requester: requester, claimCount: claimCount))
+        requests.append(
+            PendingProposals.Request(requester: requester, claimCount: claimCount, wantedRecordCount: wantedRecordCount)
+        )
     }
 
     /// Proposes the renewals as one entry.

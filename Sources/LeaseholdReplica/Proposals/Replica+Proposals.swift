@@ -17,10 +17,11 @@ extension Replica {
         guard bytes.byteCount <= ReplicaLimits.commandBytes else {
             return refuseRequest(requester, with: Refusal(.malformed, message: "the command is too long"))
         }
-        let kind: CommandKind
+        let (kind, wantedRecordCount): (CommandKind, Int)
         do throws(ByteDecodingError) {
             let view = try CommandView(bytes)
-            kind = view.kind
+            // A write that may add a claim or a record is shed like an acquire.
+            (kind, wantedRecordCount) = (view.mayGrowState ? .acquire : view.kind, view.wantedRecordCount)
             guard isVerified(view, for: principal) else {
                 return refuseRequest(requester, with: foreignPrincipalRefusal(for: principal))
             }
@@ -43,7 +44,7 @@ extension Replica {
             guard view.request.instance < .clusterTiming else {
                 return refuseInvalidRequest(requester, with: .malformed)
             }
-            if kind == .renew { return addRenewal(view.items, claimCount: view.itemCount, requester, now: now) }
+            if kind == .renew { return addRenewal(view, requester, as: principal, now: now) }
         } catch {
             let code: RefusalCode = error == .unsupported ? .notSupported : .malformed
             return refuseRequest(requester, with: Refusal(code, message: "the command cannot be read"))
@@ -59,7 +60,7 @@ extension Replica {
             #if PLANTED_BUGS
             if planted(.auditedAtProposal) { auditProposal(bytes, at: index) }
             #endif
-            proposals.add(requester, index: index, term: term)
+            proposals.add(requester, wantedRecordCount: wantedRecordCount, index: index, term: term)
         case .notLeader, .transferring: respondNotLeader(to: requester)
         case .tooManyUncommitted: refuseRequest(requester, with: logFullRefusal())
         }
@@ -102,8 +103,14 @@ extension Replica {
 
     /// Adds a renewal to the batch of this turn.
     private mutating func addRenewal(
-        _ claims: RawSpan, claimCount: Int, _ requester: Requester, now: TimeReading
+        _ renewal: borrowing CommandView, _ requester: Requester, as principal: RawSpan, now: TimeReading
     ) {
+        let (claims, claimCount) = (renewal.items, renewal.itemCount)
+        // Renewals are never refused for lack of disk space, so nobody may use them to fill the journal.
+        guard !renewal.hasOverlongName else { return refuseInvalidRequest(requester, with: .nameInvalid) }
+        guard claimCount <= machine.maxRenewedClaims(of: principal) else {
+            return refuseRequest(requester, with: Refusal(.denied, message: "no rule allows it to hold a lease"))
+        }
         guard proposals.acceptsRenewals else {
             let refusal = Refusal(.overloaded, retryAfter: retryDelay, message: "too many commands are waiting")
             return refuseRequest(requester, with: refusal)
@@ -111,7 +118,8 @@ extension Replica {
         if !proposals.renewals.hasRoom(forBytes: claims.byteCount, claimCount: claimCount) {
             proposeRenewalBatch(now: now)
         }
-        proposals.addRenewal(claims, claimCount: claimCount, from: requester)
+        proposals.addRenewal(
+            claims, claimCount: claimCount, wantedRecordCount: renewal.wantedRecordCount, from: requester)
     }
 
     /// Proposes the renewals of this turn as one entry.

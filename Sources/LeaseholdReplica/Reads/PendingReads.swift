@@ -15,6 +15,8 @@ enum ReadQuery: Sendable {
     case history(name: [UInt8], wantsPrincipals: Bool)
     /// The queue of a lease.
     case queue(name: [UInt8])
+    /// One record, or a page of them.
+    indirect case records(RecordsRequest)
     /// The replicated settings, and the quotas for names that this principal may read.
     case settings(reader: [UInt8])
     /// The members of the cluster.

@@ -89,6 +89,11 @@ extension Replica {
             let name = try checked(request.name)
             if operation == .queue { return (.queue(name: name), false) }
             return (.history(name: name, wantsPrincipals: request.wantsPrincipals), false)
+        case .records:
+            guard let request = try? RecordsRequest(decoding: body) else { throw .malformed }
+            let name = Array(request.name.utf8)
+            if !request.isPrefix || !name.isEmpty { _ = try unsafe checked(name.span.bytes) }
+            return (.records(request), request.isStale)
         case .settings: return (.settings(reader: principal.copiedBytes), false)
         case .members: return (.members, false)
         case .rights: return (.rights, false)
@@ -189,6 +194,10 @@ extension Replica {
             frame = responseHeader(for: requester, .queue).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             unsafe machine.queue(ofLeaseNamed: name.span.bytes).encode(into: &output.bytes)
+        case .records(let request):
+            frame = responseHeader(for: requester, .records).begin(in: &output.bytes)
+            metadata.encode(into: &output.bytes)
+            readRecords(request, isForwarded: isForwarded(requester)).encode(into: &output.bytes)
         case .settings(let reader):
             frame = responseHeader(for: requester, .settings).begin(in: &output.bytes)
             let quotas = machine.quotas.filter { use in
@@ -212,6 +221,17 @@ extension Replica {
         }
         FrameWriter.finish(at: frame, in: &output.bytes)
         output.send(from: start, to: requester.connection)
+    }
+
+    private mutating func readRecords(_ request: RecordsRequest, isForwarded: Bool) -> RecordPage {
+        let (name, after) = (Array(request.name.utf8), Array(request.after.utf8))
+        guard request.isPrefix else {
+            chargeRead(ofLeaseNamed: name)
+            return unsafe machine.recordPage(named: name.span.bytes, withContent: request.wantsContent)
+        }
+        return unsafe machine.recordPage(
+            prefix: name.span.bytes, after: after.span.bytes, limit: request.limit, withContent: request.wantsContent,
+            maxBytes: isForwarded ? ReplicaLimits.forwardedPageBytes : 512 << 10)
     }
 
     /// Charges a read for the claims of its lease. Many short responses about a lease with many claims could otherwise

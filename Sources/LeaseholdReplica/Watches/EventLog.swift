@@ -61,7 +61,8 @@ struct EventLog: Sendable {
     ///
     /// This may discard earlier events of the same entry: one entry can end more claims than the log has room for.
     mutating func append(_ ordinal: Int, of output: borrowing ApplyOutput, at stamp: EntryStamp) {
-        if newer.bytes.count + WatchedEvent.maxBytes > pageBytes { rotatePages() }
+        let maxBytes = WatchedEvent.maxBytes(of: output.events[ordinal], in: output)
+        if newer.bytes.count + maxBytes > pageBytes, !newer.starts.isEmpty { rotatePages() }
         newer.starts.append(UInt32(newer.bytes.count))
         let position = EventPosition(index: stamp.index, ordinal: UInt32(ordinal))
         WatchedEvent.encode(

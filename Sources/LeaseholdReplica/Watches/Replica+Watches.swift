@@ -6,7 +6,7 @@ internal import Raft
 extension Replica {
     /// Handles a request to watch leases. Every node serves watches, up to the entries that it has applied. Under load,
     /// watches are refused before anything else.
-    mutating func handleWatchRequest(_ body: RawSpan, _ requester: Requester, now: TimeReading) {
+    mutating func handleWatchRequest(_ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
         let request: WatchRequest
         do throws(ByteDecodingError) { request = try WatchRequest(decoding: body) } catch {
             return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
@@ -29,11 +29,18 @@ extension Replica {
             return refuseRequest(
                 requester, with: Refusal(.overloaded, retryAfter: ReplicaLimits.watchRetryDelay, message: message))
         }
-        startWatch(request, requester, now: now)
+        let owner = Principal.Kind(of: principal) == .administrator ? RawSpan() : principal
+        guard watches.watchers.count(ownedBy: owner) < ReplicaLimits.watchesPerPrincipal else {
+            let message = "one principal has no more than \(ReplicaLimits.watchesPerPrincipal) watches at a node"
+            return refuseRequest(requester, with: Refusal(.tooManyWatches, message: message))
+        }
+        startWatch(request, requester, ownedBy: owner, now: now)
     }
 
-    private mutating func startWatch(_ request: borrowing WatchRequest, _ requester: Requester, now: TimeReading) {
-        switch watches.start(request, for: requester, applied: appliedIndex, now: now.monotonic) {
+    private mutating func startWatch(
+        _ request: borrowing WatchRequest, _ requester: Requester, ownedBy owner: RawSpan, now: TimeReading
+    ) {
+        switch watches.start(request, for: requester, ownedBy: owner, applied: appliedIndex, now: now.monotonic) {
         case .started(let topic, let position, let isResumed):
             if isResumed { output.hit(.watchResumed) }
             if position.index > appliedIndex { output.hit(.watchStartedAhead) }
@@ -82,8 +89,10 @@ extension Replica {
         for event in turn.applyOutput.events
         where event.kind == .granted && event.token.rawValue != event.claimID.rawValue {
             guard let connection = sessions.connection(of: event.client),
-                raft.isLeader || sessions[connection]?.usesForwarding == true
+                let session = sessions[connection], raft.isLeader || session.usesForwarding
             else { continue }
+            // A client chooses its instance, and may have chosen that of another principal.
+            guard turn.applyOutput.belongs(event, to: session.principal.bytes) else { continue }
             output.hit(.grantNotified)
             output.send(to: connection) { ServerPush.encodeFrame(granted: event.claimID, into: &$0) }
         }

@@ -196,7 +196,7 @@ extension Watchers {
         var next = first
         while next <= topic.lastEvent, next - first < limit {
             let event = log.event(next)
-            if topic.covers(WatchedEvent.name(of: event)) {
+            if topic.covers(event) {
                 let size = bytes.count - start + event.byteCount
                 if size > maxFrameBytes, bytes.count > start + WatchedEvents.headerBytes { break }
                 bytes.append(bytes: event)
@@ -259,7 +259,10 @@ extension Watchers {
     /// Records how many bytes a client has acknowledged in total.
     mutating func acknowledge(_ bytes: UInt64, by connection: ConnectionID) {
         guard let listener = self[connection], bytes <= listener.sent, bytes > listener.acknowledged else { return }
+        let wasWithinWindow = isWithinWindow(connection)
         listeners[connection.slot]?.acknowledged = bytes
+        // Watches leave the queue only at a full window. Tiny acknowledgements must not each cost a pass over them.
+        guard !wasWithinWindow, isWithinWindow(connection) else { return }
         // The watch that is furthest behind comes first. A slow client has room for few of its watches at a time, and
         // the last ones would get nothing until their events are discarded (trap 54).
         var furthestBehind: UInt32?

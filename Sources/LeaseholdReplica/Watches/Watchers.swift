@@ -18,6 +18,8 @@ struct Watchers: Sendable {
         var connection: ConnectionID
         /// The correlation number of the watch request, which identifies the watch on its connection.
         var correlation: CorrelationID
+        /// A hash of the principal of the client, or zero if its watches have no share.
+        var owner: UInt64
         var topic: UInt32
         /// The position in the topic's list of watches.
         var indexInTopic: Int
@@ -35,6 +37,7 @@ struct Watchers: Sendable {
         /// The topic's number in frames. Numbers are never reused.
         var number: UInt64
         var isPrefix: Bool
+        var isOfRecords: Bool
         var text: [UInt8]
         var watches: [UInt32] = []
         /// The position up to which all watches that are not behind have been sent everything.
@@ -87,6 +90,8 @@ struct Watchers: Sendable {
     /// The number of prefix topics by length, and the lengths that occur.
     private var prefixCounts = [Int](repeating: 0, count: Limits.nameBytes + 1)
     private var prefixLengths: [Int] = []
+    /// The number of watches of each owner. Never iterated.
+    private var countByOwner: [UInt64: Int] = [:]
     /// By connection slot.
     var listeners: [Listener?] = []
 
@@ -124,6 +129,11 @@ struct Watchers: Sendable {
     /// The number of watches.
     var count: Int { watches.count }
 
+    /// The number of watches that count against the share of a principal.
+    func count(ownedBy principal: RawSpan) -> Int { countByOwner[owner(principal)] ?? 0 }
+
+    private func owner(_ principal: RawSpan) -> UInt64 { principal.byteCount == 0 ? 0 : hash(principal) | 1 }
+
     /// The number of watches that are behind.
     /// - Complexity: O(watches).
     var behindCount: Int { topics.reduce(0) { $0 + $1.watches.count { watches[$0].isBehind } } }
@@ -142,16 +152,23 @@ struct Watchers: Sendable {
     /// - Parameters:
     ///   - next: The number of its first event.
     ///   - position: The position up to which its client has seen everything.
+    ///   - principal: Whose share the watch counts against. Empty for none.
     /// - Returns: The number of its topic.
     mutating func add(
-        _ correlation: CorrelationID, of connection: ConnectionID, to text: RawSpan, isPrefix: Bool, from next: Int,
-        after position: EventPosition, log: borrowing EventLog, now: MonotonicTime
+        _ correlation: CorrelationID, of connection: ConnectionID, to text: RawSpan, isPrefix: Bool,
+        isOfRecords: Bool = false, from next: Int, after position: EventPosition,
+        ownedBy principal: RawSpan = RawSpan(),
+        log: borrowing EventLog, now: MonotonicTime
     ) -> UInt64 {
-        let topic = topic(of: text, isPrefix: isPrefix) ?? addTopic(text, isPrefix: isPrefix, log)
+        let topic =
+            topic(of: text, isPrefix: isPrefix, isOfRecords: isOfRecords)
+            ?? addTopic(text, isPrefix: isPrefix, isOfRecords: isOfRecords, log)
+        let owner = owner(principal)
+        if owner != 0 { countByOwner[owner, default: 0] += 1 }
         let isBehind = next < log.end
         let slot = watches.insert(
             Watch(
-                connection: connection, correlation: correlation, topic: topic,
+                connection: connection, correlation: correlation, owner: owner, topic: topic,
                 indexInTopic: topics[Int(topic)].watches.count, next: next, deliveredThrough: position,
                 isBehind: isBehind))
         topics[Int(topic)].watches.append(slot)
@@ -218,6 +235,8 @@ struct Watchers: Sendable {
         }
         // The slot may still be in the queue. That must not count for the next watch that uses it.
         watches[slot].isQueued = false
+        let owner = watches[slot].owner
+        if let count = countByOwner[owner] { countByOwner[owner] = count > 1 ? count - 1 : nil }
         watches.remove(slot)
         if topics[Int(topic)].watches.isEmpty { removeTopic(topic) }
     }
@@ -226,18 +245,24 @@ struct Watchers: Sendable {
 
     private func key(_ text: RawSpan, isPrefix: Bool) -> UInt64 { isPrefix ? ~hash(text) : hash(text) }
 
-    private func topic(of text: RawSpan, isPrefix: Bool) -> UInt32? {
+    private func topic(of text: RawSpan, isPrefix: Bool, isOfRecords: Bool) -> UInt32? {
         var probe = topicsByText.probe(key(text, isPrefix: isPrefix))
         while let slot = topicsByText.next(&probe) {
-            if topics[Int(slot)].isPrefix == isPrefix, topics[Int(slot)].has(text) { return slot }
+            if topics[Int(slot)].isPrefix == isPrefix, topics[Int(slot)].isOfRecords == isOfRecords,
+                topics[Int(slot)].has(text)
+            {
+                return slot
+            }
         }
         return nil
     }
 
-    private mutating func addTopic(_ text: RawSpan, isPrefix: Bool, _ log: borrowing EventLog) -> UInt32 {
+    private mutating func addTopic(_ text: RawSpan, isPrefix: Bool, isOfRecords: Bool, _ log: borrowing EventLog)
+        -> UInt32
+    {
         topicCounter += 1
         let topic = Topic(
-            number: topicCounter, isPrefix: isPrefix, text: text.copiedBytes,
+            number: topicCounter, isPrefix: isPrefix, isOfRecords: isOfRecords, text: text.copiedBytes,
             deliveredThrough: log.position(before: log.end), lastEvent: log.end - 1)
         let slot: UInt32
         if let free = freeTopics.popLast() {
@@ -276,9 +301,12 @@ struct Watchers: Sendable {
         guard count > 0 else { return }
         let number = log.end - 1
         let name = WatchedEvent.name(of: log.event(number))
-        if let topic = topic(of: name, isPrefix: false) { markUndelivered(number, in: topic) }
+        let isOfRecords = WatchedEvent.isOfRecord(log.event(number))
+        if let topic = topic(of: name, isPrefix: false, isOfRecords: isOfRecords) { markUndelivered(number, in: topic) }
         for length in prefixLengths where length <= name.byteCount {
-            if let topic = topic(of: name.extracting(0..<length), isPrefix: true) { markUndelivered(number, in: topic) }
+            if let topic = topic(of: name.extracting(0..<length), isPrefix: true, isOfRecords: isOfRecords) {
+                markUndelivered(number, in: topic)
+            }
         }
     }
 
@@ -315,8 +343,10 @@ struct Watchers: Sendable {
 extension Watchers.Topic {
     func has(_ text: RawSpan) -> Bool { unsafe self.text.span.bytes.hasSameBytes(as: text) }
 
-    /// Whether events of a lease belong to the topic.
-    func covers(_ name: RawSpan) -> Bool {
-        isPrefix ? unsafe name.hasPrefix(text.span.bytes) : has(name)
+    /// Whether an encoded event belongs to the topic.
+    func covers(_ event: RawSpan) -> Bool {
+        guard WatchedEvent.isOfRecord(event) == isOfRecords else { return false }
+        let name = WatchedEvent.name(of: event)
+        return isPrefix ? unsafe name.hasPrefix(text.span.bytes) : has(name)
     }
 }

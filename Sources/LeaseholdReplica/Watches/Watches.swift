@@ -52,7 +52,8 @@ struct Watches: Sendable {
     /// Begins a watch.
     /// - Parameter applied: The last applied entry. The watch begins after it if the request has no position.
     mutating func start(
-        _ request: borrowing WatchRequest, for requester: Requester, applied: LogIndex, now: MonotonicTime
+        _ request: borrowing WatchRequest, for requester: Requester, ownedBy principal: RawSpan = RawSpan(),
+        applied: LogIndex, now: MonotonicTime
     ) -> StartResult {
         let position = request.position ?? .end(of: applied)
         guard position >= log.floor else { return .compacted(after: position, floor: log.floor) }
@@ -62,8 +63,9 @@ struct Watches: Sendable {
         #endif
         let isResumed = next < log.end
         let topic = watchers.add(
-            requester.correlation, of: requester.connection, to: request.text, isPrefix: request.isPrefix, from: next,
-            after: position, log: log, now: now)
+            requester.correlation, of: requester.connection, to: request.text, isPrefix: request.isPrefix,
+            isOfRecords: request.isOfRecords, from: next,
+            after: position, ownedBy: principal, log: log, now: now)
         return .started(topic: topic, after: position, isResumed: isResumed)
     }
 

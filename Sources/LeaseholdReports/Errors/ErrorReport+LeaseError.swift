@@ -38,9 +38,11 @@ extension ErrorReport {
         case .alreadyDone(let completion):
             self.init("held", "the work was already done by \(completion.holder) under token \(completion.token)")
         case .requestReused: self.init("internal", "the request ID was used before with different content")
+        case .versionMismatch(let current):
+            self.init(error.code, reason, details: [("version", .decimalString(current))])
         case .settingInvalid: self.init("usage", "the setting is out of range or conflicts with another one")
         case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .notSupported, .budgetInvalid,
-            .requestExpired, .malformed:
+            .requestExpired, .malformed, .recordTooLong, .versionRequired, .recordQuotaExceeded, .nameReserved:
             self.init(error.code, reason)
         }
     }

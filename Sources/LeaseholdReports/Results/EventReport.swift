@@ -9,8 +9,12 @@ package struct EventReport: Sendable {
     /// Nil if older events were discarded.
     package let event: WatchedEvent?
 
+    /// Whether the event of a record shows its content.
+    package private(set) var showsContent = false
+
     /// Creates a report of an event.
-    package init(_ event: WatchedEvent) {
+    package init(_ event: WatchedEvent, showsContent: Bool = false) {
+        self.showsContent = showsContent
         position = event.position
         self.event = event
     }
@@ -28,6 +32,9 @@ package struct EventReport: Sendable {
         case .granted: "granted"
         case .updated: "updated"
         case .ended(let reason): reason.code
+        case .record(.created): "record_created"
+        case .record(.written): "record_written"
+        case .record(.deleted): "record_deleted"
         case nil: "resync_required"
         }
     }
@@ -37,6 +44,13 @@ package struct EventReport: Sendable {
 
     /// The JSON form.
     package var json: JSON {
+        if let event, let record = event.record {
+            return .object([
+                ("position", .string(position.description)), ("event", .string(code)), ("name", .string(event.name)),
+                ("record", .record(record, hasContent: showsContent)),
+                ("time_ms", .number(event.wallTime.rawValue / 1_000_000)),
+            ])
+        }
         let value = event.flatMap { $0.value.isEmpty ? nil : text.map(JSON.string) }
         let note = event?.note
         var members: [JSON.Member] = [

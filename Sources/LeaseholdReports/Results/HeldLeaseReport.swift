@@ -1,3 +1,4 @@
+package import LeaseStateMachine
 package import LeaseholdBase
 
 /// The result of an acquire or a renewal.
@@ -14,6 +15,8 @@ package struct HeldLeaseReport: Hashable, Sendable {
     package let ttl: Nanoseconds?
     /// How long the lease is certainly held, from now on.
     package let validFor: Nanoseconds
+    /// The record of the lease at its grant; nil after a renewal.
+    package var record: StoredRecord??
 
     /// Joins the fields.
     package init(
@@ -28,15 +31,18 @@ package struct HeldLeaseReport: Hashable, Sendable {
     }
 
     /// The form for scripts.
-    package var json: JSON { .object(members + [("valid_for_ms", .number(validFor.milliseconds))]) }
+    package var json: JSON { json(validityKey: "valid_for_ms") }
 
-    /// The keys of ``json`` without the validity.
-    package var members: [JSON.Member] {
-        [
+    /// The form for scripts, with another name for the validity.
+    package func json(validityKey: String) -> JSON {
+        var members: [JSON.Member] = [
             ("name", .string(name)), ("claim", .decimalString(claim.rawValue)),
             ("token", .decimalString(token.rawValue)),
             ("holder", .nullable(holder.map(JSON.string))), ("ttl_ms", .nullable(ttl.map { .number($0.milliseconds) })),
+            (validityKey, .number(validFor.milliseconds)),
         ]
+        if let record { members.append(("record", .nullable(record.map { .record($0) }))) }
+        return .object(members)
     }
 
     /// A sentence for an error that replaces the result.

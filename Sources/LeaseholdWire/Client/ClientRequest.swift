@@ -38,6 +38,8 @@ public import LeaseholdBase
     case readIndex = 17
     /// Asks whether the caller of a gateway may use the cluster: ``CallerIdentity``.
     case checkCaller = 18
+    /// Reads records: ``RecordsRequest``.
+    case records = 19
 
     /// Whether a follower may forward the operation to the leader.
     ///
@@ -45,7 +47,7 @@ public import LeaseholdBase
     public var isForwardable: Bool {
         switch self {
         case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
-            .bearerTokens, .readIndex, .checkCaller:
+            .bearerTokens, .readIndex, .checkCaller, .records:
             true
         case .status, .snapshot, .watch, .cancelWatch: false
         }

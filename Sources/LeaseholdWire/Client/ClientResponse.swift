@@ -3,7 +3,7 @@ public import LeaseholdBase
 
 /// The contents of a response.
 @frozen public enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
-    /// The command's outcome, as the state machine encoded it. The command was applied.
+    /// The command's outcome, as the state machine encoded it. The command was applied. Each `GrantedRecord` follows.
     case outcome = 1
     /// A ``LeaseResponse``.
     case lease = 2
@@ -46,6 +46,8 @@ public import LeaseholdBase
     case readIndex = 20
     /// A ``CallerStatus``.
     case callerStatus = 21
+    /// A ``RecordsResponse``.
+    case records = 22
 }
 
 /// The header of every response.

@@ -1,29 +1,63 @@
 public import LeaseholdBase
 
-/// The leases that a watch covers.
+/// The leases whose claims a watch covers, or whose records.
 @frozen public enum WatchScope: Hashable, Sendable {
     /// The lease with this name.
     case name(String)
     /// All leases whose names start with this prefix. Empty for all leases.
     case prefix(String)
+    /// The record of the lease with this name.
+    case record(String)
+    /// All records whose names start with this prefix. Empty for all records.
+    case records(prefix: String)
+
+    /// Creates the scope that has these properties.
+    public init(_ text: String, isPrefix: Bool, isOfRecords: Bool) {
+        switch (isOfRecords, isPrefix) {
+        case (false, false): self = .name(text)
+        case (false, true): self = .prefix(text)
+        case (true, false): self = .record(text)
+        case (true, true): self = .records(prefix: text)
+        }
+    }
 
     /// The name or prefix.
     public var text: String {
         switch self {
-        case .name(let text), .prefix(let text): text
+        case .name(let text), .prefix(let text), .record(let text), .records(let text): text
+        }
+    }
+
+    /// Whether the text is a prefix.
+    public var isPrefix: Bool {
+        switch self {
+        case .name, .record: false
+        case .prefix, .records: true
+        }
+    }
+
+    /// Whether the watch receives the events of records instead of those of claims.
+    public var isOfRecords: Bool {
+        switch self {
+        case .name, .prefix: false
+        case .record, .records: true
         }
     }
 }
 
 /// Starts a watch. Any node serves it, even without a leader.
 ///
-///     | kind u8: 1 name, 2 prefix | count u16 | name or prefix | has position u8 | index u64 | ordinal u32 | optional …
+///     | kind u8 | count u16 | name or prefix | has position u8 | index u64 | ordinal u32 | optional …
+///
+/// The kinds are 1 name and 2 prefix for claims, 3 name and 4 prefix for records.
 ///
 /// The response is a ``WatchStartedResponse``. Events follow in ``ServerPush`` frames. The correlation ID of the
 /// request identifies the watch, which ends with the connection.
 public struct WatchRequest: ~Escapable {
     /// Whether the text is a prefix.
     public let isPrefix: Bool
+    /// Whether the watch is of records.
+    public let isOfRecords: Bool
     /// The name or prefix, not validated.
     public let text: RawSpan
     /// The client needs all events after this position. Nil to start with new events.
@@ -33,11 +67,9 @@ public struct WatchRequest: ~Escapable {
     @_lifetime(copy body)
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        switch try reader.byte() {
-        case 1: isPrefix = false
-        case 2: isPrefix = true
-        default: throw .unsupported
-        }
+        let kind = try reader.byte()
+        guard (1...4).contains(kind) else { throw .unsupported }
+        (isPrefix, isOfRecords) = (kind % 2 == 0, kind > 2)
         let text = try reader.slice(Int(try reader.uint16()))
         let hasPosition = try reader.flag()
         let position = try EventPosition(decoding: &reader)
@@ -52,6 +84,8 @@ public struct WatchRequest: ~Escapable {
         switch scope {
         case .name: bytes.append(1)
         case .prefix: bytes.append(2)
+        case .record: bytes.append(3)
+        case .records: bytes.append(4)
         }
         bytes.append(longText: scope.text, upTo: 65_535)
         bytes.append(flag: position != nil)

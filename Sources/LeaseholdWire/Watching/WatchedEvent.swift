@@ -8,7 +8,7 @@ public import LeaseholdBase
 ///     | value: u16 + bytes | note: u16 + bytes | fields of a later version, up to the size
 ///
 /// The size is that of the whole event. The kinds are 1 queued, 2 granted, 3 updated and 4 ended. Only ended events
-/// have a reason.
+/// have a reason. The value of 5 created, 6 written and 7 deleted is a record.
 public struct WatchedEvent: Hashable, Sendable {
     /// What happened.
     public var kind: AppliedEvent.Kind
@@ -28,6 +28,8 @@ public struct WatchedEvent: Hashable, Sendable {
     public var value: [UInt8]
     /// Which administrator ended the claim and why, or the claim's successor.
     public var note: EndNote?
+    /// The record as the entry has left it. Only for events of records.
+    public var record: StoredRecord?
 
     /// Memberwise initializer.
     public init(
@@ -50,9 +52,15 @@ public struct WatchedEvent: Hashable, Sendable {
     /// The minimum size of an event in bytes.
     private static let minBytes = nameOffset + 6
 
-    /// The maximum size of an event in bytes.
+    /// The maximum size of the event of a claim, in bytes.
     public static let maxBytes =
         minBytes + Limits.nameBytes + Limits.holderBytes + Limits.valueBytes + Limits.storedNoteBytes
+
+    /// An upper bound for the size of an event that the state machine returned, in bytes.
+    public static func maxBytes(of event: AppliedEvent, in output: borrowing ApplyOutput) -> Int {
+        guard case .record = event.kind else { return maxBytes }
+        return minBytes + output.nameBytes(of: event).byteCount + output.valueBytes(of: event).byteCount
+    }
 
     /// Appends an event that the state machine returned for an entry.
     /// - Complexity: O(bytes). Does not allocate once the buffer has grown to its working size.
@@ -98,6 +106,9 @@ public struct WatchedEvent: Hashable, Sendable {
             index: LogIndex(event.word(at: 4)), ordinal: UInt32(truncatingIfNeeded: event.word(at: 12)))
     }
 
+    /// Whether an encoded event is that of a record.
+    public static func isOfRecord(_ event: RawSpan) -> Bool { event[2] > 4 }
+
     /// The name in an encoded event. The event must have been encoded by this build.
     @_lifetime(copy event)
     public static func name(of event: RawSpan) -> RawSpan {
@@ -127,9 +138,14 @@ public struct WatchedEvent: Hashable, Sendable {
         name = try reader.shortText(upTo: Limits.nameBytes)
         holder = try reader.shortText(upTo: Limits.holderBytes)
         let valueCount = Int(try reader.uint16())
-        guard valueCount <= Limits.valueBytes else { throw .invalid }
         var value: [UInt8] = []
-        value.append(bytes: try reader.slice(valueCount))
+        if case .record = kind {
+            var fields = ByteReader(try reader.slice(valueCount))
+            record = try StoredRecord(decoding: &fields)
+        } else {
+            guard valueCount <= Limits.valueBytes else { throw .invalid }
+            value.append(bytes: try reader.slice(valueCount))
+        }
         self.value = value
         note = try EndNote?(decoding: &reader)
     }
@@ -142,6 +158,9 @@ extension AppliedEvent.Kind {
         case .granted: 2
         case .updated: 3
         case .ended: 4
+        case .record(.created): 5
+        case .record(.written): 6
+        case .record(.deleted): 7
         }
     }
 
@@ -158,6 +177,9 @@ extension AppliedEvent.Kind {
         case (4, _):
             guard let reason = EndReason(rawValue: reason) else { return nil }
             self = .ended(reason)
+        case (5, 0): self = .record(.created)
+        case (6, 0): self = .record(.written)
+        case (7, 0): self = .record(.deleted)
         default: return nil
         }
     }

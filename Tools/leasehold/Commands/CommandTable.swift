@@ -4,7 +4,7 @@ extension Subcommand {
     /// All commands, in the order of the help text.
     package static let all: [Subcommand] = [
         .dev, .serve, .gateway, .acquire, .renew, .release, .update, .cancel, .run, .get, .list, .watch, .leadObserve,
-        .serviceRegister, .serviceLookup,
+        .recordGet, .recordList, .recordPut, .recordDelete, .serviceRegister, .serviceLookup,
         .check, .history, .breakLease, .revoke, .transfer, .settingsShow, .settingsSet, .quotaShow, .quotaSet,
         .rightsShow, .rightsSet, .rightsCheck, .rightsBlock, .rightsUnblock,
         .tokenCreate, .tokenList, .tokenRevoke,

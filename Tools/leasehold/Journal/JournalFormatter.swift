@@ -131,6 +131,9 @@ package enum JournalFormatter {
                 + " request \(head.request)"
         case .complete(let head, let claim):
             "complete \(claim.name) claim \(claim.id) request \(head.request)"
+        case .writeRecord(let head, let write):
+            (write.content.map { "write \($0.count) bytes to" } ?? "delete") + " the record of \(write.name)"
+                + (write.version.map { " version \($0)" } ?? "") + " claim \(write.claim) request \(head.request)"
         case .endQuarantine(let head): "end the quarantine, request \(head.request)"
         case .changeRights(let head, .setRules(let rules, _)): "set \(rules.count) rules, request \(head.request)"
         case .changeRights(let head, .block(let principal)): "block \(principal), request \(head.request)"

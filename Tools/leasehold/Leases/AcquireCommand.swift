@@ -49,13 +49,14 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: "leasehold acquire jobs/nightly --ttl 60s"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let wanted = Acquire(
+        var wanted = Acquire(
             name: arguments.positionals[0],
             holder: arguments.text("holder") ?? "\(CurrentProcess.hostName):\(CurrentProcess.id)",
             ttl: try arguments.duration("ttl") ?? .seconds(15), value: arguments.bytes("value") ?? [],
             capacity: try arguments.capacity(), wait: try arguments.wait(),
             lockDelay: try arguments.lockDelay(),
             budget: try arguments.budget(forLease: arguments.positionals[0]))
+        wanted.wantsRecord = true
         var session = try ClientSession(arguments)
         let tenure = try session.acquire(wanted)
         try arguments.output.write(tenure.json, done: tenure.summary, details: tenure.errorDetails) { tenure.table }
@@ -89,9 +90,11 @@ extension ClientSession {
         case .holding(let token, _):
             let validFor = acquired.heldUntil - SystemClocks.monotonic
             guard validFor > .zero else { throw expiredAnswerError(wanted.name, acquired.claim) }
-            return HeldLeaseReport(
+            var report = HeldLeaseReport(
                 name: wanted.name, claim: acquired.claim, token: token, holder: wanted.holder, ttl: wanted.ttl,
                 validFor: validFor)
+            if wanted.wantsRecord { report.record = .some(acquired.record) }
+            return report
         case .ended(let reason, _), .ending(let reason, _, _): throw CommandError.ended(reason)
         case .unknown: throw CommandError(.claimUnknown)
         case .waiting: throw CommandError(.notSupported)

@@ -1,12 +1,15 @@
+internal import LeaseStateMachine
 internal import LeaseholdBase
 package import LeaseholdReports
 
 extension HeldLeaseReport {
     /// The form for people.
     package var table: String {
-        fieldTable([
+        let recordRow = (record ?? nil).map { [("record", $0.contentText)] } ?? []
+        let rows = [
             ("name", name), ("claim", "\(claim)"), ("token", "\(token)"), ("holder", holder ?? ""),
             ("ttl", ttl.map(formatDuration) ?? ""), ("valid for", formatRemaining(validFor)),
-        ])
+        ]
+        return fieldTable(rows + recordRow)
     }
 }

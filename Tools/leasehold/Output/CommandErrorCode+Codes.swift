@@ -9,6 +9,9 @@ extension CommandErrorCode {
     package static let ttlOutOfRange = Self("ttl_out_of_range", exitStatus: 64)
     package static let capacityMismatch = Self("capacity_mismatch", exitStatus: 64)
     package static let budgetInvalid = Self("budget_invalid", exitStatus: 64)
+    package static let recordTooLong = Self("record_too_long", exitStatus: 64)
+    package static let versionRequired = Self("version_required", exitStatus: 64)
+    package static let nameReserved = Self("name_reserved", exitStatus: 64)
     package static let notSupported = Self("not_supported", exitStatus: 64)
     package static let memberUnknown = Self("member_unknown", exitStatus: 64)
     package static let memberRefused = Self("member_refused", exitStatus: 64)
@@ -37,6 +40,7 @@ extension CommandErrorCode {
     package static let ioError = Self("io_error", exitStatus: 74)
     package static let held = Self("held", exitStatus: 75)
     package static let budgetExceeded = Self("budget_exceeded", exitStatus: 75)
+    package static let versionMismatch = Self("version_mismatch", exitStatus: 75)
     package static let outcomeUnknown = Self("outcome_unknown", exitStatus: 76)
     package static let transferFailed = Self("transfer_failed", exitStatus: 76)
     package static let denied = Self("denied", exitStatus: 77)
@@ -56,12 +60,14 @@ extension CommandErrorCode {
     /// All codes, in the order of the documentation.
     package static let allCases: [CommandErrorCode] = [
         .usage, .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,
+        .recordTooLong, .versionRequired, .nameReserved,
         .notSupported, .memberUnknown, .memberRefused, .bearerTokenUnknown, .levelUnsupported, .journalCorrupt,
         .snapshotCorrupt, .unreachable, .noQuorum, .notReady, .overloaded, .diskLow, .losesQuorum, .losesHolders,
         .notCaughtUp, .changeInProgress, .snapshotGone, .snapshotInProgress, .quotaExceeded, .quarantined,
         .tlsUnavailable, .internal,
-        .directoryReplaced, .addressInUse, .directoryLocked, .ioError, .held, .budgetExceeded, .outcomeUnknown,
-        .transferFailed, .denied, .unauthenticated, .wrongIdentity, .certificateInvalid, .untrustedNode, .tlsRequired,
+        .directoryReplaced, .addressInUse, .directoryLocked, .ioError, .held, .budgetExceeded, .versionMismatch,
+        .outcomeUnknown, .transferFailed, .denied, .unauthenticated, .wrongIdentity, .certificateInvalid,
+        .untrustedNode, .tlsRequired,
         .tlsNotSpoken, .ended, .claimUnknown, .requestExpired, .notWaiting, .commandNotRunnable, .commandNotFound,
     ]
 

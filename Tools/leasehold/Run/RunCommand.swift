@@ -17,6 +17,7 @@ extension Subcommand {
                 "once-per", "PERIOD",
                 "run once per PERIOD on one machine: 1m to 24h; others wait, by default for PERIOD"),
             .boolean("quiet", "print nothing if another client holds the lease; the exit status is still 75"),
+            .boolean("record", "give the command the record of the lease as a file, and save its changes"),
             .value("holder", "LABEL", "a label of the holder, for people (default HOST:PID)"),
             .value("value", "TEXT", "data that others can read, such as an address; at most 4 KiB"),
             .value(
@@ -43,6 +44,10 @@ extension Subcommand {
             a success cannot be recorded, the command runs again, so it must tolerate a second run:
 
               0 3 * * *  /usr/local/bin/leasehold run cron/report --once-per 24h -- /usr/local/bin/report
+
+            With --record, LEASE_RECORD is the path of a file with the record of the lease, for example how far the
+            last run got. If the command exits with 0, a changed file is saved in the same step as the release, and a
+            removed file deletes the record. Otherwise the record stays as it was.
 
             With --budget-of, the command takes a member of a service down, and runs only while enough others are
             available (see leasehold acquire --help). It should end when the member is registered again:

@@ -13,7 +13,7 @@ struct RunOptions {
         case forever
     }
 
-    let acquire: Acquire
+    private(set) var acquire: Acquire
     let waitLimit: WaitLimit
     let grace: Nanoseconds
     let sendsTerminateFirst: Bool
@@ -40,6 +40,7 @@ struct RunOptions {
         }
         endpoints = try arguments.endpoints()
         command = arguments.commandLine
+        acquire.wantsRecord = arguments.has("record")
     }
 
     private static func period(_ arguments: Arguments) throws(CommandError) -> Nanoseconds? {
@@ -77,11 +78,11 @@ struct RunOptions {
     }
 
     /// The environment variables of the command.
-    func environment(_ lease: HeldLease) -> [(name: String, value: String)] {
+    func environment(_ lease: HeldLease, recordPath: String?) -> [(name: String, value: String)] {
         [
             ("LEASE_NAME", acquire.name), ("LEASE_TOKEN", "\(lease.token)"), ("LEASE_CLAIM", "\(lease.claim)"),
             ("LEASE_HOLDER", acquire.holder), ("LEASE_TTL_MS", "\(acquire.ttl.milliseconds)"),
             ("LEASE_ENDPOINTS", endpoints.map(\.description).joined(separator: ",")),
-        ]
+        ] + (recordPath.map { [("LEASE_RECORD", $0)] } ?? [])
     }
 }

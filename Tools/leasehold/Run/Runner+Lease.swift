@@ -11,7 +11,7 @@ internal import LeaseholdWire
 extension Runner {
     /// The result of waiting for the lease.
     enum Acquisition {
-        case held(LeaseHandle, HeldLease)
+        case held(LeaseHandle, HeldLease, StoredRecord?)
         /// Another client has completed the work within its period.
         case alreadyDone(Completion)
         /// A signal ended the wait. No lease is held or requested.
@@ -95,7 +95,7 @@ extension Runner {
         case .unknown: throw session.unknownAcquireError(plan.acquire.name)
         case .done(.acquired(let acquired)):
             switch AcquireOutcome(acquired, in: session.loop.cores[session.coreIndex]) {
-            case .held(let handle, let lease): return .held(handle, lease)
+            case .held(let handle, let lease): return .held(handle, lease, acquired.record)
             case .ended(let reason): throw CommandError.lostBeforeStart(plan.acquire.name, reason)
             case .unknown: throw CommandError.lostBeforeStart(plan.acquire.name, .claimUnknown)
             case .waiting: throw CommandError(.notSupported)
@@ -144,6 +144,24 @@ extension Runner {
         }
         if isKept, ReleaseFailure(answer ?? .unknown) != nil {
             Self.warn("\(printable(lease.name)) could not be released; it becomes free when its TTL has passed")
+        }
+    }
+
+    /// Saves the record and releases the lease in one log entry, so that the next holder finds both or neither.
+    /// - Returns: False if there is nothing to save. The lease is then still held.
+    /// - Throws: If the record may not have been saved. The lease is then released without a success.
+    mutating func saveRecordAndRelease(_ handle: LeaseHandle, _ lease: HeldLease) throws(CommandError) -> Bool {
+        let action: RecordWrite.ClaimAction =
+            plan.acquire.oncePer == nil ? .release(lease.claim) : .complete(lease.claim)
+        do throws(CommandError) {
+            guard let write = try recordFile?.change(of: lease.name, claim: action) else { return false }
+            session.resetDeadline()
+            _ = try session.write(write)
+            return true
+        } catch {
+            release(handle, lease)
+            Self.warn("the command has succeeded, but saving the record of \(printable(lease.name)) failed")
+            throw error
         }
     }
 

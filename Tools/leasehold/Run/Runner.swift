@@ -30,6 +30,9 @@ struct Runner: ~Copyable {
     /// Set if the command was not run because another client had completed the work.
     private(set) var completion: Completion?
 
+    /// With `--record`, the file that the command gets.
+    private(set) var recordFile: RecordFile?
+
     /// After this many rounds, about five seconds, surviving processes are reported.
     private static var reportAfterRounds: Int { 30 }
 
@@ -71,16 +74,18 @@ struct Runner: ~Copyable {
         case .alreadyDone(let completion):
             self.completion = completion
             return 0
-        case .held(let handle, let lease):
+        case .held(let handle, let lease, let record):
+            defer { recordFile?.remove() }
             var run = RunnerState(heldUntil: lease.heldUntil, ttl: lease.ttl, grace: plan.grace)
             let outcome: RunnerState.Outcome
             do throws(SystemError) {
-                let channel = try begin(run.deadlines, handle, lease)
+                let channel = try begin(run.deadlines, handle, lease, record)
                 // If this process is killed, the guardian ends the command and releases the lease.
                 outcome = try runCommand(&run, handle, channel)
             } catch { throw CommandError(error) }
             session.loop.stopWatching(signals)
             let hasSucceeded = outcome == .ended(.exited(0)) && !hasTerminationSignal
+            if hasSucceeded, try saveRecordAndRelease(handle, lease) { return 0 }
             release(handle, lease, recordsSuccess: hasSucceeded && plan.acquire.oncePer != nil)
             return try exitStatus(for: outcome, lease: lease)
         }
@@ -90,9 +95,13 @@ struct Runner: ~Copyable {
 
     /// Starts the guardian. If that fails, the lease is released.
     private mutating func begin(
-        _ deadlines: CommandDeadlines, _ handle: LeaseHandle, _ lease: HeldLease
+        _ deadlines: CommandDeadlines, _ handle: LeaseHandle, _ lease: HeldLease, _ record: StoredRecord?
     ) throws(SystemError) -> MessageChannel {
         do throws(SystemError) {
+            if plan.acquire.wantsRecord {
+                recordFile = try RecordFile()
+                try recordFile?.create(record)
+            }
             try Descendants.becomeSubreaper()
             unrelatedChildren = Set(
                 ProcessTable.current().entries.filter { $0.parent == CurrentProcess.id }.map(\.id))
@@ -142,7 +151,7 @@ struct Runner: ~Copyable {
         let guardian = GuardianArguments(
             channel: ends.far.number, runnerGroup: .current, deadlines: deadlines, grace: plan.grace,
             sendsTerminateFirst: plan.sendsTerminateFirst,
-            environment: plan.environment(lease), command: plan.command)
+            environment: plan.environment(lease, recordPath: recordFile?.path), command: plan.command)
         var options = ChildProcess.Options(arguments: [])
         options.rawArguments = guardian.words
         options.hasOwnGroup = true

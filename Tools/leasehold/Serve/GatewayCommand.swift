@@ -29,6 +29,8 @@ extension Subcommand {
         configuration.trustedOrigin = try trustedOrigin(arguments)
         configuration.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
         if configuration.certificateFolder == nil { _ = try isUnprotected([endpoint], arguments) }
+        // The process has a private key, and sees bearer tokens.
+        if configuration.certificateFolder != nil { CurrentProcess.disableCoreFiles() }
         var gateway: Gateway
         do throws(GatewayError) { gateway = try Gateway(configuration) } catch { throw CommandError(error) }
         do throws(SystemError) {

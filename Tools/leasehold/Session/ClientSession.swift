@@ -15,7 +15,7 @@ internal import LeaseholdWire
 package struct ClientSession: ~Copyable {
     var loop: ClientLoop
     let coreIndex: Int
-    private let endpoints: [Endpoint]
+    let endpoints: [Endpoint]
     private let timeout: Nanoseconds
     /// When the command's timeout ends.
     private var deadline: MonotonicTime
@@ -91,7 +91,9 @@ package struct ClientSession: ~Copyable {
             waiting.update { waitStatus(of: request) }
             if let id = loop.cores[coreIndex].requestID(of: request) { lastRequestID = id }
             // Time will not help. With several endpoints, another node may accept the identity.
-            if lastRequestID == nil, endpoints.count == 1, let identityError { throw identityError }
+            // So may a follower that has answered, if the error is about the leader.
+            let hasMetCluster = loop.cores[coreIndex].clusterID != .uninitialized
+            if lastRequestID == nil, endpoints.count == 1, !hasMetCluster, let identityError { throw identityError }
             for event in loop.coreEvents {
                 if case .completed(request, let result) = event.effect { return result }
             }

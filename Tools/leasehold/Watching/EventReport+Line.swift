@@ -7,6 +7,10 @@ extension EventReport: LineReport {
     /// The text form: position, event, lease, holder and details.
     package var line: String {
         guard let event else { return "\(position)  \(code)  run leasehold list for the current state" }
+        if let record = event.record {
+            let content = showsContent && !record.content.isEmpty ? "  \(record.contentText)" : ""
+            return "\(position)  \(code)  \(event.name)  version \(record.version)\(content)"
+        }
         var line = "\(position)  \(code)  \(event.name)  \(event.holder)"
         if event.token.rawValue > 0 { line += "  token \(event.token)" }
         if !event.value.isEmpty { line += "  " + (text ?? "base64:" + base64(event.value)) }

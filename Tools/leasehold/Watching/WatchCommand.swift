@@ -14,6 +14,8 @@ extension Subcommand {
         parameters: [.optional("PREFIX")],
         flags: [
             .boolean("exact", "watch only the lease with exactly this name"),
+            .boolean("records", "show changes of records instead of claims"),
+            .boolean("content", "with --records: show the contents too"),
             .value("from", "POSITION", "continue after the position of a line or the index of a read (default now)"),
             .value("count", "N", "exit after N lines (default never)"),
         ] + Flag.client,
@@ -28,7 +30,9 @@ extension Subcommand {
         example: "leasehold acquire jobs/watched --ttl 1s\nleasehold watch jobs/watched --from 1 --count 2"
     ) { (arguments) throws(CommandError) -> Int32 in
         let text = arguments.positionals.first ?? ""
-        let scope: WatchScope = arguments.has("exact") ? .name(text) : .prefix(text)
+        let scope = WatchScope(text, isPrefix: !arguments.has("exact"), isOfRecords: arguments.has("records"))
+        let showsContent = arguments.has("content")
+        if showsContent, !scope.isOfRecords { throw CommandError(.usage, "--content needs --records") }
         var position: EventPosition?
         if let text = arguments.text("from") {
             position = EventPosition(text)
@@ -41,7 +45,9 @@ extension Subcommand {
         try session.watch(scope, after: position) { (news, events) throws(CommandError) -> Bool in
             switch news {
             case .events(let range):
-                for event in events[range] where !lines.isFull { lines.append(EventReport(event)) }
+                for event in events[range] where !lines.isFull {
+                    lines.append(EventReport(event, showsContent: showsContent))
+                }
             case .begins(let position, let isAnew):
                 if isAnew { lines.append(EventReport(resyncRequiredAt: position)) }
             case .refused(let error): throw CommandError(error)
@@ -71,6 +77,12 @@ extension ClientSession {
             for news in loop.coreEvents {
                 guard case .watchUpdated(watch, let news) = news.effect else { continue }
                 guard try body(news, loop.cores[coreIndex].watchedEvents) else { return }
+            }
+            // The bearer token was revoked, or the principal blocked. No other node would serve the watch.
+            if loop.cores[coreIndex].watchServer == nil, let error = loop.cores[coreIndex].connectionError,
+                error.code == .authentication, let refusal = CommandError(identityRefusal: error, at: endpoints)
+            {
+                throw refusal
             }
             isServed = isServed || loop.cores[coreIndex].watchServer != nil
             if !isServed, remaining == .zero { throw notDoneError(.unreachable(nil)) }

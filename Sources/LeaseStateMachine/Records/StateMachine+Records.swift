@@ -1,0 +1,243 @@
+internal import LeaseholdBase
+
+/// Writes of records, and what the ends of claims do to them.
+extension StateMachine {
+    // MARK: Writing
+
+    /// Writes or deletes a record, and acts on a claim, if all conditions hold.
+    mutating func writeRecord(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
+        // Expirations come first, because they can change the record.
+        let claim = findClaim(for: command, into: &output)
+        if let lease = claimStore.lease(named: command.name) {
+            recordExpirationsAndGrant(onLease: lease, into: &output)
+        }
+        let existing = recordStore.entry(named: command.name)
+        if let error = fencingError(for: command, claim) ?? versionError(for: command, existing)
+            ?? recordLimitError(for: command, existing)
+        {
+            return .refused(error)
+        }
+        var entry = makeEntry(for: command, replacing: existing)
+        var claimID = command.claimID
+        switch (command.record.action, claim) {
+        case (.acquire, _), (.lock, _):
+            let outcome = acquire(for: &entry, command, session: claim, into: &output)
+            guard case .acquired(let id, _) = outcome else { return outcome }
+            claimID = id
+        case (.renew, let slot?):
+            renew(slot, by: Nanoseconds(Int64(clamping: command.ttl)), into: &output)
+            nameHolder(slot, in: &entry)
+        case (.release, _), (.vacate, _): entry.clearHolder()
+        default: break
+        }
+        if !command.record.deletes {
+            store(entry, isNew: existing == nil, into: &output)
+        } else if let existing {
+            delete(existing, into: &output)
+            if existing.session.rawValue > 0 { endKey(ofDeleted: existing, by: command.principal, into: &output) }
+        }
+        if command.record.action == .release { _ = release(command, into: &output) }
+        if command.record.action == .complete { _ = complete(command, into: &output) }
+        marks.hit(.recordWritten)
+        return .recordWritten(version: appliedIndex.rawValue, claim: claimID, status(of: claimID))
+    }
+
+    /// The live claim that a write names. For a lock, that is the session.
+    private mutating func findClaim(for command: borrowing CommandView, into output: inout ApplyOutput) -> UInt32? {
+        let name = command.record.action == .lock ? command.holder : command.name
+        return findLiveClaim(command.claimID, name: name, principal: command.principal, into: &output)
+    }
+
+    /// Returns the error if a write does not come from a holder although it has to, or nil.
+    private mutating func fencingError(for command: borrowing CommandView, _ claim: UInt32?) -> LeaseError? {
+        let action = command.record.action
+        switch action {
+        case .acquire: return nil
+        case .none, .vacate: return errorForWriteWithoutClaim(command)
+        case .keep, .renew, .release, .complete, .lock: break
+        }
+        guard let claim, claimStore.claims[claim].phase == .holding else {
+            #if PLANTED_BUGS
+            if planted(.recordWrittenByEndedClaim), action == .keep { return nil }
+            #endif
+            marks.hit(.recordFenced)
+            let name = action == .lock ? command.holder : command.name
+            let reason = endedClaimStore.reason(of: command.claimID, name: name, principal: command.principal)
+            return reason.map { .ended($0) } ?? .claimUnknown
+        }
+        if isRestored(command.claimID) { return .ended(.restored) }
+        if action == .renew || action == .lock, let reason = claimStore.forcedEndReason(ofClaim: claim) {
+            return .ended(reason)
+        }
+        if action == .lock { return authorizationError(for: command.principal, .hold, name: command.holder) }
+        let isShared = claimStore.leases[claimStore.claims[claim].lease].capacity > 1
+        return isShared && command.record.version == nil ? .versionRequired : nil
+    }
+
+    private mutating func errorForWriteWithoutClaim(_ command: borrowing CommandView) -> LeaseError? {
+        guard let lease = claimStore.lease(named: command.name), claimStore.leases[lease].holders.count > 0 else {
+            return nil
+        }
+        guard ReservedNamespace(of: command.name) != nil else {
+            #if PLANTED_BUGS
+            if planted(.recordWrittenWhileHeld) { return nil }
+            #endif
+            marks.hit(.recordFenced)
+            return .held(currentHolder(ofLease: lease))
+        }
+        // Both changes take the lease from its holder.
+        guard command.record.deletes || command.record.action == .vacate,
+            !claimStore.matches(claimStore.leases[lease].holders.first, name: RawSpan(), principal: command.principal)
+        else { return nil }
+        return authorizationError(for: command.principal, .manage, name: command.name)
+    }
+
+    private mutating func versionError(for command: borrowing CommandView, _ existing: RecordStore.Entry?)
+        -> LeaseError?
+    {
+        let current = existing?.record.version ?? 0
+        guard let expected = command.record.version, expected != current else { return nil }
+        #if PLANTED_BUGS
+        if planted(.olderRecordVersionAccepted), expected < current { return nil }
+        #endif
+        marks.hit(.recordVersionMismatch)
+        return .versionMismatch(current: current)
+    }
+
+    /// Returns the error for the limit that a write would exceed, or nil. A record that does not grow is accepted.
+    private func recordLimitError(for command: borrowing CommandView, _ existing: RecordStore.Entry?) -> LeaseError? {
+        guard !command.record.deletes else { return nil }
+        let owner = existing?.owner ?? command.principal.array
+        let usage = unsafe recordStore.principalUsage.usage(of: owner.span.bytes)
+        func exceeds(_ limit: UInt64, total: Int, own: Int) -> Bool {
+            unsafe UInt64(total) > limit || exceedsShare(own, of: limit, for: owner.span.bytes)
+        }
+        let growth = command.items.byteCount - (existing?.record.byteCount ?? 0)
+        if growth > 0,
+            exceeds(settings.valueBytes, total: recordStore.contentBytes + growth, own: usage.bytes + growth)
+        {
+            return .recordQuotaExceeded(prefix: "")
+        }
+        guard existing == nil else { return nil }
+        if exceeds(UInt64(Limits.records), total: recordStore.count + 1, own: usage.count + 1) {
+            return .recordQuotaExceeded(prefix: "")
+        }
+        return quotaStore.exceededRecordQuota(forName: command.name).map { .recordQuotaExceeded(prefix: $0) }
+    }
+
+    private func makeEntry(for command: borrowing CommandView, replacing existing: RecordStore.Entry?)
+        -> RecordStore.Entry
+    {
+        var entry =
+            existing
+            ?? RecordStore.Entry(
+                record: StoredRecord(
+                    name: Text.string(command.name), content: [], version: 0, createdIndex: appliedIndex.rawValue),
+                key: command.name.array, owner: command.principal.array)
+        entry.record.content = command.items.array
+        entry.record.byteCount = command.items.byteCount
+        entry.record.flags = command.record.flags
+        entry.record.ttl = command.record.ttl ?? entry.record.ttl
+        entry.expiresAt = entry.record.ttl > .zero ? logTime + entry.record.ttl : .never
+        return entry
+    }
+
+    /// Acquires the lease of a record, for a session if there is one.
+    private mutating func acquire(
+        for entry: inout RecordStore.Entry, _ command: borrowing CommandView, session: UInt32?,
+        into output: inout ApplyOutput
+    ) -> Outcome {
+        let outcome =
+            if let session, command.record.action == .lock {
+                lock(&entry, command, session: session, into: &output)
+            } else {
+                acquire(command, into: &output)
+            }
+        if case .acquired(let id, _) = outcome, let slot = claimStore.claim(id) { nameHolder(slot, in: &entry) }
+        return outcome
+    }
+
+    /// Extends a claim by a new TTL. The deadline never moves back: the client may have missed this answer.
+    private mutating func renew(_ slot: UInt32, by ttl: Nanoseconds, into output: inout ApplyOutput) {
+        let claim = claimStore.claims[slot]
+        let remaining = claim.deadline - logTime
+        output.renewalMargins.append(remaining)
+        claimStore.setTTL(of: slot, to: max(ttl, remaining))
+        claimStore.extendDeadline(of: slot, to: logTime + ttl)
+        extendKeys(ofSession: slot)
+        let (lockDelay, capacity) = (
+            claimStore.details(ofClaim: slot).lockDelay, claimStore.leases[claim.lease].capacity
+        )
+        longestHold?.record(LongestHold.holdTime(ttl: ttl, lockDelay: lockDelay, capacity: capacity), at: logTime)
+    }
+
+    /// Makes a record in a reserved namespace name the holder of a claim.
+    private func nameHolder(_ slot: UInt32, in entry: inout RecordStore.Entry) {
+        guard ReservedNamespace(of: claimStore.name(ofLease: claimStore.claims[slot].lease)) != nil else { return }
+        entry.record.holder = Text.string(claimStore.holder(ofClaim: slot))
+        entry.record.token = claimStore.claims[slot].token
+        entry.record.holderTTL = claimStore.claims[slot].ttl
+    }
+
+    /// Stores a new version of a record.
+    private mutating func store(_ entry: RecordStore.Entry, isNew: Bool = false, into output: inout ApplyOutput) {
+        var entry = entry
+        entry.record.version = appliedIndex.rawValue
+        recordStore.store(entry)
+        if isNew { unsafe quotaStore.countRecord(named: entry.key.span.bytes, by: 1) }
+        output.appendEvent(isNew ? .created : .written, entry.record)
+    }
+
+    private mutating func delete(_ entry: RecordStore.Entry, into output: inout ApplyOutput) {
+        unsafe recordStore.remove(named: entry.key.span.bytes)
+        unsafe quotaStore.countRecord(named: entry.key.span.bytes, by: -1)
+        var record = entry.record
+        record.version = appliedIndex.rawValue
+        output.appendEvent(.deleted, record)
+    }
+
+    // MARK: Ends of claims
+
+    /// Updates the record of a lease whose holder ends: its TTL begins again, and a key of Consul is unlocked.
+    mutating func updateRecord(atEndOf claim: UInt32, _ reason: EndReason, into output: inout ApplyOutput) {
+        guard let slot = recordStore.slot(named: claimStore.name(ofLease: claimStore.claims[claim].lease)) else {
+            return
+        }
+        let entry = recordStore[slot]
+        if entry.record.ttl > .zero { recordStore.setExpiration(of: slot, to: logTime + entry.record.ttl) }
+        if entry.session.rawValue > 0 { removeHolder(claim, mayDelete: reason != .released, into: &output) }
+    }
+
+    /// Removes a holder from the record that names it. Clients of Kubernetes and Consul notice a loss only this way.
+    /// - Parameter mayDelete: Whether to delete a key whose session has asked for that.
+    mutating func removeHolder(_ claim: UInt32, mayDelete: Bool, into output: inout ApplyOutput) {
+        guard var entry = recordStore.entry(named: claimStore.name(ofLease: claimStore.claims[claim].lease)),
+            !entry.record.holder.isEmpty, entry.record.token == claimStore.claims[claim].token
+        else { return }
+        marks.hit(.holderRemovedFromRecord)
+        if mayDelete, entry.deletesWithSession { return delete(entry, into: &output) }
+        entry.clearHolder()
+        store(entry, into: &output)
+    }
+
+    /// Deletes up to `limit` records whose TTL has passed without a holder.
+    mutating func deleteExpiredRecords(atMost limit: Int, into output: inout ApplyOutput) {
+        for _ in 0..<limit {
+            guard let next = recordStore.expirations.first, next.key <= logTime.rawValue else { return }
+            let entry = recordStore[next.slot]
+            let lease = unsafe claimStore.lease(named: entry.key.span.bytes)
+            if let lease, claimStore.leases[lease].holders.count > 0 {
+                recordStore.setExpiration(of: next.slot, to: logTime + entry.record.ttl)
+            } else {
+                marks.hit(.recordExpired)
+                delete(entry, into: &output)
+            }
+        }
+    }
+}
+
+extension RecordStore.Entry {
+    fileprivate mutating func clearHolder() {
+        (record.holder, record.holderTTL, session, deletesWithSession) = ("", .zero, ClaimID(0), false)
+    }
+}

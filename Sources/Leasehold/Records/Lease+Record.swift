@@ -1,0 +1,60 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+
+/// The record of a lease that is held.
+extension Lease {
+    /// The record as of the grant, or as this tenure has saved it last. Nil if there is none. Uses no network.
+    ///
+    /// Nobody else can change the record of an exclusive lease while it is held. Holders of a shared lease read the
+    /// current one with ``LeaseClient/record(_:consistency:timeout:)``.
+    public var record: LeaseRecord? { tenure.record }
+
+    /// Saves the record, so that the next holder continues from there. The cluster refuses the write if the lease is no
+    /// longer held, so a former holder never overwrites the progress of its successor.
+    ///
+    /// ```swift
+    /// try await client.withLease("imports/orders", ttl: .seconds(15)) { lease in
+    ///     var offset = lease.record?.contentString.flatMap { Int($0) } ?? 0
+    ///     while let count = try await importBatch(from: offset) {
+    ///         offset += count
+    ///         try await lease.save("\(offset)".utf8)
+    ///     }
+    /// }
+    /// ```
+    /// - Parameters:
+    ///   - content: At most 16 KiB.
+    ///   - ttl: How long the record is kept without a holder: 1 second to 366 days, or zero for no limit. By default, it
+    ///     keeps its TTL. A new record has none.
+    ///   - version: The version that the record must have; zero if it must not exist. Required if the lease has a
+    ///     capacity above 1.
+    ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
+    /// - Returns: The new version.
+    /// - Throws: `.notDone(.leaseLost)` or `.refused(.ended)` after a loss; `.refused(.versionMismatch)`. After
+    ///   `.unknown`, ``record`` may be outdated.
+    @discardableResult
+    public func save(
+        _ content: some Sequence<UInt8>, ttl: Duration? = nil, replacing version: UInt64? = nil,
+        timeout: Duration? = nil
+    ) async throws -> UInt64 {
+        try await write([UInt8](content), ttl: ttl, replacing: version, timeout: timeout)
+    }
+
+    /// Deletes the record, if there is one. The conditions are those of ``save(_:ttl:replacing:timeout:)``.
+    public func deleteRecord(replacing version: UInt64? = nil, timeout: Duration? = nil) async throws {
+        _ = try await write(nil, ttl: nil, replacing: version, timeout: timeout)
+    }
+
+    private func write(_ content: [UInt8]?, ttl: Duration?, replacing version: UInt64?, timeout: Duration?) async throws
+        -> UInt64
+    {
+        if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }
+        let write = RecordWrite(
+            name: name, content: content, version: version, claim: .keep(tenure.details.claim),
+            ttl: ttl.map { Nanoseconds($0) })
+        let written = try await thread.write(write, timeout: timeout)
+        let saved = content.map { LeaseRecord(name: name, content: $0, version: written, ttl: ttl ?? record?.ttl) }
+        tenure.setRecord(saved, version: written)
+        return written
+    }
+}

@@ -1,0 +1,36 @@
+public import LeaseStateMachine
+public import LeaseholdBase
+public import LeaseholdWire
+
+/// Requests about records.
+extension ClientCore {
+    /// Writes or deletes a record. A managed lease that the write releases is lost at once, whatever the result is
+    /// (trap 60). A claim that it acquires is not managed, and is not cancelled if the outcome is unknown.
+    public mutating func writeRecord(
+        _ write: RecordWrite, timeout: Nanoseconds? = nil, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        guard (1...Limits.nameBytes).contains(write.name.utf8.count) else { throw .invalid(.nameInvalid) }
+        guard write.content?.count ?? 0 <= Limits.recordBytes else { throw .invalid(.recordTooLong) }
+        let index = try submit(.writeRecord, timeout: timeout, now: now)
+        requests[index].command = .writeRecord(write)
+        switch write.claim {
+        case .release(let claim), .complete(let claim): endLocally(ClaimReference(id: claim, name: write.name))
+        case .none, .keep, .renew, .acquire, .lock, .vacate: break
+        }
+        return requests.handle(index)
+    }
+
+    /// Reads one record, or a page of them.
+    public mutating func getRecords(
+        _ request: RecordsRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        guard request.isPrefix || !request.name.isEmpty, request.name.utf8.count <= Limits.nameBytes,
+            request.after.utf8.count <= Limits.nameBytes
+        else { throw .invalid(.nameInvalid) }
+        let index = try submit(.records, timeout: timeout, now: now)
+        requests[index].operation = .records
+        requests[index].allowsStale = request.isStale
+        request.encode(into: &requests[index].body)
+        return requests.handle(index)
+    }
+}

@@ -1,0 +1,127 @@
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdHTTP
+internal import LeaseholdReports
+internal import LeaseholdSystem
+
+/// Calls: requests that wait for the cluster.
+extension Gateway {
+    /// The shortest time between two searches for calls whose timers have ended.
+    private static var timerResolution: Nanoseconds { .milliseconds(50) }
+
+    /// Begins the call of a request.
+    mutating func beginCall(_ request: RoutedRequest, _ id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
+        var context = CallContext(
+            receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: endpoints,
+            timeout: configuration.requestTimeout, words: LeaseholdError.words)
+        context.wallTime = SystemClocks.wall
+        context.holderWrites = connections[id.slot].holderWrites
+        if request.needsNonce {
+            do throws(SystemError) {
+                context.nonce = UInt128(try SystemRandom.next()) << 64 | UInt128(try SystemRandom.next())
+            } catch { throw HTTPError(.internalError, "internal", "\(error)") }
+        }
+        if request.usesWatch { try reserveStream(for: id) }
+        connections[id.slot].call = request.makeCall(context)
+        callers.beginUse(of: connections[id.slot].client)
+        continueCall(of: id, .begin, now)
+    }
+
+    /// Passes the result of a request to its call.
+    mutating func continueCall(
+        of id: ConnectionID, _ request: RequestHandle, _ result: RequestResult, _ now: MonotonicTime
+    ) {
+        connections[id.slot].call?.channel.complete(request)
+        switch (result, clients[connections[id.slot].client].refusal) {
+        case (.notDone, let refusal?): failCall(of: id, refusal, now)
+        case (.unknown, let refusal?):
+            let message =
+                "\(refusal.report.message); a request in flight may still take effect, until its TTL has passed"
+            failCall(of: id, .unauthenticated(message), now)
+        default: continueCall(of: id, .result(result), now)
+        }
+    }
+
+    /// Lets a call take a step, and sends what it produces.
+    mutating func continueCall(of id: ConnectionID, _ event: CallEvent, _ now: MonotonicTime) {
+        guard var call = connections[id.slot].call.take() else { return }
+        let (client, before) = (connections[id.slot].client, call.channel)
+        let step: Result<CallStep, HTTPError>
+        do throws(HTTPError) { step = .success(try call.handle(event, &loop.cores[client], now: now)) } catch {
+            step = .failure(error)
+        }
+        loop.scheduleTurn(of: client)
+        // Earlier requests were recorded before, and other requests may have reused their slots.
+        for request in call.channel.pending where !before.pending.contains(request) {
+            clients[client].wait(for: request, on: id)
+        }
+        if call.channel.watch != before.watch {
+            if let watch = before.watch { clients[client].forget(watch) }
+            if let watch = call.channel.watch { clients[client].follow(watch, on: id) }
+        }
+        nextTimer = min(nextTimer, call.channel.timer)
+        connections[id.slot].call = call
+        switch step {
+        case .success(.wait): break
+        case .success(.respond(let response)):
+            endCall(of: id, now)
+            if !respond(response, to: id, now) { call.undo(&loop.cores[client], now: now) }
+        case .success(.stream(let lines, let isLast)): send(lines, isLast: isLast, to: id, now)
+        case .failure(let error): failCall(of: id, error, now)
+        }
+    }
+
+    /// Ends a call with an error: as its response, or as the last line of its stream.
+    mutating func failCall(of id: ConnectionID, _ error: HTTPError, _ now: MonotonicTime) {
+        if connections[id.slot].isCallStreaming {
+            return send(connections[id.slot].interface.lastLine(for: error), isLast: true, to: id, now)
+        }
+        endCall(of: id, now)
+        respond(error, to: id, now)
+    }
+
+    /// Ends the call of a connection, if it has one. An acquire in flight is cancelled.
+    mutating func endCall(of id: ConnectionID, _ now: MonotonicTime) {
+        guard var call = connections[id.slot].call.take() else { return }
+        let client = connections[id.slot].client
+        if let watch = call.channel.watch { clients[client].forget(watch) }
+        call.channel.close(&loop.cores[client], now: now)
+        connections[id.slot].holderWrites = call.channel.context.holderWrites
+        releaseStream(of: id)
+        callers.endUse(of: client, now: now)
+        loop.scheduleTurn(of: client)
+    }
+
+    /// Sends the next lines of a call's stream. The connection ends with the stream.
+    private mutating func send(_ lines: String, isLast: Bool, to id: ConnectionID, _ now: MonotonicTime) {
+        let (format, isChunked) = (HTTPEventStream.jsonValues, connections[id.slot].isChunked)
+        output.removeAll(keepingCapacity: true)
+        if !connections[id.slot].isCallStreaming {
+            connections[id.slot].isCallStreaming = true
+            encodeStreamHead(format, for: id)
+        }
+        format.encode(lines: lines, isLast: isLast, into: &output, isChunked: isChunked)
+        sendToStream(id, now)
+        guard isLast, isCurrent(id) else { return }
+        end(id, now)
+        loop.loop.close(id)
+    }
+
+    /// Continues the calls whose timers have ended.
+    /// - Complexity: O(connections)
+    mutating func handleTimers(_ now: MonotonicTime) {
+        nextTimer = .never
+        for slot in connections.indices {
+            guard let id = connections[slot].id, let timer = connections[slot].call?.channel.timer else { continue }
+            guard timer <= now else {
+                nextTimer = min(nextTimer, timer)
+                continue
+            }
+            connections[slot].call?.channel.timer = .never
+            continueCall(of: id, .timer, now)
+            continueRequests(of: id, now)
+        }
+        nextTimer = max(nextTimer, now + Self.timerResolution)
+    }
+}

@@ -1,0 +1,171 @@
+internal import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdClientCore
+package import LeaseholdReports
+internal import LeaseholdWire
+
+/// Performs one HTTP request through a client core, in one or several steps.
+///
+/// The owner passes everything that concerns the call's ``channel`` to ``handle(_:_:now:)``, until the response is
+/// complete. Then it closes the channel.
+package protocol HTTPCall: Sendable {
+    /// The requests, the watch and the timer that the call waits for.
+    var channel: CallChannel { get set }
+
+    /// Takes the next step.
+    mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep
+
+    /// Reverts what the response grants, because the caller will never read it.
+    func undo(_ core: inout ClientCore, now: MonotonicTime)
+}
+
+extension HTTPCall {
+    /// By default, a grant that nobody reads expires with its TTL.
+    package func undo(_ core: inout ClientCore, now: MonotonicTime) {}
+}
+
+/// Why a call takes a step.
+package enum CallEvent: Sendable {
+    /// The request has arrived.
+    case begin
+    /// A request of the call has completed.
+    case result(RequestResult)
+    /// The watch of the call has news.
+    case watch(WatchUpdate)
+    /// The timer of the call has ended.
+    case timer
+}
+
+/// What the caller gets after a step.
+package enum CallStep: Sendable {
+    /// Nothing yet.
+    case wait
+    /// The whole response.
+    case respond(HTTPResponse)
+    /// The next part of a response with one JSON value per line. The first part begins the response, even if it is
+    /// empty.
+    case stream(String, isLast: Bool = false)
+}
+
+/// What a response depends on beside the request.
+package struct CallContext: Sendable {
+    /// When the first byte of the request was read, or later. The caller has sent it before.
+    package var receivedAt: MonotonicTime
+    /// The nodes of the cluster, for messages.
+    package var endpoints: String
+    /// How long the cluster may take to answer.
+    package var timeout: Nanoseconds
+    /// The phrases for errors of the cluster.
+    package var words: ErrorReport.Words
+    /// The wall clock when the call began, for people.
+    package var wallTime = WallTime.zero
+    /// A random number, for the ID of a session.
+    package var nonce: UInt128 = 0
+    /// What holders of Kubernetes leases have written over the caller's connection. A call may change it.
+    package var holderWrites = HolderWrites()
+
+    /// Creates a context.
+    package init(receivedAt: MonotonicTime, endpoints: String, timeout: Nanoseconds, words: @escaping ErrorReport.Words)
+    {
+        self.receivedAt = receivedAt
+        self.endpoints = endpoints
+        self.timeout = timeout
+        self.words = words
+    }
+}
+
+/// What a call waits for in its client core.
+package struct CallChannel: Sendable {
+    /// The context of the call.
+    package var context: CallContext
+    /// The requests that the core has not completed yet.
+    package private(set) var pending: [RequestHandle] = []
+    /// The watch, if the call has one.
+    package private(set) var watch: WatchHandle?
+    /// When the call wants ``CallEvent/timer``.
+    package var timer = MonotonicTime.never
+
+    init(_ context: CallContext) { self.context = context }
+
+    /// Records that the core has completed a request.
+    package mutating func complete(_ request: RequestHandle) { pending.removeAll { $0 == request } }
+
+    /// Stops waiting for anything. An acquire without a key is cancelled.
+    package mutating func close(_ core: inout ClientCore, now: MonotonicTime) {
+        for request in pending { core.abandon(request, now: now) }
+        pending.removeAll()
+        if let watch = watch.take() { core.unwatch(watch, now: now) }
+        timer = .never
+    }
+
+    /// Sends a request. The closure gets its timeout.
+    mutating func submit(
+        _ core: inout ClientCore, _ body: (inout ClientCore, Nanoseconds) throws(SubmissionError) -> RequestHandle
+    ) throws(HTTPError) {
+        do throws(SubmissionError) { pending.append(try body(&core, context.timeout)) } catch { throw httpError(error) }
+    }
+
+    /// Reads records.
+    mutating func read(_ request: RecordsRequest, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) {
+        try submit(&core) { (core, timeout) throws(SubmissionError) in
+            try core.getRecords(request, timeout: timeout, now: now)
+        }
+    }
+
+    /// Writes a record.
+    mutating func write(_ write: RecordWrite, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) {
+        try submit(&core) { (core, timeout) throws(SubmissionError) in
+            try core.writeRecord(write, timeout: timeout, now: now)
+        }
+    }
+
+    /// Begins the watch of the call.
+    mutating func beginWatch(
+        _ scope: WatchScope, after position: EventPosition?, _ core: inout ClientCore, now: MonotonicTime
+    ) throws(HTTPError) {
+        do throws(SubmissionError) { watch = try core.watch(scope, after: position, now: now) } catch {
+            throw httpError(error)
+        }
+    }
+
+    private func httpError(_ error: SubmissionError) -> HTTPError {
+        switch error {
+        case .invalid(let error): httpError(error)
+        case .tooManyRequests, .tooManyLeases:
+            HTTPError(.tooManyRequests, "overloaded", "nothing was done: this server has too many requests in flight")
+        case .shutDown: HTTPError(.unavailable, "not_ready", "nothing was done: this server is stopping")
+        }
+    }
+
+    /// The error for a refusal by the cluster.
+    func httpError(_ error: LeaseError) -> HTTPError { HTTPError(ErrorReport(error, words: context.words)) }
+
+    /// Returns the answer of the cluster, or throws the reason why there is none.
+    /// - Parameter check: The request that shows the effect of a write with an unknown outcome.
+    func answer(_ result: RequestResult, check: String = "a read") throws(HTTPError) -> RequestAnswer {
+        switch result {
+        case .done(.outcome(.refused(let error))): throw httpError(error)
+        case .done(let answer): return answer
+        case .notDone(let reason):
+            throw HTTPError(
+                ErrorReport(reason, asking: context.endpoints, within: context.timeout, words: context.words))
+        case .unknown: throw HTTPError(ErrorReport.unknownOutcome(within: context.timeout, shownBy: check))
+        }
+    }
+
+    /// Returns the records in an answer.
+    func records(in result: RequestResult) throws(HTTPError) -> RecordsResponse {
+        guard case .records(let response) = try answer(result) else { throw .unexpectedAnswer }
+        return response
+    }
+}
+
+extension RequestResult {
+    /// Why the cluster has refused the request, if it has.
+    var refusal: LeaseError? {
+        switch self {
+        case .done(.outcome(.refused(let error))), .notDone(.declined(let error)): error
+        default: nil
+        }
+    }
+}

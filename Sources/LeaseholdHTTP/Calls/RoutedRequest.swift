@@ -1,0 +1,120 @@
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdReports
+
+/// The interfaces of the HTTP port. Each has its own paths, and its own format of errors.
+package enum HTTPInterface: Hashable, Sendable {
+    case leasehold, kubernetes, consul
+
+    /// The interface that serves a request.
+    package init(_ request: HTTPRequest) {
+        let first = request.path.dropFirst().prefix { $0 != UInt8(ascii: "/") }
+        switch String(decoding: first, as: UTF8.self) {
+        case "api", "apis", "openapi", "version": self = .kubernetes
+        case "v1": self = .consul
+        default: self = .leasehold
+        }
+    }
+
+    /// The response for an error.
+    package func response(for error: HTTPError) -> HTTPResponse {
+        var response = HTTPResponse(error)
+        switch self {
+        case .leasehold: break
+        case .kubernetes:
+            let status = KubernetesStatus(error)
+            (response.status, response.body) = (status.code, Array((status.json.text + "\n").utf8))
+        case .consul:
+            // Consul has no other status for missing credentials, and its clients retry only after 500.
+            if error.status == .unauthorized { response.status = .forbidden }
+            if error.status == .unavailable || error.status == .gatewayTimeout { response.status = .internalError }
+            (response.mediaType, response.body) = (HTTPResponse.plainText, Array(error.report.message.utf8))
+        }
+        return response
+    }
+
+    /// The last line of a stream that a call has begun, if it fails.
+    package func lastLine(for error: HTTPError) -> String {
+        self == .kubernetes ? KubernetesWatchCall.line(for: error) : error.report.json.text + "\n"
+    }
+}
+
+/// A valid request of any interface.
+package enum RoutedRequest: Sendable {
+    case leasehold(APIOperation, APIRequest, key: String?)
+    case kubernetes(KubernetesRequest)
+    case consul(ConsulRequest)
+
+    /// Reads a request.
+    /// - Parameter caller: The address of the caller, as the default label.
+    package init(_ request: HTTPRequest, caller: String, policy: HTTPOriginPolicy) throws(HTTPError) {
+        let interface = HTTPInterface(request)
+        let route = interface == .leasehold ? try APIRoute.find(request) : nil
+        if route?.operation.isPublic != true, let refusal = policy.refusal(of: request) { throw refusal }
+        if let route {
+            let key = route.method.isSafe ? nil : try request.idempotencyKey()
+            // A repeated request must have the same content, even over another connection.
+            let api = try APIRequest(request, route, caller: key == nil ? caller : "http")
+            self = .leasehold(route.operation, api, key: key)
+        } else if interface == .kubernetes {
+            self = .kubernetes(try KubernetesRequest(request))
+        } else {
+            self = .consul(try ConsulRequest(request, caller: caller))
+        }
+    }
+
+    /// Whether the request needs no identity.
+    package var isPublic: Bool {
+        if case .leasehold(let operation, _, _) = self { operation.isPublic } else { false }
+    }
+
+    /// Whether the request concerns leases. Every identified caller may make the others.
+    package var needsRights: Bool {
+        switch self {
+        case .leasehold(let operation, _, _): operation.needsRights
+        case .kubernetes(.document), .consul(.document): false
+        case .kubernetes, .consul: true
+        }
+    }
+
+    /// Whether the response may take minutes, and holds a watch meanwhile.
+    package var usesWatch: Bool {
+        switch self {
+        case .leasehold(let operation, _, _): operation == .watch
+        case .kubernetes(.watch): true
+        case .consul(.readKeys(let query)): query.index > 0
+        case .kubernetes, .consul: false
+        }
+    }
+
+    /// Whether the call needs ``CallContext/nonce``.
+    package var needsNonce: Bool { if case .consul(.createSession) = self { true } else { false } }
+
+    /// Creates the call that performs the request. Nothing is sent yet.
+    package func makeCall(_ context: CallContext) -> any HTTPCall {
+        let channel = CallChannel(context)
+        return switch self {
+        case .leasehold(_, let request, let key): APICall(request, key: key, context)
+        case .kubernetes(.document(let value)), .consul(.document(let value)):
+            DocumentCall(value: value, channel: channel)
+        case .kubernetes(.get(let name, let format)): KubernetesReadCall(name, format, channel)
+        case .kubernetes(.list(let query)): KubernetesReadCall(query, channel)
+        case .kubernetes(.watch(let query)): KubernetesWatchCall(query, channel)
+        case .kubernetes(.write(let write)): KubernetesWriteCall(write, channel)
+        case .consul(.readKeys(let query)): ConsulReadCall(query, channel)
+        case .consul(.writeKey(let write)): ConsulWriteCall(write, channel)
+        case .consul(.createSession(let session)): ConsulSessionCall(.create(session), channel)
+        case .consul(.session(let action)): ConsulSessionCall(action, channel)
+        }
+    }
+}
+
+/// Answers with a value that does not depend on the cluster.
+private struct DocumentCall: HTTPCall {
+    let value: JSON
+    var channel: CallChannel
+
+    func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) -> CallStep {
+        .respond(HTTPResponse(value))
+    }
+}

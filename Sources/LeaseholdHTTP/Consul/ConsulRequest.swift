@@ -1,0 +1,154 @@
+internal import LeaseStateMachine
+package import LeaseholdBase
+internal import LeaseholdWire
+
+/// A valid request of Consul's API for sessions and keys.
+package enum ConsulRequest: Sendable {
+    /// A document about the agent.
+    case document(JSON)
+    case createSession(ConsulSession)
+    case session(ConsulSession.Action)
+    case readKeys(KeyQuery)
+    case writeKey(KeyWrite)
+
+    /// Reads a request. Unknown parameters are ignored, as Consul does.
+    /// - Parameter caller: The address of the caller, as the label of a session without a name.
+    init(_ request: HTTPRequest, caller: String) throws(HTTPError) {
+        let query = try HTTPQuery(request)
+        let method = request.method == .head ? .get : request.method
+        let keys = "/v1/kv/".utf8
+        if request.path.starts(with: keys) {
+            guard let key = percentDecode(request.path.dropFirst(keys.count)) else {
+                throw .usage("the key cannot be decoded")
+            }
+            switch method {
+            case .get: self = .readKeys(try KeyQuery(key, query))
+            case .put, .delete: self = .writeKey(try KeyWrite(key, method == .put ? request.body : nil, query))
+            default: throw .methodNotAllowed("/v1/kv/", allowing: [.get, .put, .delete])
+            }
+            return
+        }
+        let path = try request.pathComponents()
+        let allowed: HTTPMethod
+        switch (path.dropFirst().prefix(2).joined(separator: "/"), path.count) {
+        case ("agent/self", 3):
+            let config = JSON.object([("NodeName", .string(ConsulSession.nodeName)), ("Datacenter", .string("dc1"))])
+            (allowed, self) = (.get, .document(.object([("Config", config)])))
+        case ("session/create", 3):
+            (allowed, self) = (.put, .createSession(try ConsulSession(request.body, caller: caller)))
+        case ("session/renew", 4): (allowed, self) = (.put, .session(.renew(id: path[3])))
+        case ("session/destroy", 4): (allowed, self) = (.put, .session(.destroy(id: path[3])))
+        case ("session/info", 4): (allowed, self) = (.get, .session(.info(id: path[3])))
+        case ("session/list", 3): (allowed, self) = (.get, .session(.list))
+        default: throw HTTPError(.notFound, "not_found", "this server has only the sessions and keys of Consul")
+        }
+        guard method == allowed else { throw .methodNotAllowed("this path", allowing: [allowed]) }
+    }
+}
+
+/// A read of one key, or of all keys with a prefix.
+package struct KeyQuery: Sendable {
+    enum Format: Sendable {
+        case entries
+        /// Only the value.
+        case raw
+        /// Only the names, each up to the first separator after the prefix.
+        case names(separator: String)
+    }
+
+    let key: String
+    let isRecursive: Bool
+    let format: Format
+    let isStale: Bool
+    /// The read blocks until a key changes after this index. Zero: it does not block.
+    let index: UInt64
+    let wait: Nanoseconds
+
+    init(_ key: String, _ query: HTTPQuery) throws(HTTPError) {
+        self.key = key
+        isRecursive = query["recurse"] != nil || query["keys"] != nil
+        guard isRecursive || !key.isEmpty else { throw .usage("Missing key name") }
+        if query["keys"] != nil {
+            format = .names(separator: query["separator"] ?? "")
+        } else {
+            format = query["raw"] != nil && !isRecursive ? .raw : .entries
+        }
+        isStale = query["stale"] != nil
+        index = try query.number("index") ?? 0
+        guard let wait = parseGoDuration(query["wait"] ?? "0s") else { throw .usage("Invalid wait time") }
+        // The default and the limit of Consul.
+        self.wait = wait == .zero ? .seconds(300) : min(wait, .seconds(600))
+    }
+
+    var scope: WatchScope {
+        WatchScope(ReservedNamespace.consul.rawValue + key, isPrefix: isRecursive, isOfRecords: true)
+    }
+}
+
+/// A change of a key.
+package struct KeyWrite: Sendable {
+    enum Condition: Sendable {
+        case none
+        case version(UInt64)
+        case acquire(session: String)
+        case release(session: String)
+        /// A deletion of all keys with the prefix.
+        case recursive
+    }
+
+    let name: String
+    /// Nil for a deletion.
+    let value: [UInt8]?
+    let flags: UInt64
+    let condition: Condition
+
+    init(_ key: String, _ value: [UInt8]?, _ query: HTTPQuery) throws(HTTPError) {
+        (name, self.value, flags) = (ReservedNamespace.consul.rawValue + key, value, try query.number("flags") ?? 0)
+        var conditions: [Condition] = try query.number("cas").map { [.version($0)] } ?? []
+        if value == nil {
+            if query["recurse"] != nil { conditions.append(.recursive) }
+        } else {
+            if let session = query["acquire"] { conditions.append(.acquire(session: session)) }
+            if let session = query["release"] { conditions.append(.release(session: session)) }
+        }
+        guard conditions.count <= 1 else {
+            throw .usage("Conflicting flags: give one of cas, acquire, release and recurse")
+        }
+        condition = conditions.first ?? .none
+        guard !key.isEmpty || value == nil && query["recurse"] != nil else { throw .usage("Missing key name") }
+    }
+}
+
+/// Parses a duration of Go, such as `15s`, `1m30s` or `1.5s`. Nil if it is invalid, negative, or longer than a year.
+func parseGoDuration(_ text: String) -> Nanoseconds? {
+    let units: [(name: String, nanoseconds: Int128)] = [
+        ("ns", 1), ("us", 1_000), ("µs", 1_000), ("ms", 1_000_000), ("s", 1_000_000_000), ("m", 60_000_000_000),
+        ("h", 3_600_000_000_000),
+    ]
+    if text == "0" { return .zero }
+    var (rest, total) = (text[...], Int128(0))
+    repeat {
+        let number = rest.prefix { $0 == "." || $0.isASCII && $0.isNumber }
+        rest = rest.dropFirst(number.count)
+        let parts = number.split(separator: ".", omittingEmptySubsequences: false)
+        guard number.count <= 20, parts.count <= 2, let digits = Int128(parts.joined()),
+            let unit = units.first(where: { rest.hasPrefix($0.name) })
+        else { return nil }
+        rest = rest.dropFirst(unit.name.count)
+        total += (parts.count == 2 ? parts[1] : "").reduce(digits * unit.nanoseconds) { value, _ in value / 10 }
+        guard total <= 366 * 86_400_000_000_000 else { return nil }
+    } while !rest.isEmpty
+    return Nanoseconds(Int64(total))
+}
+
+extension HTTPResponse {
+    /// Adds the fields that Consul's clients require in the response to a read.
+    func withConsulIndex(_ read: ReadMetadata) -> HTTPResponse {
+        var response = self
+        response.fields += [
+            ("X-Consul-Index", "\(max(1, read.index.rawValue))"), ("X-Consul-KnownLeader", "true"),
+            ("X-Consul-LastContact", "\(max(0, read.staleness.milliseconds))"),
+        ]
+        return response
+    }
+}

@@ -1,0 +1,103 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+
+/// A session of Consul. It is the claim on the lease `consul-session/ID`, whose value has these fields.
+package struct ConsulSession: Sendable {
+    /// What a request does with sessions.
+    package enum Action: Sendable {
+        case create(ConsulSession)
+        case renew(id: String)
+        case destroy(id: String)
+        case info(id: String)
+        case list
+    }
+
+    /// The node that clients believe they talk to.
+    static let nodeName = "leasehold"
+
+    private(set) var name = ""
+    private(set) var node = nodeName
+    private(set) var lockDelay = Nanoseconds.seconds(15)
+    private(set) var deletesKeys = false
+    /// The TTL as the client has written it. Empty for none.
+    private var ttlText = ""
+    /// The label of the claim.
+    private(set) var label = ""
+
+    /// A session without a TTL has no health check that could end it, so it gets the longest TTL.
+    var ttl: Nanoseconds { parseGoDuration(ttlText).flatMap { $0 > .zero ? $0 : nil } ?? Limits.ttl.upperBound }
+
+    /// Reads the body of a request, or the value of a claim. Keys may have any case.
+    init(_ body: [UInt8], caller: String) throws(HTTPError) {
+        var members: [JSON.Member] = []
+        if !body.isEmpty {
+            guard case .object(let found)? = try? JSON(parsing: body[...]) else {
+                throw .usage("Request decode failed: the body must be a JSON object")
+            }
+            members = found
+        }
+        for (key, value) in members {
+            switch (lowercaseText(key), value) {
+            case (_, .null): break
+            case ("name", .string(let text)): name = text
+            case ("node", .string(let text)): if !text.isEmpty { node = text }
+            case ("ttl", .string(let text)) where text.isEmpty || parseGoDuration(text) != nil: ttlText = text
+            case ("behavior", .string(let text)) where ["", "release", "delete"].contains(text):
+                deletesKeys = text == "delete"
+            case ("lockdelay", .string(let text)):
+                guard let delay = parseGoDuration(text) else {
+                    throw .usage("Request decode failed: invalid LockDelay")
+                }
+                lockDelay = delay
+            // Consul takes small numbers for seconds, and others for nanoseconds.
+            case ("lockdelay", .integer(let number)) where number >= 0:
+                lockDelay = number < 1_000 ? .seconds(Int64(number)) : Nanoseconds(Int64(clamping: number))
+            case ("name", _), ("node", _), ("ttl", _), ("behavior", _), ("lockdelay", _):
+                throw .usage("Request decode failed: invalid \(key)")
+            default: break
+            }
+        }
+        // The limit of Consul.
+        lockDelay = min(lockDelay, .seconds(60))
+        let bytes = Array(name.utf8)
+        label = unsafe CommandView.validationError(forName: bytes.span.bytes) == nil ? name : caller
+    }
+
+    /// The session of a lease under `consul-session/`, with its claim. Nil if it has none.
+    static func find(in lease: LeaseView) -> (session: ConsulSession, claim: ClaimID)? {
+        guard let holder = lease.holders.first, let session = try? ConsulSession(holder.value, caller: holder.label)
+        else {
+            return nil
+        }
+        return (session, holder.claimID)
+    }
+
+    /// The name of the lease of a session.
+    static func leaseName(of id: String) -> String { ReservedNamespace.sessionPrefix + id }
+
+    /// The ID of the session with a lease name.
+    static func id(of leaseName: String) -> String {
+        String(leaseName.dropFirst(ReservedNamespace.sessionPrefix.count))
+    }
+
+    /// The value of the claim.
+    var value: [UInt8] { Array(JSON.object(members).text.utf8) }
+
+    /// The session as Consul reports it.
+    func json(leaseName: String, claim: ClaimID) -> JSON {
+        .object(
+            [("ID", .string(Self.id(of: leaseName)))] + members + [
+                ("Checks", .array([])), ("NodeChecks", .array([])), ("ServiceChecks", .null),
+                ("CreateIndex", .number(claim.rawValue)), ("ModifyIndex", .number(claim.rawValue)),
+            ])
+    }
+
+    private var members: [JSON.Member] {
+        [
+            ("Name", .string(name)), ("Node", .string(node)),
+            // Smaller numbers would be read as seconds.
+            ("LockDelay", .number(lockDelay.rawValue < 1_000 ? 0 : lockDelay.rawValue)),
+            ("Behavior", .string(deletesKeys ? "delete" : "release")), ("TTL", .string(ttlText)),
+        ]
+    }
+}

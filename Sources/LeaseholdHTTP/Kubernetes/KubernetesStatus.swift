@@ -1,0 +1,57 @@
+internal import LeaseholdBase
+internal import LeaseholdReports
+
+/// An error in the format of Kubernetes. Clients decide by its code and its reason.
+struct KubernetesStatus {
+    let code: HTTPStatus
+    let reason: String
+    let message: String
+    let details: [JSON.Member]
+
+    init(_ error: HTTPError) {
+        message = error.report.message
+        let (code, reason): (HTTPStatus, String) =
+            switch (error.report.code, error.status) {
+            case ("already_exists", _): (.conflict, "AlreadyExists")
+            case ("ttl_out_of_range", _), ("name_invalid", _), ("holder_invalid", _), (_, .unprocessableContent):
+                (.unprocessableContent, "Invalid")
+            case ("quota_exceeded", _), (_, .forbidden): (.forbidden, "Forbidden")
+            case ("ended", _), ("claim_unknown", _), (_, .conflict), (_, .preconditionFailed): (.conflict, "Conflict")
+            case (_, .gone): (.gone, "Expired")
+            case (_, .unauthorized): (.unauthorized, "Unauthorized")
+            case (_, .notFound): (.notFound, "NotFound")
+            case (_, .methodNotAllowed): (.methodNotAllowed, "MethodNotAllowed")
+            case (_, .contentTooLarge): (.contentTooLarge, "RequestEntityTooLarge")
+            case (_, .unsupportedMediaType): (.unsupportedMediaType, "UnsupportedMediaType")
+            case (_, .tooManyRequests): (.tooManyRequests, "TooManyRequests")
+            case (_, .unavailable): (.unavailable, "ServiceUnavailable")
+            case (_, .gatewayTimeout): (.gatewayTimeout, "Timeout")
+            case (_, let status): (status, status.rawValue < 500 ? "BadRequest" : "InternalError")
+            }
+        (self.code, self.reason) = (code, reason)
+        // Of an invalid object, kubectl prints only the causes.
+        let cause = JSON.object([("reason", .string("FieldValueInvalid")), ("message", .string(message))])
+        details = reason == "Invalid" ? [("kind", .string("Lease")), ("causes", .array([cause]))] : []
+    }
+
+    var json: JSON {
+        .object([
+            ("kind", .string("Status")), ("apiVersion", .string("v1")), ("metadata", .object([])),
+            ("status", .string("Failure")), ("message", .string(message)), ("reason", .string(reason)),
+            ("details", .object(details)), ("code", .number(code.rawValue)),
+        ])
+    }
+}
+
+extension HTTPError {
+    /// An object or a parameter breaks a rule of Kubernetes or of Leasehold.
+    static func invalid(_ message: String) -> HTTPError { HTTPError(.unprocessableContent, "usage", message) }
+
+    /// The object does not exist.
+    static func notFound(_ name: ObjectName) -> HTTPError { HTTPError(.notFound, "not_found", "\(name) not found") }
+
+    /// A write does not fit the current object. Clients read it again.
+    static func conflict(_ name: ObjectName, _ reason: String) -> HTTPError {
+        HTTPError(.conflict, "held", "Operation cannot be fulfilled on \(name): \(reason)")
+    }
+}

@@ -1,0 +1,248 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdWire
+
+/// The last successful writes of holders over one HTTP connection.
+///
+/// client-go fetches a Lease before it releases it. A deposed elector can therefore send its successor's version, and
+/// clear its successor's lease. Only the connection tells the two apart.
+package struct HolderWrites: Sendable {
+    private var writes: [(claim: ClaimID, renewTime: MicroTime?)] = []
+
+    /// An elector has few leases. The release of an older one only takes longer.
+    private static let capacity = 64
+
+    /// Creates the memory of a new connection.
+    package init() {}
+
+    mutating func record(_ claim: ClaimID, renewTime: MicroTime?) {
+        writes.removeAll { $0.claim == claim }
+        writes.append((claim, renewTime))
+        if writes.count > Self.capacity { writes.removeFirst() }
+    }
+
+    func contains(_ claim: ClaimID, renewTime: MicroTime?) -> Bool {
+        writes.contains { $0.claim == claim && $0.renewTime == renewTime }
+    }
+}
+
+/// Creates, changes or deletes an object: reads it with its claim, decides, and writes both in one entry if the version
+/// is still the same.
+struct KubernetesWriteCall: HTTPCall {
+    var channel: CallChannel
+    private let request: ObjectWrite
+    /// The write in flight, with the object that it leaves.
+    private var writing: (write: RecordWrite, object: LeaseObject)?
+    private var attempts = 0
+
+    /// How often a write begins again, because the object or its claim has changed since the read.
+    private static let maxAttempts = 8
+    /// The longest duration whose TTL a cluster can allow.
+    private static let maxSeconds = Int32(Limits.ttl.upperBound.milliseconds / 1_100)
+
+    init(_ request: ObjectWrite, _ channel: CallChannel) { (self.request, self.channel) = (request, channel) }
+
+    private var name: ObjectName { request.name }
+
+    mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep
+    {
+        switch (event, writing.take()) {
+        case (.begin, _): return try read(&core, now)
+        case (.result(let result), nil): return try decide(try channel.records(in: result).page, &core, now)
+        case (.result(let result), let writing?): return try finish(writing.write, writing.object, result, &core, now)
+        case (.watch, _), (.timer, _): return .wait
+        }
+    }
+
+    private mutating func read(_ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) -> CallStep {
+        attempts += 1
+        guard attempts <= Self.maxAttempts else { throw modified }
+        try channel.read(RecordsRequest(name: name.leaseName), &core, now: now)
+        return .wait
+    }
+
+    private var modified: HTTPError {
+        .conflict(name, "the object has been modified; please apply your changes to the latest version and try again")
+    }
+
+    // MARK: Deciding
+
+    private mutating func decide(
+        _ page: RecordPage, _ core: inout ClientCore, _ now: MonotonicTime
+    ) throws(HTTPError) -> CallStep {
+        let record = page.records.first
+        let current = record.flatMap { LeaseObject($0, cluster: core.clusterID) }
+        var write = RecordWrite(name: name.leaseName, content: nil, version: record?.version ?? 0)
+        guard var object = try newObject(replacing: current) else {
+            return try send(write, current ?? LeaseObject(), &core, now)
+        }
+        let old = current ?? LeaseObject()
+        (object.name, object.namespace, object.uid) = (name.name, name.namespace, old.uid)
+        (object.resourceVersion, object.token) = (old.resourceVersion, old.token)
+        object.createdAt = current == nil ? MicroTime(channel.context.wallTime) : old.createdAt
+        var hasClaim = record?.holder.isEmpty == false
+        if object.holder != old.holder || object.acquireTime != old.acquireTime || object.renewTime != old.renewTime {
+            write.claim = try claimAction(for: object, replacing: old, isNamed: hasClaim, heldBy: page.holder)
+            hasClaim = write.claim.extendsClaim || write.claim == .none && hasClaim
+        }
+        if current != nil, !object.holder.isEmpty, object.holder != old.holder,
+            object.transitions ?? 0 <= old.transitions ?? 0
+        {
+            object.transitions = min(old.transitions ?? 0, .max - 1) + 1
+        }
+        write.content = object.content(hasClaim: hasClaim)
+        if write.claim == .none, current != nil, write.content == old.content(hasClaim: hasClaim) {
+            return .respond(HTTPResponse(old.json))
+        }
+        return try send(write, object, &core, now)
+    }
+
+    /// The object that the client wants, after the checks of Kubernetes. Nil for a deletion.
+    private func newObject(replacing current: LeaseObject?) throws(HTTPError) -> LeaseObject? {
+        let object: LeaseObject
+        switch (request.change, current) {
+        case (.create, _?): throw HTTPError(.conflict, "already_exists", "\(name) already exists")
+        case (.create(let new), nil): return try validated(new)
+        case (.replace(let new), nil) where new.resourceVersion.isEmpty: return try validated(new)
+        case (_, nil): throw .notFound(name)
+        case (.delete(let uid, let version), let current?):
+            guard uid ?? current.uid == current.uid, version ?? current.resourceVersion == current.resourceVersion
+            else {
+                throw .conflict(name, "the preconditions of the deletion do not match the object")
+            }
+            return nil
+        case (.replace(let new), _?):
+            guard !new.resourceVersion.isEmpty else {
+                throw .invalid("metadata.resourceVersion must be specified for an update")
+            }
+            object = new
+        case (.patch(let patch, let isStrict), let current?):
+            object = try LeaseObject(json: current.json.merging(patch), isStrict: isStrict)
+        }
+        guard object.resourceVersion.isEmpty || object.resourceVersion == current?.resourceVersion else {
+            throw modified
+        }
+        return try validated(object)
+    }
+
+    private func validated(_ object: LeaseObject) throws(HTTPError) -> LeaseObject {
+        guard ["", name.name].contains(object.name), ["", name.namespace].contains(object.namespace) else {
+            throw .usage("the name or the namespace of the object does not match that in the URL")
+        }
+        guard !object.isCoordinated else {
+            throw .invalid(
+                "spec.strategy and spec.preferredHolder need LeaseCandidate, which this server does not have")
+        }
+        guard (1...Self.maxSeconds).contains(object.durationSeconds ?? 1) else {
+            throw .invalid("spec.leaseDurationSeconds must be from 1 to \(Self.maxSeconds)")
+        }
+        guard object.transitions ?? 0 >= 0 else { throw .invalid("spec.leaseTransitions must not be negative") }
+        return object
+    }
+
+    /// What a change of the holder or of its times does to the claim.
+    /// - Parameter isNamed: Whether the record names a holder.
+    private func claimAction(
+        for object: LeaseObject, replacing old: LeaseObject, isNamed: Bool, heldBy holder: RecordPage.Holder?
+    ) throws(HTTPError) -> RecordWrite.ClaimAction {
+        if object.holder.isEmpty {
+            if let holder, object.durationSeconds == 1, !request.isProxied,
+                channel.context.holderWrites.contains(holder.claimID, renewTime: old.renewTime)
+            {
+                return .release(holder.claimID)
+            }
+            return isNamed ? .vacate : .none
+        }
+        if let holder, !holder.label.utf8.elementsEqual(object.holder.utf8) {
+            throw .conflict(name, "\(holder.label) holds it until its lease duration has passed")
+        }
+        guard let seconds = object.durationSeconds else {
+            if holder == nil { return isNamed ? .vacate : .none }
+            guard isNamed else { throw .conflict(name, "its holder needs spec.leaseDurationSeconds to take it back") }
+            return .none
+        }
+        let ttl = Nanoseconds.milliseconds(Int64(seconds) * 1_100)
+        return holder.map { .renew($0.claimID, ttl: ttl) } ?? .acquire(holder: object.holder, ttl: ttl)
+    }
+
+    // MARK: Writing
+
+    /// When it is too late to report the success of a write. client-go counts its lease from the reply, and the claim
+    /// lasts only a tenth longer than the duration.
+    private func replyDeadline(of write: RecordWrite, _ object: LeaseObject) -> MonotonicTime {
+        guard write.claim.extendsClaim, let seconds = object.durationSeconds else { return .never }
+        return channel.context.receivedAt + .milliseconds(Int64(seconds) * 100)
+    }
+
+    /// Without `Retry-After`, so that the client reads the object before it writes again.
+    private var tooLate: HTTPError {
+        HTTPError(
+            .gatewayTimeout, "outcome_unknown",
+            "the write was not confirmed within a tenth of the lease duration; read the lease, and try again")
+    }
+
+    private mutating func send(
+        _ write: RecordWrite, _ object: LeaseObject, _ core: inout ClientCore, _ now: MonotonicTime
+    ) throws(HTTPError) -> CallStep {
+        if request.isDryRun { return .respond(response(to: write, object)) }
+        let deadline = replyDeadline(of: write, object)
+        guard now < deadline else { throw tooLate }
+        try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
+            try core.writeRecord(write, timeout: min(timeout, deadline - now), now: now)
+        }
+        writing = (write, object)
+        return .wait
+    }
+
+    private mutating func finish(
+        _ write: RecordWrite, _ object: LeaseObject, _ result: RequestResult, _ core: inout ClientCore,
+        _ now: MonotonicTime
+    ) throws(HTTPError) -> CallStep {
+        switch result.refusal {
+        // The next attempt finds the conflict, or acquires the lease again.
+        case .versionMismatch, .ended(.expired), .ended(.released): return try read(&core, now)
+        case .held, .ended, .claimUnknown:
+            throw .conflict(name, "its holder has been revoked, or belongs to another client; try again later")
+        default: break
+        }
+        guard now < replyDeadline(of: write, object) else { throw tooLate }
+        guard case .outcome(.recordWritten(let version, let claim, let status)) = try channel.answer(result) else {
+            throw .unexpectedAnswer
+        }
+        var object = object
+        object.resourceVersion = String(version)
+        if write.version == 0 { object.uid = uuid(high: core.clusterID.high, low: version) }
+        if write.claim.extendsClaim {
+            guard case .holding(let token, _) = status else { throw .conflict(name, "the lease was lost meanwhile") }
+            object.token = token
+            if !request.isProxied { channel.context.holderWrites.record(claim, renewTime: object.renewTime) }
+        }
+        return .respond(response(to: write, object))
+    }
+
+    private func response(to write: RecordWrite, _ object: LeaseObject) -> HTTPResponse {
+        guard write.content == nil else {
+            return HTTPResponse(object.json, status: write.version == 0 ? .created : .ok)
+        }
+        let details = JSON.object([
+            ("name", .string(name.name)), ("group", .string("coordination.k8s.io")), ("kind", .string("leases")),
+            ("uid", .string(object.uid)),
+        ])
+        return HTTPResponse(
+            .object([
+                ("kind", .string("Status")), ("apiVersion", .string("v1")), ("metadata", .object([])),
+                ("status", .string("Success")), ("details", details),
+            ]))
+    }
+}
+
+extension RecordWrite.ClaimAction {
+    /// Whether the action gives the client a new lease duration.
+    fileprivate var extendsClaim: Bool {
+        switch self {
+        case .acquire, .renew: true
+        default: false
+        }
+    }
+}

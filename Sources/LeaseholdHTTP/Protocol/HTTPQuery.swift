@@ -1,0 +1,46 @@
+/// The parameters in the target of a request.
+struct HTTPQuery {
+    /// The names and values, in the order of the request.
+    let pairs: [(name: String, value: String)]
+
+    /// Decodes the query. Refuses one that contains a secret, because it ends up in logs and in the history of
+    /// browsers.
+    init(_ request: HTTPRequest) throws(HTTPError) {
+        guard let pairs = parseQuery(request.query) else { throw .usage("the query cannot be decoded") }
+        guard !pairs.contains(where: { $0.name == "token" || $0.name == "access_token" }) else {
+            throw .usage(
+                "the URL contains a secret, which may already be in a log: revoke it, and send the next one in the field "
+                    + "Authorization")
+        }
+        self.pairs = pairs
+    }
+
+    /// The first value of a parameter.
+    subscript(name: String) -> String? { pairs.first { $0.name == name }?.value }
+
+    /// The value of a parameter that takes a number without a sign. Nil if it is missing or empty.
+    func number(_ name: String) throws(HTTPError) -> UInt64? {
+        guard let text = self[name], !text.isEmpty else { return nil }
+        guard let number = UInt64(text) else { throw .usage("'\(name)' takes a whole number, not '\(text)'") }
+        return number
+    }
+}
+
+extension HTTPRequest {
+    /// The value of `Idempotency-Key`.
+    func idempotencyKey() throws(HTTPError) -> String? {
+        guard let key = value(of: "idempotency-key") else { return nil }
+        guard (1...255).contains(key.utf8.count) else { throw .usage("Idempotency-Key needs 1 to 255 bytes") }
+        return key
+    }
+
+    /// The decoded parts of the path.
+    func pathComponents() throws(HTTPError) -> [String] {
+        var components: [String] = []
+        for part in path.split(separator: UInt8(ascii: "/")) {
+            guard let text = percentDecode(part) else { throw .usage("the path cannot be decoded") }
+            components.append(text)
+        }
+        return components
+    }
+}

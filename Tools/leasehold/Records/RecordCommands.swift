@@ -1,0 +1,180 @@
+internal import CommandLineToolkit
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdReports
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// Commands for records: small values that belong to a lease name and outlive its holders.
+extension Subcommand {
+    private static let conditions: [Flag] = [
+        .value("claim", "CLAIM", "the claim ID that holds the lease; required while it is held"),
+        .value("if-version", "VERSION", "the version that the record must have; 0: it must not exist"),
+    ]
+
+    /// Reads a record.
+    static let recordGet = Subcommand(
+        name: "record get",
+        parameters: [.required("NAME")],
+        flags: [.boolean("raw", "print only the content, byte for byte"), .stale] + Flag.client,
+        summary: "Show the record of a lease.",
+        details: "A lease without a record is not an error: the result is null, and --raw prints nothing.",
+        prerequisite: "while leasehold dev runs",
+        example: "leasehold record get imports/orders"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        var request = RecordsRequest(name: arguments.positionals[0])
+        request.isStale = arguments.has("stale")
+        var session = try ClientSession(arguments)
+        let record = try session.read(request).records.first
+        if arguments.has("raw") {
+            do throws(SystemError) { try StandardStream.output.writeAll(record?.content ?? []) } catch {
+                throw CommandError(error)
+            }
+            return 0
+        }
+        try arguments.output.write(.nullable(record.map { .record($0) })) {
+            guard let record else { return "\(printable(request.name)) has no record\n" }
+            return fieldTable([
+                ("name", record.name), ("version", "\(record.version)"), ("ttl", record.ttlText),
+                ("content", record.contentText),
+            ])
+        }
+        return 0
+    }
+
+    /// Lists records.
+    static let recordList = Subcommand(
+        name: "record list",
+        parameters: [.optional("PREFIX")],
+        flags: [.boolean("content", "show the contents too"), .stale] + Flag.client,
+        summary: "Show the versions of the records whose names start with PREFIX.",
+        prerequisite: "while leasehold dev runs",
+        example: "leasehold record list imports/"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        var request = RecordsRequest(prefix: arguments.positionals.first ?? "")
+        (request.isStale, request.wantsContent) = (arguments.has("stale"), arguments.has("content"))
+        var session = try ClientSession(arguments)
+        var records: [StoredRecord] = []
+        while true {
+            session.resetDeadline()
+            let page = try session.read(request)
+            records += page.records
+            guard page.hasMore, let last = page.records.last else { break }
+            request.after = last.name
+        }
+        let hasContent = request.wantsContent
+        try arguments.output.write(.array(records.map { .record($0, hasContent: hasContent) })) {
+            let columns: [Table.Column] = [.text("name"), .number("version"), .number("bytes"), .text("ttl")]
+            var table = Table(columns + (hasContent ? [.text("content")] : []))
+            for record in records {
+                let row = [record.name, "\(record.version)", "\(record.byteCount)", record.ttlText]
+                table.append(row + (hasContent ? [record.contentText] : []))
+            }
+            return table.text
+        }
+        return 0
+    }
+
+    /// Writes a record.
+    static let recordPut = Subcommand(
+        name: "record put",
+        parameters: [.required("NAME")],
+        flags: [
+            .value("content", "TEXT", "the new content; at most 16 KiB"),
+            .value("file", "FILE", "read the new content from this file"),
+            .value("ttl", "TIME", "delete the record after this long without a holder; 0s: never (default unchanged)"),
+        ] + conditions + Flag.client,
+        summary: "Write the record of a lease, for its next holder.",
+        details: """
+            While the lease is held, only its holder can write, with --claim. So a former holder never overwrites the
+            progress of its successor. Holders of a lease with a capacity above 1 also need --if-version. If nobody
+            holds the lease, --if-version is enough. Exit 75 if another client holds the lease, or if the version is
+            not the current one.
+            """,
+        prerequisite: "while leasehold dev runs",
+        example: "leasehold record put imports/orders --content 'offset 0' --if-version 0"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        let ttl = try arguments.duration("ttl")
+        if let ttl, ttl != .zero, !Limits.recordTTL.contains(ttl) {
+            throw CommandError(.usage, "--ttl takes 0s, or 1s to \(formatDuration(Limits.recordTTL.upperBound))")
+        }
+        return try write(arguments, content: try content(arguments), ttl: ttl)
+    }
+
+    /// Deletes a record.
+    static let recordDelete = Subcommand(
+        name: "record delete",
+        parameters: [.required("NAME")],
+        flags: conditions + Flag.client,
+        summary: "Delete the record of a lease.",
+        details: "The conditions are those of leasehold record put.",
+        prerequisite: "while leasehold dev runs",
+        example: """
+            version=$(leasehold record put imports/old --content done --if-version 0 -o json | sed 's/.*: "//; s/".*//')
+            leasehold record delete imports/old --if-version $version
+            """
+    ) { (arguments) throws(CommandError) -> Int32 in
+        try write(arguments, content: nil, ttl: nil)
+    }
+
+    private static func content(_ arguments: Arguments) throws(CommandError) -> [UInt8] {
+        switch (arguments.bytes("content"), arguments.text("file")) {
+        case (let content?, nil): return content
+        case (nil, let path?): return try RecordFile.read(path)
+        default: throw CommandError(.usage, "give either --content or --file")
+        }
+    }
+
+    private static func write(_ arguments: Arguments, content: [UInt8]?, ttl: Nanoseconds?) throws(CommandError)
+        -> Int32
+    {
+        var write = RecordWrite(name: arguments.positionals[0], content: content, ttl: ttl)
+        if arguments.text("claim") != nil { write.claim = .keep(try arguments.claimID()) }
+        write.version = try arguments.integer("if-version", in: 0...Int.max).map { UInt64($0) }
+        guard write.version != nil || write.claim != .none else {
+            throw CommandError(
+                .versionRequired,
+                "give --claim if you hold the lease, otherwise --if-version: the version from leasehold record get, or 0 "
+                    + "for a new record")
+        }
+        var session = try ClientSession(arguments)
+        let version = try session.write(write)
+        let done = "the record of \(write.name) was \(content == nil ? "deleted" : "written")"
+        try arguments.output.write(.recordWritten(write.name, version: version), done: done) {
+            fieldTable([("name", write.name), content == nil ? ("deleted", "yes") : ("version", "\(version)")])
+        }
+        return 0
+    }
+}
+
+extension ClientSession {
+    /// Reads one record, or a page of them.
+    mutating func read(_ request: RecordsRequest) throws(CommandError) -> RecordPage {
+        let timeout = remaining
+        let answer = try perform { (core, now) throws(SubmissionError) in
+            try core.getRecords(request, timeout: timeout, now: now)
+        }
+        guard case .records(let response) = answer else { throw Self.unexpectedAnswerError(answer) }
+        return response.page
+    }
+
+    /// Writes or deletes a record, and returns its version.
+    mutating func write(_ write: RecordWrite) throws(CommandError) -> UInt64 {
+        let timeout = remaining
+        verificationCommand = "leasehold record get"
+        let answer = try perform { (core, now) throws(SubmissionError) in
+            try core.writeRecord(write, timeout: timeout, now: now)
+        }
+        guard case .outcome(.recordWritten(let version, _, _)) = answer else {
+            throw Self.unexpectedAnswerError(answer)
+        }
+        return version
+    }
+}
+
+extension StoredRecord {
+    /// The content for people.
+    var contentText: String { LeaseReport.text(content) ?? "base64:" + base64(content) }
+    fileprivate var ttlText: String { ttl > .zero ? formatDuration(ttl) : "none" }
+}

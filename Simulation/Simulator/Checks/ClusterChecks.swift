@@ -270,7 +270,7 @@ final class ClusterChecks {
                 since: since, observedAt: world.now, logTime: claims.logTime)
         }
         guard let began = healthyPeriodStart else { return }
-        let bounds = ClaimLedger.DelayBounds(world.plan)
+        let bounds = ClaimLedger.DelayBounds(world.plan, snapshotBytes: snapshots.largestByteCount)
         if claims.activeClaimCount > 0, world.now >= began.observedAt + bounds.electionAllowance {
             checkedTime.delays += passed
         }

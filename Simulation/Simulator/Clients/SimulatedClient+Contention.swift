@@ -106,8 +106,11 @@ extension SimulatedClient {
         }
         guard draw < UInt64(line.administrations) else { return false }
         // The history does not contain the intruder's leases.
-        let alive = world.checks.claims.activeClaims.filter { $0.tenure.principal != Intruder.principal }
-            .map { ClaimReference(id: $0.tenure.claim, name: $0.name) }
+        // The history contains neither the intruder's claims nor those that were made together with a record.
+        let alive = world.checks.claims.activeClaims.filter {
+            $0.tenure.principal != Intruder.principal && $0.name.hasPrefix("name-")
+        }
+        .map { ClaimReference(id: $0.tenure.claim, name: $0.name) }
         let known = alive.isEmpty || random.chance(1, in: 8) ? endedClaims : alive
         guard !known.isEmpty else { return false }
         var claim = known[Int(random.below(UInt64(known.count)))]

@@ -32,6 +32,11 @@ extension SimulatedClient {
     func recordRequestIDs(_ world: World) {
         for index in callsInFlight.indices {
             let handle = callsInFlight[index].handle
+            if case .records(.write(let name, _), let asked) = callsInFlight[index].purpose,
+                let request = core?.mutate({ $0.requestID(of: handle) })
+            {
+                callsInFlight[index].purpose = .records(.write(name: name, request), asked: asked)
+            }
             guard let number = callsInFlight[index].historyIndex,
                 let request = core?.mutate({ $0.requestID(of: handle) })
             else { continue }
@@ -59,7 +64,7 @@ extension SimulatedClient {
         case .done(.page(let answer)): written = .done(.page(answer))
         case .done(.token), .done(.history), .done(.queue), .done(.status), .done(.settings), .done(.rights),
             .done(.bearerTokens), .done(.callerStatus), .done(.leadershipTransferred), .done(.members),
-            .done(.snapshot):
+            .done(.snapshot), .done(.records):
             return
         }
         guard let number = call.historyIndex else { return }

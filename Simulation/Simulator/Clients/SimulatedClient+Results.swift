@@ -20,6 +20,9 @@ extension SimulatedClient {
             recentAcquires.append((request, name))
             if recentAcquires.count > 6 { recentAcquires.removeFirst() }
         }
+        if case .records(let kind, let asked) = call.purpose {
+            handleRecordResult(result, of: kind, asked: asked, world)
+        }
         if case .settingsRestore = call.purpose { handleRestoreResult(result, world) }
         tenureManager.handleCompletion(of: handle, result)
         if case .release(let claim, let isAwaited) = call.purpose {
@@ -81,6 +84,7 @@ extension SimulatedClient {
 
     private func handleGrant(_ acquired: AcquiredClaim, _ call: Call, _ world: World) {
         guard case .acquire(let name) = call.purpose else { return }
+        observeRecord(of: acquired, call, world)
         let reference = ClaimReference(id: acquired.claim, name: name)
         // A claim may be found again after it was considered lost.
         endedClaims.removeAll { $0.id == acquired.claim }

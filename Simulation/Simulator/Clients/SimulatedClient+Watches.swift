@@ -15,12 +15,14 @@ extension SimulatedClient {
 
     /// The scopes match the names that clients use.
     private static let scopes: [WatchScope] = [.prefix(""), .name("name-0"), .prefix("name-"), .prefix("name-1")]
+    private static let recordScopes: [WatchScope] = [.records(prefix: ""), .record("name-0")]
 
     /// Starts or resumes the watches after the client was started.
     func startWatches(_ world: World, _ now: MonotonicTime) {
         guard let plan = world.plan.watching else { return }
+        let scopes = Self.scopes + (world.plan.records == nil ? [] : Self.recordScopes)
         while watches.count < plan.watches {
-            watches.append(ClientWatch(check: WatchCheck(Self.scopes[(number + watches.count) % Self.scopes.count])))
+            watches.append(ClientWatch(check: WatchCheck(scopes[(number + watches.count) % scopes.count])))
         }
         for index in watches.indices {
             let watcher = watches[index].check

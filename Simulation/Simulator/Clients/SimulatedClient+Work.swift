@@ -31,6 +31,8 @@ extension SimulatedClient {
             callsInFlight.count < 4 || callsInFlight.count < 12 && callsInFlight.count { !isQueued($0) } < 4
         if !isAtLeisure {
             if random.chance(1, in: 3) { abandonRequest(now) }
+        } else if usesRecords(world) {
+            performRecordOperation(world, now)
         } else if !performAdministration(world, now) {
             performRandomOperation(world, now)
         }
@@ -82,12 +84,12 @@ extension SimulatedClient {
         }
     }
 
-    private func randomName() -> String { "name-\(random.below(UInt64(workload.names)))" }
+    func randomName() -> String { "name-\(random.below(UInt64(workload.names)))" }
 
-    private func randomTimeout() -> Nanoseconds { random.duration(in: .milliseconds(200)...(.seconds(8))) }
+    func randomTimeout() -> Nanoseconds { random.duration(in: .milliseconds(200)...(.seconds(8))) }
 
     /// A value that no other request uses.
-    private func uniqueValue() -> [UInt8] {
+    func uniqueValue() -> [UInt8] {
         valueCount += 1
         return [UInt8(truncatingIfNeeded: number)] + (0..<3).map { UInt8(truncatingIfNeeded: valueCount >> (8 * $0)) }
     }
@@ -125,9 +127,10 @@ extension SimulatedClient {
         var ttl = random.duration(in: workload.ttl)
         // A round TTL, as people choose: claims that are renewed together then expire together.
         if random.chance(1, in: 2) { ttl = max(workload.ttl.lowerBound, .seconds(ttl.rawValue / 1_000_000_000)) }
-        let expected = addContention(
+        var expected = addContention(
             to: Acquire(name: name, holder: holder, ttl: ttl, value: random.chance(1, in: 2) ? uniqueValue() : []),
             world)
+        expected.wantsRecord = world.plan.records != nil
         let timeout = randomTimeout()
         // A member of a service first tries to resume its expired registration.
         let former =
@@ -188,7 +191,7 @@ extension SimulatedClient {
     }
 
     /// One of the client's claims, or sometimes an ended one.
-    private func randomClaim() -> ClaimReference? {
+    func randomClaim() -> ClaimReference? {
         var claims = manualClaims.map(\.claim) + heldTenures.map(\.claim)
         if claims.isEmpty || random.chance(1, in: 4) { claims = endedClaims }
         guard !claims.isEmpty else { return nil }

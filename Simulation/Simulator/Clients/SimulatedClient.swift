@@ -63,6 +63,7 @@ public final class SimulatedClient: SimulatedProcess {
         case rightsChange(RightsChange, asked: UInt64, isRestore: Bool)
         case release(ClaimID, isAwaited: Bool)
         case transfer(ClaimID)
+        case records(RecordCall, asked: UInt64)
         case other
     }
 
@@ -135,6 +136,7 @@ public final class SimulatedClient: SimulatedProcess {
     /// Renewals to send after the claims should have expired.
     var lateRenewals: [(claim: ClaimReference, at: MonotonicTime)] = []
     var watches: [ClientWatch] = []
+    var records = RecordKnowledge()
     /// False once the client only finishes what it has started.
     public var acceptsNewWork = true
     /// True once a graceful shutdown was requested.
@@ -209,6 +211,7 @@ public final class SimulatedClient: SimulatedProcess {
         endedClaims = []
         lapsedRegistrations = []
         recentAcquires = []
+        records = RecordKnowledge()
         snapshotSave = nil
         callsInFlight = []
         connections = []
@@ -251,6 +254,7 @@ public final class SimulatedClient: SimulatedProcess {
         case period
         case rights
         case bearerTokens
+        case records
     }
 
     func randomSource(_ strand: RandomStream, _ count: UInt64) -> RandomSource {

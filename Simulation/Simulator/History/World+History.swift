@@ -28,7 +28,7 @@ extension World {
         let doubtful = history.indeterminateOperations(duplicates: duplicatePackets)
         let byLog = LogReplayChecker.check(
             history, committedLog, nodeLeases: nodeLeases, settings: settingsRead, queries: leaseQueries,
-            rights: rightsObservations, indeterminate: doubtful)
+            rights: rightsObservations, records: recordObservations, indeterminate: doubtful)
         for violation in byLog.violations.prefix(3) { findings.add(violation) }
         let linear = LinearizabilityChecker().check(history.markingIndeterminate(doubtful))
         for violation in linear.violations.prefix(3) { findings.add(violation) }

@@ -27,8 +27,9 @@ extension Plan {
         drawWatches()
         drawAccess()
         drawIdentities()
+        drawRecords()
         if founders == nil, members == nil, choices.below(4, .plan, 90) == 0 {
-            upgrade = 2 + Int(choices.below(2, .plan, 93))
+            upgrade = 2 + Int(choices.below(3, .plan, 93))
         }
         // Settings and timeouts use separate random sources.
         var operators = choices.randomSource(.plan, 1)

@@ -53,7 +53,7 @@ extension Plan {
             RangeCheck("process.uncommittedBytes", process.uncommittedBytes, 1...1 << 40),
             RangeCheck("work.names", work.names, 1...1_000), RangeCheck("upgrade", upgrade ?? 1, 1...1_000),
         ] + snapshotRangeChecks + (work.line?.rangeChecks ?? []) + (watching?.rangeChecks ?? [])
-            + (access?.rangeChecks ?? []) + (identities?.rangeChecks ?? [])
+            + (access?.rangeChecks ?? []) + (identities?.rangeChecks ?? []) + (records?.rangeChecks ?? [])
     }
 
     private var snapshotRangeChecks: [RangeCheck] {

@@ -46,6 +46,8 @@ public struct Plan: Codable, Hashable, Sendable {
     public var access: AccessPlan?
     /// Verified identities. Nil means that all processes are anonymous.
     public var identities: IdentityPlan?
+    /// The use of records. Nil means none.
+    public var records: RecordPlan?
     /// Membership changes in order of time.
     public var members: [MemberChange]?
     /// Indices of the nodes that are healed at the end: a majority. The others stay broken.

@@ -37,6 +37,8 @@ public enum Property {
         (32, "blocked principals are disconnected"),
         (33, "bearer tokens are valid at once, or no more"),
         (34, "audit lines are equal on all nodes"),
+        (35, "records are fenced and versioned"),
+        (36, "keys end with their session"),
     ]
 
     /// The short name of a property.

@@ -154,6 +154,7 @@ public struct Shrinker {
         step("no transfers") { $0.work.line?.handOvers = 0 }
         step("no administrators") { $0.work.line?.administrations = 0 }
         step("no periodic work") { $0.work.line?.oncePer = nil }
+        step("no records") { $0.records = nil }
         step("no bearer tokens") { $0.identities?.bearerTokenInterval = nil }
         step("no changes of rights") { $0.identities?.rightsInterval = nil }
         step("no identities") { $0.identities = nil }

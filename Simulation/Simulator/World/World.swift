@@ -63,6 +63,8 @@ public final class World {
     var settingsRead: [LogReplayChecker.SettingsRead] = []
     /// Other queries of clients.
     var leaseQueries: [LeaseQuery] = []
+    /// What clients have learned about records.
+    var recordObservations: [RecordObservation] = []
     /// What clients have learned about rights.
     var rightsObservations: [LogReplayChecker.RightsObservation] = []
     var fencedResources = FencedResources()

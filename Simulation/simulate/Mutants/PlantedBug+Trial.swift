@@ -326,6 +326,20 @@ extension PlantedBug {
             Trial(
                 [11, 12, 14], "clocks", "swarm", seeds: 1000,
                 "a client ignores the allowed difference between clock rates")
+        case .recordWrittenByEndedClaim:
+            Trial([35], "swarm", seeds: 500, "a former holder can still write the record")
+        case .recordWrittenWhileHeld:
+            Trial([35], "swarm", seeds: 500, "a client without a claim can write the record of a held lease")
+        case .olderRecordVersionAccepted:
+            Trial([35], "swarm", seeds: 500, "a write that expects an older version succeeds")
+        case .recordsMissingFromSnapshot:
+            Trial([6, 35], "swarm", seeds: 500, "a snapshot does not contain the records")
+        case .queuedGrantWithoutRecord:
+            Trial([35], "swarm", seeds: 500, "a waiter is granted the lease without its record")
+        case .keysNotRenewedWithSession:
+            Trial([12, 35], "swarm", seeds: 500, "the renewal of a session does not extend its keys")
+        case .keysOutliveSession:
+            Trial([6, 36], "swarm", seeds: 500, "keys stay locked after their session has ended")
         case .auditedAtProposal:
             Trial([34], "swarm", seeds: 50, "audit lines are written when a command is proposed")
         }

@@ -3,7 +3,7 @@ import LeaseholdBase
 
 /// Checks renewals and ends of claims.
 extension ClaimLedger {
-    private func locate(_ claim: ClaimID) -> (lease: Int, place: Int)? {
+    func locate(_ claim: ClaimID) -> (lease: Int, place: Int)? {
         guard let lease = leaseIndexByClaim[claim.rawValue],
             let place = leases[lease].claims.firstIndex(where: { $0.claim == claim })
         else { return nil }
@@ -67,6 +67,9 @@ extension ClaimLedger {
                 checkRight(
                     of: tenure.principal, .hold, leases[lease].name, entry, "renews claim \(item.claimID)", &findings)
             }
+            if tenure.deadline < entry.logTime + tenure.ttl {
+                extendKeys(of: tenure.claim, to: entry.logTime + tenure.ttl, entry)
+            }
             leases[lease].claims[place].deadline = entry.logTime + tenure.ttl
             leases[lease].claims[place].renewedAt = entry.stampedAt
             leases[lease].claims[place].renewedAtLogTime = entry.logTime
@@ -92,6 +95,7 @@ extension ClaimLedger {
         if [.released, .transferred].contains(reason) {
             checkOwner(of: tenure, command?.header?.principal, entry, "ends", &findings)
         }
+        if isEndedByRecord(tenure, reason, entry, command, &findings) { return }
         switch reason {
         case .expired: checkExpiration(tenure, entry, &findings)
         case .released:

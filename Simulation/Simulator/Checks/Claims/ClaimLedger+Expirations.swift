@@ -108,8 +108,13 @@ extension ClaimLedger {
         /// To commit and apply a pulse once it is due.
         var commitAllowance: UInt64 = 1_000_000_000
 
-        /// Nodes in distant regions need some election timeouts and round trips more.
-        init(_ plan: Plan? = nil) {
+        /// Nodes in distant regions need some election timeouts and round trips more. A member of the majority may
+        /// first need a snapshot, which the leader sends at a limited rate that all followers share.
+        init(_ plan: Plan? = nil, snapshotBytes: Int = 0) {
+            if let plan, let rate = plan.snapshots?.bytesPerSecond {
+                // Whole seconds, so that the bounds rarely change.
+                electionAllowance += UInt64(snapshotBytes * (plan.nodes - 1) / rate) * 1_000_000_000
+            }
             guard let plan, let distance = plan.network.distance else { return }
             let (timeout, roundTrip) = (
                 UInt64(plan.process.longestElectionTimeout) * 1_000_000, UInt64(max(0, distance)) * 2_000

@@ -63,7 +63,7 @@ extension ClaimLedger {
         _ claim: ClaimID, _ name: String, _ place: Int, _ entry: StampedEntry, _ command: Command?, _ does: String,
         _ findings: inout Findings
     ) -> TrackedClaim? {
-        guard case .acquire(let head, let acquire) = command else {
+        guard let (head, acquire, session) = acquire(in: command) else {
             findings.add(
                 15, by: entry.label, "\(does) \(name) to claim \(claim)", "the command does not acquire a lease")
             return nil
@@ -82,6 +82,7 @@ extension ClaimLedger {
             renewedAtLogTime: entry.logTime,
             lockDelay: length(acquire.lockDelay), hasBudget: acquire.budget != nil,
             isOncePerPeriod: acquire.oncePer != nil)
+        tenure.session = session
         if case .upTo(let time) = acquire.wait { tenure.waitsUntil = entry.logTime + length(time) }
         return tenure
     }

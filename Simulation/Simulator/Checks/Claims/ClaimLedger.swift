@@ -53,6 +53,10 @@ final class ClaimLedger {
     var leaseIndexByClaim: [UInt64: Int] = [:]
     /// For each token, its position among the tenures of its lease. Never iterated.
     var tenureNumbers: [LeaseToken: UInt64] = [:]
+    /// The version of each record. Never iterated.
+    var recordVersions: [String: UInt64] = [:]
+    /// The keys that each live session has ever locked. Never iterated.
+    var keysBySession: [ClaimID: [ClaimID]] = [:]
     /// Requests that already created a claim.
     var servedRequests: Set<ReferenceModel.OwnedRequest> = []
     /// Tenures that an administrator ended immediately. Their holders may not know it. Cleared by the caller.
@@ -178,8 +182,17 @@ final class ClaimLedger {
 
     private func checkOutput(_ entry: StampedEntry, _ command: Command?, _ findings: inout Findings) {
         if let command { checkPrincipal(command, entry, &findings) }
+        var newWrite: (write: RecordWrite, claim: ClaimID)?
+        if case .writeRecord(let head, let write) = command,
+            case .recordWritten(entry.index.rawValue, let claim, _) = output.outcome
+        {
+            checkWrite(write, head, entry, &findings)
+            newWrite = (write, claim)
+        }
         for event in output.events {
             switch event.kind {
+            case .record(let change):
+                recordVersions[output.name(of: event)] = change == .deleted ? nil : entry.index.rawValue
             case .queued: checkQueued(event.claimID, output.name(of: event), entry, command, &findings)
             case .granted: checkGrant(event.claimID, event.token, output.name(of: event), entry, command, &findings)
             case .ended(let reason): checkEnd(event.claimID, reason, entry, command, &findings)
@@ -188,6 +201,8 @@ final class ClaimLedger {
                     of: command?.header?.principal, .hold, output.name(of: event), entry, "updates a value", &findings)
             }
         }
+        if let newWrite { recordExtensions(by: newWrite.write, of: newWrite.claim, entry) }
+        if !keysBySession.isEmpty { checkKeysOfEndedSessions(entry, &findings) }
         switch (command, output.outcome) {
         case (.renew(let items), _):
             let statuses = output.statuses
@@ -227,7 +242,7 @@ extension Command {
         case .acquire(let head, _), .release(let head, _), .cancel(let head, _), .update(let head, _),
             .settings(let head, _), .forceEnd(let head, _), .transfer(let head, _), .quota(let head, _),
             .complete(let head, _), .endQuarantine(let head), .changeRights(let head, _),
-            .changeBearerTokens(let head, _):
+            .changeBearerTokens(let head, _), .writeRecord(let head, _):
             head
         }
     }

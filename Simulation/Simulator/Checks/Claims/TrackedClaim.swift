@@ -26,6 +26,8 @@ struct TrackedClaim: Hashable {
     var hasBudget = false
     /// True if the claim may end because another holder completed the work of the period.
     var isOncePerPeriod = false
+    /// The Consul session that has locked this key.
+    var session: ClaimID?
     /// Log time at which the claim stops waiting.
     var waitsUntil: UInt64 = .max
     /// Set once an administrator has ended the claim. It cannot be renewed any more.

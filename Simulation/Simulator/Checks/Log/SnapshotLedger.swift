@@ -13,6 +13,9 @@ struct SnapshotLedger {
     /// Number of different snapshot indices.
     var count: Int { firstByIndex.count }
 
+    /// The size of the largest snapshot that a node has installed.
+    private(set) var largestByteCount = 0
+
     init(nodeCount: Int) { lastSeen = [SnapshotID?](repeating: nil, count: nodeCount) }
 
     /// Checks a snapshot that a client saved.
@@ -28,6 +31,7 @@ struct SnapshotLedger {
     mutating func checkInstalled(_ id: SnapshotID, of place: Int, _ label: String, _ findings: inout Findings) {
         guard lastSeen[place] != id else { return }
         lastSeen[place] = id
+        largestByteCount = max(largestByteCount, id.byteCount)
         guard let other = firstByIndex[id.lastIndex.rawValue] else {
             return firstByIndex[id.lastIndex.rawValue] = (id, label)
         }

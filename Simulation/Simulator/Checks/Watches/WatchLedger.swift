@@ -62,10 +62,8 @@ struct WatchCheck {
     init(_ scope: WatchScope) { self.scope = scope }
 
     private func isInScope(_ event: WatchedEvent) -> Bool {
-        switch scope {
-        case .name(let name): event.name == name
-        case .prefix(let prefix): event.name.hasPrefix(prefix)
-        }
+        (event.record != nil) == scope.isOfRecords
+            && (scope.isPrefix ? event.name.hasPrefix(scope.text) : event.name == scope.text)
     }
 
     /// The watch starts after a position. A gap is allowed only at the first start, or if it is announced and events

@@ -220,6 +220,7 @@ extension Outcome {
         case .rightsChanged(let version), .rightsUnchanged(let version):
             return [field("is", "rights"), field("version", version)]
         case .bearerToken: return [field("is", "bearerToken")]
+        case .recordWritten(let version, _, _): return [field("is", "record"), field("version", version)]
         }
     }
 }

@@ -100,6 +100,8 @@ extension Operation.Output: CustomStringConvertible {
         case .settingsChanged: "settings changed"
         case .endForced(let claim, let status): "\(claim) \(describe(status))"
         case .transferred(let claim, let token): "transferred to \(claim) with \(token)"
+        case .recordWritten(let version, let claim, let status):
+            "version \(version), claim \(claim) \(describe(status))"
         case .quotaChanged: "quota changed"
         case .quarantineEnded: "quarantine ended"
         case .rightsChanged, .rightsUnchanged: "rights changed"

@@ -78,6 +78,8 @@ public struct LogReplayChecker {
     let log: CommittedLog
     var attempts: [RequestID: [Attempt]] = [:]
     var renewals: [ClaimID: [LoggedRenewal]] = [:]
+    /// For claims whose grant came with a record: the record after each entry that acquired or renewed the claim.
+    var recordsOfHolders: [ClaimID: [(appliedAt: UInt64, record: StoredRecord?)]] = [:]
     var result = Result()
     /// Each version of the settings and the entry that created it.
     private var settingsHistory: [(from: LogIndex, settings: Settings)] = [(.zero, .initial)]
@@ -100,8 +102,20 @@ public struct LogReplayChecker {
         _ history: History, _ log: CommittedLog, nodeLeases: [NodeLeases] = [], settings: [SettingsRead] = [],
         queries: [LeaseQuery] = [], rights: [RightsObservation] = [], indeterminate: Set<Int> = []
     ) -> Result {
+        check(
+            history, log, nodeLeases: nodeLeases, settings: settings, queries: queries, rights: rights, records: [],
+            indeterminate: indeterminate)
+    }
+
+    /// Also checks what clients have learned about records.
+    static func check(
+        _ history: History, _ log: CommittedLog, nodeLeases: [NodeLeases], settings: [SettingsRead],
+        queries: [LeaseQuery], rights: [RightsObservation], records: [RecordObservation], indeterminate: Set<Int>
+    ) -> Result {
         var checker = LogReplayChecker(history, log, doubtful: indeterminate)
-        checker.replay(nodeLeases, queries)
+        for case .granted(let claim, _) in records.map(\.fact) { checker.recordsOfHolders[claim] = [] }
+        checker.replay(nodeLeases, queries, records.filter { $0.readIndex != nil })
+        for observation in records { checker.checkRecordAnswer(observation) }
         for number in history.operations.indices { checker.checkOperation(number) }
         for notification in history.notifications { checker.checkNotification(notification) }
         for read in settings { checker.checkSettings(read) }
@@ -119,7 +133,9 @@ public struct LogReplayChecker {
 
     // MARK: Replay
 
-    private mutating func replay(_ states: [NodeLeases], _ inquiries: [LeaseQuery]) {
+    private mutating func replay(_ states: [NodeLeases], _ inquiries: [LeaseQuery], _ recordReads: [RecordObservation])
+    {
+        var recordReads = recordReads.sorted { $0.readIndex ?? .zero < $1.readIndex ?? .zero }[...]
         var model = ReferenceModel()
         var reads = self.answeredReads()
         var states = states.sorted { ($0.page.index, $0.label) < ($1.page.index, $1.label) }[...]
@@ -134,7 +150,9 @@ public struct LogReplayChecker {
                 return
             }
             let payload = log.payload(of: entry)
-            recordOutcome(model.apply(entry.header, payload), payload, entry)
+            let applied = model.apply(entry.header, payload)
+            recordOutcome(applied, payload, entry, model)
+            checkRecordReads(&recordReads, model)
             if model.settings != settingsHistory[settingsHistory.count - 1].settings {
                 settingsHistory.append((model.index, model.settings))
             }
@@ -150,13 +168,14 @@ public struct LogReplayChecker {
 
     /// Records the outcome of an entry for the operation that it belongs to.
     private mutating func recordOutcome(
-        _ result: ReferenceModel.Result, _ payload: [UInt8], _ entry: CommittedLog.Entry
+        _ result: ReferenceModel.Result, _ payload: [UInt8], _ entry: CommittedLog.Entry, _ model: ReferenceModel
     ) {
         guard let outcome = result.outcome, let command = unsafe try? Command(decoding: payload.span.bytes) else {
             return
         }
         // Its commands use the request IDs of others. They have no effect on the recorded calls.
         if command.header?.principal == Intruder.principal { return }
+        if !recordsOfHolders.isEmpty { recordRecordsOfHolders(command, outcome, model) }
         let index = entry.header.index
         let time = log.appliedAt(index) ?? 0
         switch command {

@@ -3,10 +3,9 @@ import LeaseholdBase
 
 /// The effects of client commands.
 extension ReferenceModel {
-    /// Grants a free slot immediately if nobody waits for it. Otherwise the claim joins the queue if it is willing to
-    /// wait.
+    /// Performs a valid acquire. Grants a free slot immediately if nobody waits for it. Otherwise the claim joins the
+    /// queue if it is willing to wait.
     mutating func acquire(_ acquire: Acquire, _ head: RequestHeader) -> Outcome {
-        if let refusal = validationError(of: acquire) { return .refused(refusal) }
         if logTime < quarantineEnd { return .refused(.quarantined(remaining: quarantineEnd - logTime)) }
         if let budget = acquire.budget { expireService(budget.service) }
         expireAndGrant(acquire.name)
@@ -57,7 +56,7 @@ extension ReferenceModel {
     }
 
     /// Errors that do not depend on the state.
-    private func validationError(of acquire: Acquire) -> LeaseError? {
+    func validationError(of acquire: Acquire) -> LeaseError? {
         if acquire.oncePer != nil, settings.level < 2 { return .notSupported }
         guard !acquire.name.isEmpty, isValid(name: acquire.name) else { return .nameInvalid }
         guard (1...Limits.holderBytes).contains(acquire.holder.utf8.count), acquire.holder.isPrintable else {
@@ -78,7 +77,7 @@ extension ReferenceModel {
 
     /// The holder to report in an error: the one with the oldest claim, or else the last one whose slot is still
     /// blocked.
-    private func currentHolder(of name: String) -> LeaseError.CurrentHolder? {
+    func currentHolder(of name: String) -> LeaseError.CurrentHolder? {
         let holders = claims.filter { $0.name == name && $0.grant != nil && isAlive($0) }
         if let first = holders.min(by: { $0.id < $1.id }), let grant = first.grant {
             return LeaseError.CurrentHolder(
@@ -154,7 +153,10 @@ extension ReferenceModel {
             }
             return .ending(.revoked, validFor: claim.deadline - logTime, note: note)
         }
-        if claims[offset].scheduledEnd == nil { claims[offset].deadline = logTime + claims[offset].ttl }
+        if claims[offset].scheduledEnd == nil, claims[offset].deadline < logTime + claims[offset].ttl {
+            claims[offset].deadline = logTime + claims[offset].ttl
+            if !records.isEmpty { extendKeys(of: claims[offset]) }
+        }
         return status(of: item.claimID)
     }
 

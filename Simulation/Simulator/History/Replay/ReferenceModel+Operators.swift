@@ -27,6 +27,7 @@ extension ReferenceModel {
         if id <= restoredThrough { return .refused(.ended(.restored)) }
         let claim = claims[position]
         let reason: EndReason = if case .broken = administration.mode { .broken } else { .revoked }
+        removeHolder(claim, mayDelete: true)
         if claim.grant == nil || administration.mode == .revokedNow {
             end(claim, reason, note: note)
         } else if claim.scheduledEnd == nil {
@@ -42,6 +43,7 @@ extension ReferenceModel {
     mutating func transfer(_ handOver: LeaseTransfer, _ head: RequestHeader) -> Outcome {
         let id = handOver.claim.id
         guard isValid(name: handOver.claim.name) else { return .refused(.nameInvalid) }
+        guard !isReserved(handOver.claim.name) else { return .refused(.nameReserved) }
         expireAndGrant(leaseOf: id)
         guard let position = activeClaimIndex(id, handOver.claim.name, head.principal) else {
             let ending = endedClaim(id, handOver.claim.name, head.principal)

@@ -101,14 +101,16 @@ extension ReferenceModel {
                 logTimes: grant.at..<min(claim.deadline, logTime),
                 grantedAt: grant.wallTime, endedAt: wallTime, reason: reason, note: note,
                 principal: settings.level >= 3 ? claim.principal : ""), of: claim.name)
+        if !records.isEmpty { updateRecords(afterEndOf: claim, reason) }
         let isInvoluntary = [.expired, .revoked, .broken, .restored].contains(reason) && !freesSlot
-        let until = claim.deadline + claim.lockDelay
+        let from = min(claim.deadline, logTime)
+        let until = from + claim.lockDelay
         guard isInvoluntary, until > logTime else { return }
         lockDelays.append(
             LockDelay(
                 claim: claim.id, token: grant.token, name: claim.name, holder: claim.holder, principal: claim.principal,
                 capacity: claim.capacity,
-                budget: claim.budget, from: claim.deadline, until: until))
+                budget: claim.budget, from: from, until: until))
     }
 
     /// Keeps a past tenure and drops the oldest ones beyond the limits.

@@ -34,7 +34,11 @@ extension ReferenceModel {
             return acquire.budget.flatMap { need(.read, $0.service) } ?? need(.hold, acquire.name)
         case .update(_, let update): return need(.hold, update.claim)
         case .transfer(_, let transfer): return need(.hold, transfer.claim)
-        case .forceEnd(_, let end): return need(.manage, end.claim)
+        case .forceEnd(_, let end):
+            // The answer would tell how the claim of any lease has ended.
+            let isUnknown = end.claim.name.isEmpty && !claims.contains { $0.id == end.claim.id }
+            return isUnknown && settings.level >= 4 ? need(.manage, "") : need(.manage, end.claim)
+        case .writeRecord(_, let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil
         case .quota(_, let quota): return need(.manage, quota.prefix)
         case .settings, .endQuarantine, .changeBearerTokens: return need(.administer, "")
         case .changeRights:
@@ -100,7 +104,7 @@ extension LeaseError {
     fileprivate var isAboutTheCommandItself: Bool {
         switch self {
         case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .notSupported, .malformed, .settingInvalid,
-            .budgetInvalid:
+            .budgetInvalid, .nameReserved:
             true
         default: false
         }

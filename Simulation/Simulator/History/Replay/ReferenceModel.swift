@@ -144,6 +144,8 @@ struct ReferenceModel {
     var workCompletions: [WorkCompletion] = []
     /// Past tenures in the order in which they were recorded.
     var pastTenures: [(name: String, tenure: TenureView)] = []
+    /// Records by name. Their order never matters.
+    var records: [String: Record] = [:]
     /// Who may do what.
     var rights = RightsModel()
     /// Limits of claims under a prefix, in byte order.
@@ -197,6 +199,7 @@ struct ReferenceModel {
     private mutating func performMaintenance() {
         let most = Int(settings.expirationsPerEntry)
         recordDueExpirations()
+        if !records.isEmpty { deleteExpiredRecords(max: most) }
         countForQuotas(max: most)
         var left = most
         while left > 0, let first = instances.first, first.lastContactAt < retentionStart {
@@ -212,7 +215,12 @@ struct ReferenceModel {
         case .renew(let items):
             return Result(outcome: .renewed, statuses: items.map { renew($0) }, isFirstExecution: true)
         case .acquire(let head, let acquire):
-            return executeOnce(head, command) { model in model.acquire(acquire, head) }
+            return executeOnce(head, command) { model in
+                if let error = model.validationError(of: acquire) { return .refused(error) }
+                return model.isReserved(acquire.name) ? .refused(.nameReserved) : model.acquire(acquire, head)
+            }
+        case .writeRecord(let head, let write):
+            return executeOnce(head, command) { model in model.write(write, head) }
         case .release(let head, let claim):
             return executeOnce(head, command) { model in model.release(claim, head) }
         case .complete(let head, let claim):
@@ -298,7 +306,10 @@ struct ReferenceModel {
             expireAndGrant(leaseOf: claim)
             return .acquired(claim: claim, status(of: claim))
         case .answered(let outcome, let asked):
-            return asked == command.withoutAttemptFields ? outcome : .refused(.requestReused)
+            guard asked == command.withoutAttemptFields else { return .refused(.requestReused) }
+            guard case .recordWritten(let version, let claim, _) = outcome else { return outcome }
+            expireAndGrant(leaseOf: claim)
+            return .recordWritten(version: version, claim: claim, status(of: claim))
         }
     }
 
@@ -400,7 +411,7 @@ extension Command {
         switch self {
         case .release, .complete, .cancel, .forceEnd: true
         case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens:
+            .changeBearerTokens, .writeRecord:
             false
         }
     }
@@ -423,6 +434,7 @@ extension Command {
         case .transfer(let head, let handOver): .transfer(plain(head), handOver)
         case .quota(let head, let quota): .quota(plain(head), quota)
         case .complete(let head, let claim): .complete(plain(head), claim)
+        case .writeRecord(let head, let write): .writeRecord(plain(head), write)
         case .endQuarantine(let head): .endQuarantine(plain(head))
         case .changeRights(let head, let change): .changeRights(plain(head), change)
         case .changeBearerTokens(let head, let change): .changeBearerTokens(plain(head), change)

@@ -1,0 +1,120 @@
+import LeaseStateMachine
+import LeaseholdBase
+
+/// Checks that only the right clients write records (property 35), and that keys follow their sessions (36).
+extension ClaimLedger {
+    /// Checks a write that has succeeded, before the ledger has seen what it did to claims.
+    func checkWrite(_ write: RecordWrite, _ head: RequestHeader, _ entry: StampedEntry, _ findings: inout Findings) {
+        let does = "writes the record of \(write.name)"
+        checkRight(of: head.principal, .hold, write.name, entry, does, &findings)
+        let version = recordVersions[write.name] ?? 0
+        // An expiration in the same entry may have deleted a key.
+        let mayBeDeleted = write.version == 0 && write.name.hasPrefix("consul/") && output.events.count > 1
+        if let expected = write.version, expected != version, !mayBeDeleted {
+            findings.add(35, by: entry.label, "\(does) as version \(expected)", "it has version \(version)")
+        }
+        if let named = write.namedClaim {
+            guard let (lease, place) = locate(named.id), leases[lease].name == named.name,
+                case let claim = leases[lease].claims[place], !claim.isWaiting, claim.deadline > entry.logTime
+            else { return findings.add(35, by: entry.label, "\(does) for claim \(named.id)", "it is not a holder") }
+            return checkOwner(of: claim, head.principal, entry, "\(does) for", &findings)
+        }
+        guard !write.name.hasPrefix("k8s/"), !write.name.hasPrefix("consul/"),
+            let holder = leases[leaseIndex(of: write.name)].claims.first(where: {
+                !$0.isWaiting && $0.deadline > entry.logTime
+            })
+        else { return }
+        findings.add(35, by: entry.label, "\(does) without a claim", "claim \(holder.claim) holds the lease")
+    }
+
+    /// Records how a write has extended claims.
+    func recordExtensions(by write: RecordWrite, of claim: ClaimID, _ entry: StampedEntry) {
+        guard let named = write.namedClaim, let (lease, place) = locate(named.id) else { return }
+        let former = leases[lease].claims[place]
+        var ttl = former.ttl
+        switch write.claim {
+        case .renew(_, let new):
+            ttl = new.rawValue.magnitude
+            leases[lease].claims[place].ttl = max(ttl, former.deadline - entry.logTime)
+        case .lock:
+            if !keysBySession[named.id, default: []].contains(claim) {
+                keysBySession[named.id, default: []].append(claim)
+            }
+        case .none, .keep, .release, .complete, .acquire, .vacate: return
+        }
+        leases[lease].claims[place].extend(to: entry.logTime + ttl, by: entry)
+        extendKeys(of: named.id, to: entry.logTime + ttl, entry)
+    }
+
+    /// Extends the keys of a session, except those that were revoked or that their owner may no longer hold.
+    func extendKeys(of session: ClaimID, to deadline: UInt64, _ entry: StampedEntry) {
+        for key in keysBySession[session] ?? [] {
+            guard let (lease, place) = locate(key), case let claim = leases[lease].claims[place],
+                claim.administrativeEnd == nil, claim.deadline > entry.logTime,
+                !rights.deniesHolding(leases[lease].name, by: claim.principal)
+            else { continue }
+            leases[lease].claims[place].extend(to: deadline, by: entry)
+        }
+    }
+
+    /// Checks that sessions which have ended in this entry have no keys left.
+    func checkKeysOfEndedSessions(_ entry: StampedEntry, _ findings: inout Findings) {
+        for event in output.events {
+            guard case .ended = event.kind, let keys = keysBySession.removeValue(forKey: event.claimID) else {
+                continue
+            }
+            for key in keys {
+                guard let (lease, place) = locate(key), leases[lease].claims[place].administrativeEnd == nil else {
+                    continue
+                }
+                findings.add(
+                    36, by: entry.label, "ends session \(event.claimID)", "it still holds \(leases[lease].name)")
+            }
+        }
+    }
+
+    /// Whether a write or the end of a session explains the end of a claim. Records the lock-delay of such a key.
+    func isEndedByRecord(
+        _ claim: TrackedClaim, _ reason: EndReason, _ entry: StampedEntry, _ command: Command?,
+        _ findings: inout Findings
+    ) -> Bool {
+        let name = leases[claim.leaseIndex].name
+        if reason == .revoked, let session = claim.session, claim.administrativeEnd == nil, locate(session) == nil {
+            let delay = TrackedClaim.minTrueTime(for: claim.lockDelay, drift: Self.maxDriftPPM)
+            leases[claim.leaseIndex].delayedSlots.append(
+                DelayedSlot(
+                    claim: claim.claim, until: entry.logTime + claim.lockDelay, earliestEnd: entry.stampedAt + delay,
+                    renewedAt: entry.stampedAt))
+            return true
+        }
+        guard case .writeRecord(let head, let write) = command, write.name == name else { return false }
+        if write.claim == .release(claim.claim) || write.claim == .complete(claim.claim) { return reason == .released }
+        if case .complete = write.claim { return reason == .cancelled && claim.isWaiting && claim.isOncePerPeriod }
+        guard write.content == nil, claim.session != nil, claim.administrativeEnd == nil else { return false }
+        if reason == .revoked {
+            checkRight(of: head.principal, .manage, name, entry, "deletes a locked key", &findings)
+        }
+        return reason == .revoked || reason == .released
+    }
+
+    /// The acquire that a command is or contains, and the session that it is for.
+    func acquire(in command: Command?) -> (head: RequestHeader, acquire: Acquire, session: ClaimID?)? {
+        if case .acquire(let head, let acquire) = command { return (head, acquire, nil) }
+        guard case .writeRecord(let head, let write) = command else { return nil }
+        if case .acquire(let holder, let ttl) = write.claim {
+            return (head, Acquire(name: write.name, holder: holder, ttl: ttl), nil)
+        }
+        guard case .lock(let session, let delay, _) = write.claim, let (lease, place) = locate(session.id) else {
+            return nil
+        }
+        let ttl = Nanoseconds(Int64(leases[lease].claims[place].ttl))
+        return (head, Acquire(name: write.name, holder: session.name, ttl: ttl, lockDelay: delay), session.id)
+    }
+}
+
+extension TrackedClaim {
+    /// Moves the deadline forward, never back.
+    fileprivate mutating func extend(to time: UInt64, by entry: ClaimLedger.StampedEntry) {
+        if time > deadline { (deadline, renewedAt, renewedAtLogTime) = (time, entry.stampedAt, entry.logTime) }
+    }
+}

@@ -217,6 +217,20 @@ extension MessageKind {
         } decode: {
             try LeasePageResponse(decoding: $0.span.bytes)
         },
+        MessageKind([RecordsRequest(name: "n"), RecordsRequest(prefix: "é", after: "a")]) { request in
+            bytes { request.encode(into: &$0) }
+        } decode: {
+            try RecordsRequest(decoding: $0.span.bytes)
+        },
+        MessageKind([RecordPage(records: [StoredRecord(name: "n", content: [1], version: 3, createdIndex: 2)])]) {
+            page in
+            bytes {
+                metadata.encode(into: &$0)
+                page.encode(into: &$0)
+            }
+        } decode: {
+            try RecordsResponse(decoding: $0.span.bytes).page
+        },
         MessageKind([CallerIdentity.certificate(.anonymous)]) { caller in
             bytes { caller.encode(into: &$0) }
         } decode: {

@@ -2,7 +2,7 @@ import LeaseStateMachine
 import LeaseholdBase
 
 extension FuzzTarget {
-    /// A state at the newest level, with claims, requests, quotas and rights.
+    /// A state at the newest level, with claims, requests, quotas, rights and records.
     static let state: TestLog = {
         var log = TestLog.varied
         for level in 2...Settings.knownLevel {
@@ -14,6 +14,14 @@ extension FuzzTarget {
         ]
         log.apply(.changeRights(log.header(), .setRules(rules, replacing: 0)))
         log.apply(.changeRights(log.header(), .block("client/eve")))
+        log.acquire("consul-session/s")
+        let session = ClaimReference(id: ClaimID(log.index), name: "consul-session/s")
+        for write in [
+            RecordWrite(name: "n", content: [1], version: 0, ttl: .seconds(5)),
+            RecordWrite(
+                name: "consul/a", content: [2],
+                claim: .lock(session: session, lockDelay: .seconds(1), deletesWithSession: false)),
+        ] { log.apply(.writeRecord(log.header(), write)) }
         return log
     }()
 

@@ -22,6 +22,8 @@ struct NodeProcessTests {
         pipe.directory = directory
         #expect(try ChildProcess.spawn(executable: "/bin/mkfifo", pipe).wait() == .exited(0))
         let first = try ChildProcess.spawn(executable: "/bin/sh", options)
+        // The kernel shows the arguments of a new program only a moment after its start.
+        while try FileSystem.readAll(path).isEmpty {}
         let process = try NodeProcess(first.id)
         #expect(process.isNode)
         #expect(!process.isGone)

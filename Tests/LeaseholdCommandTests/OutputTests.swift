@@ -39,7 +39,8 @@ struct OutputTests {
                 64,
                 """
                 usage name_invalid holder_invalid value_too_long ttl_out_of_range capacity_mismatch \
-                budget_invalid not_supported member_unknown member_refused bearer_token_unknown level_unsupported
+                budget_invalid record_too_long version_required name_reserved \
+                not_supported member_unknown member_refused bearer_token_unknown level_unsupported
                 """
             ),
             (65, "journal_corrupt snapshot_corrupt"),
@@ -53,7 +54,7 @@ struct OutputTests {
             ),
             (70, "internal"),
             (72, "directory_replaced"),
-            (73, "address_in_use directory_locked"), (74, "io_error"), (75, "held budget_exceeded"),
+            (73, "address_in_use directory_locked"), (74, "io_error"), (75, "held budget_exceeded version_mismatch"),
             (76, "outcome_unknown transfer_failed"),
             (77, "denied unauthenticated"),
             (78, "wrong_identity certificate_invalid untrusted_node tls_required tls_not_spoken"),

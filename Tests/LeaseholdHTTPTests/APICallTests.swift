@@ -6,7 +6,7 @@ import LeaseholdWire
 import Testing
 
 @Suite struct APICallTests {
-    static let start = MonotonicTime(1_000_000_000_000)
+    static let start = CallDriver.start
     static let lease = LeaseView(
         name: "jobs/a", capacity: 1,
         holders: [
@@ -15,22 +15,15 @@ import Testing
                 remaining: .seconds(9))
         ], waiterCount: 0)
 
-    var core = ClientCore(
-        configuration: ClientConfiguration(endpoints: ["127.0.0.1:1"]), instance: ClientInstance(1), seed: 1, now: start
-    )
+    /// The requests in flight after the last call.
+    var requestsInFlight = 0
 
     /// Performs a call. Each result answers the request that the call has just made.
     mutating func respond(_ request: APIRequest, _ results: [RequestResult]) -> (status: Int, text: String) {
-        var call = APICall(
-            request,
-            APICall.Context(
-                receivedAt: Self.start, endpoints: "127.0.0.1:1", timeout: .seconds(10), words: { $0.code }))
-        var response = call.begin(&core, now: Self.start)
-        for result in results {
-            guard response == nil, let handle = call.pending.first else { return (0, "no request is pending") }
-            response = call.handle(handle, result, &core, now: Self.start + .seconds(1))
-        }
-        return (response?.status.rawValue ?? 0, response.map { String(decoding: $0.body, as: UTF8.self) } ?? "")
+        var driver = CallDriver(APICall(request, CallDriver.context))
+        for result in results where !driver.answer(result, after: .seconds(1)) { return (0, "no request is pending") }
+        requestsInFlight = driver.core.requestsInFlight
+        return (driver.status ?? 0, driver.text)
     }
 
     func acquired(_ status: ClaimStatus, until end: Nanoseconds) -> RequestResult {
@@ -46,11 +39,11 @@ import Testing
         let granted = respond(.acquire(acquire), [acquired(holding, until: .seconds(60))])
         #expect(
             granted.text == #"{"name": "jobs/a", "claim": "5", "token": "6", "holder": "h", "ttl_ms": 15000, "#
-                + #""valid_ms_from_request": 59999}"# + "\n")
+                + #""valid_ms_from_request": 59999, "record": null}"# + "\n")
         // The answer has arrived after the end of the validity.
         let late = respond(.acquire(acquire), [acquired(holding, until: .milliseconds(900))])
         #expect(late.status == 410 && late.text.contains(#""reason": "expired""#))
-        #expect(core.requestsInFlight == 3, "the late claim is released")
+        #expect(requestsInFlight == 2, "the late claim is released")
     }
 
     @Test(arguments: [

@@ -97,11 +97,16 @@ import Testing
         #expect(error?.allowedMethods == [.get, .head])
     }
 
-    /// A client relies on the key, so ignoring it would be unsafe.
-    @Test func idempotencyKeysAreRefused() {
-        let error = #expect(throws: HTTPError.self) {
-            try Self.request("POST /leasehold/v1/acquire", #"{"name": "a"}"#, fields: "Idempotency-Key: 1\r\n")
-        }
-        #expect(error?.status == .notImplemented)
+    /// A retry may come over another connection, and must be the same request.
+    @Test func requestsWithAKeyDoNotDependOnTheCallersAddress() throws {
+        var parser = HTTPRequestParser()
+        let text =
+            "POST /leasehold/v1/acquire HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: k\r\nContent-Length: 12\r\n\r\n"
+        let policy = HTTPOriginPolicy(isEncrypted: false, knownHosts: [], trustedOrigin: nil)
+        guard case .request(let request) = parser.parse(Array((text + #"{"name":"a"}"#).utf8).span.bytes).progress,
+            case .leasehold(_, .acquire(let acquire), let key) = try RoutedRequest(
+                request, caller: "10.0.0.7:5", policy: policy)
+        else { throw HTTPError(.internalError, "internal", "the request is not an acquire") }
+        #expect(key == "k" && acquire.holder == "http")
     }
 }

@@ -151,11 +151,14 @@ struct ForwardingTests {
         #expect(try scene.take().responses.map(\.kind) == [.attemptOutcomeUnknown])
     }
 
-    @Test func forwardedRequestExpiresWithItsTimeout() throws {
+    /// A short timeout must not free the room for an answer that the leader sends anyway.
+    @Test(arguments: [(300, 10), (1_500, 15)])
+    func forwardedRequestExpiresWithItsTimeoutButNotWithinASecond(milliseconds: Int64, steps: Int) throws {
         var scene = try Scene()
-        scene.ask(remaining: .milliseconds(300))
+        scene.ask(remaining: .milliseconds(milliseconds))
         #expect(try scene.take().forwarded.count == 1)
-        for _ in 0..<5 {
+        for step in 0..<steps + 2 {
+            if step < steps { #expect(scene.follower.node.replica.forwardedRequestCount == 1) }
             scene.follower.node.time += 100_000_000
             scene.follower.sendHeartbeat(endsTurn: false)
             scene.turn()

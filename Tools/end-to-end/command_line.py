@@ -7,6 +7,7 @@ import processes
 from proof import Contradiction, expect, expect_equal
 
 TENURE = ["name", "claim", "token", "holder", "ttl_ms", "valid_for_ms"]
+GRANT = TENURE + ["record"]
 RELEASE = ["name", "claim", "released", "reason"]
 UPDATE = ["name", "claim"]
 CANCEL = ["name", "cancelled"]

@@ -10,8 +10,8 @@ public import LeaseholdBase
 /// principal length 2, principal. The body depends on the kind:
 ///
 ///     acquire   ttl 8, wait 8, lock-delay 8, capacity 4, budget kind 1 (0 none, 1 max unavailable, 2 max unavailable
-///               in percent, 3 min available, 4 min available in percent), name length 2, holder length 2, value length 4,
-///               name, holder, value; with a budget also amount 4, member 8, service length 2, service
+///               in percent, 3 min available, 4 min available in percent), name length 2, holder length 2, value
+///               length 4, name, holder, value; with a budget also amount 4, member 8, service length 2, service
 ///     renew     count 2, then for each claim: claim 8, name length 2, principal length 2, name, principal
 ///     release   claim 8, name length 2, name
 ///     cancel    instance 8, sequence 8, name length 2, name
@@ -28,9 +28,9 @@ public import LeaseholdBase
 ///     changeBearerTokens  action 1 (1 create, 2 revoke), then either hash 32, principal length 2, note length 2,
 ///               principal, note; or token 8
 ///     writeRecord  action 1 (0 none, 1 keep, 2 renew, 3 release, 4 complete, 5 acquire, 6 lock, 7 vacate), options 1
-///               (1 deletes, 2 has a version, 4 has a TTL, 8 deletes with its session), version 8, flags 8, claim 8, TTL
-///               of the record 8, TTL of the claim 8, lock-delay 8; name, holder or session, and content with a two-byte
-///               length each
+///               (1 deletes, 2 has a version, 4 has a TTL, 8 deletes with its session), version 8, flags 8, claim 8,
+///               TTL of the record 8, TTL of the claim 8, lock-delay 8; name, holder or session, and content with a
+///               two-byte length each
 ///
 /// An acquire with a period has kind 10, and the period (8 bytes, not zero) precedes the usual body of an acquire. A
 /// separate kind makes older programs reject the command instead of ignoring the period.

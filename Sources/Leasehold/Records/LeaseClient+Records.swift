@@ -25,8 +25,8 @@ extension LeaseClient {
     ///   - name: The name of the lease.
     ///   - content: At most 16 KiB.
     ///   - version: The version that the record must have; zero if it must not exist.
-    ///   - ttl: How long the record is kept without a holder: 1 second to 366 days, or zero for no limit. By default, it
-    ///     keeps its TTL. A new record has none.
+    ///   - ttl: How long the record is kept without a holder: 1 second to 366 days, or zero for no limit. By default,
+    ///     it keeps its TTL. A new record has none.
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
     /// - Returns: The new version.
     /// - Throws: `.refused(.held)` while the lease is held; `.refused(.versionMismatch)`.

@@ -7,55 +7,73 @@ enum Fixtures {
         request: RequestID.of(0x0102_0304_0506_0708, 9), lowestUnanswered: RequestSequence(5),
         newestSeen: LogTime(77), principal: "who")
 
-    static let commands: [Command] = [
-        .acquire(
-            header,
-            Acquire(
-                name: "jobs/é", holder: "host:1", ttl: .seconds(15), value: [1, 2, 255], capacity: 3,
-                wait: .upTo(.seconds(2)), lockDelay: .seconds(4))),
-        .acquire(header, Acquire(name: "n", holder: "h", ttl: .milliseconds(500))),
-        .acquire(header, Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever)),
-        .acquire(
-            header,
-            Acquire(
-                name: "n", holder: "h", ttl: .seconds(1), value: [7],
-                budget: BudgetRule(of: "é", .minAvailable(.percentage(75)), member: ClaimID(9)))),
-        .acquire(
-            header,
-            Acquire(
-                name: "n", holder: "h", ttl: .seconds(1),
-                budget: BudgetRule(of: "s", .maxUnavailable(.count(.max))))),
-        .renew([]),
-        .renew([
-            Renewal(claimID: ClaimID(1)), Renewal(claimID: ClaimID(.max), name: "n", principal: "p"),
-            Renewal(claimID: ClaimID(3), name: "longer name"),
-        ]),
-        .renew((1...40).map { Renewal(claimID: ClaimID($0)) }),
-        .release(header, ClaimReference(id: ClaimID(4), name: "n")),
-        .release(header, ClaimReference(id: ClaimID(4))),
-        .cancel(header, Cancel(target: RequestID.of(1, 2), name: "n")),
-        .update(header, Update(claim: ClaimReference(id: ClaimID(4), name: "n"), value: [9, 8, 7])),
-        .settings(header, SettingKey.allCases.map { SettingChange($0, 12) }),
-        .forceEnd(
-            header,
-            ForcedEnd(
-                claim: ClaimReference(id: ClaimID(4), name: "n"), mode: .broken(grace: .seconds(3)), by: "é",
-                note: "why")),
-        .forceEnd(header, ForcedEnd(claim: ClaimReference(id: ClaimID(4)), mode: .revokedNow, by: "a")),
-        .transfer(header, LeaseTransfer(claim: ClaimReference(id: ClaimID(4), name: "n"), successor: ClaimID(7))),
-        .quota(header, Quota(prefix: "jobs/", maxClaims: 9)), .quota(header, Quota(prefix: "jobs/", maxClaims: nil)),
-        .acquire(header, Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever, oncePer: .seconds(3_600))),
-        .complete(header, ClaimReference(id: ClaimID(4), name: "n")), .endQuarantine(header),
-        .changeRights(header, .setRules([], replacing: 7)),
-        .changeRights(
-            header,
-            .setRules(
-                [
-                    RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
-                    RightsRule(principal: "*", right: .read, prefix: ""),
-                ], replacing: 0)),
-        .changeRights(header, .block("client/a")), .changeRights(header, .unblock("client/a")),
-        .changeBearerTokens(header, .revoke(BearerTokenID(7))),
+    static let commands: [Command] =
+        [
+            .acquire(
+                header,
+                Acquire(
+                    name: "jobs/é", holder: "host:1", ttl: .seconds(15), value: [1, 2, 255], capacity: 3,
+                    wait: .upTo(.seconds(2)), lockDelay: .seconds(4))),
+            .acquire(header, Acquire(name: "n", holder: "h", ttl: .milliseconds(500))),
+            .acquire(header, Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever)),
+            .acquire(
+                header,
+                Acquire(
+                    name: "n", holder: "h", ttl: .seconds(1), value: [7],
+                    budget: BudgetRule(of: "é", .minAvailable(.percentage(75)), member: ClaimID(9)))),
+            .acquire(
+                header,
+                Acquire(
+                    name: "n", holder: "h", ttl: .seconds(1),
+                    budget: BudgetRule(of: "s", .maxUnavailable(.count(.max))))),
+            .renew([]),
+            .renew([
+                Renewal(claimID: ClaimID(1)), Renewal(claimID: ClaimID(.max), name: "n", principal: "p"),
+                Renewal(claimID: ClaimID(3), name: "longer name"),
+            ]),
+            .renew((1...40).map { Renewal(claimID: ClaimID($0)) }),
+            .release(header, ClaimReference(id: ClaimID(4), name: "n")),
+            .release(header, ClaimReference(id: ClaimID(4))),
+            .cancel(header, Cancel(target: RequestID.of(1, 2), name: "n")),
+            .update(header, Update(claim: ClaimReference(id: ClaimID(4), name: "n"), value: [9, 8, 7])),
+            .settings(header, SettingKey.allCases.map { SettingChange($0, 12) }),
+            .forceEnd(
+                header,
+                ForcedEnd(
+                    claim: ClaimReference(id: ClaimID(4), name: "n"), mode: .broken(grace: .seconds(3)), by: "é",
+                    note: "why")),
+            .forceEnd(header, ForcedEnd(claim: ClaimReference(id: ClaimID(4)), mode: .revokedNow, by: "a")),
+            .transfer(header, LeaseTransfer(claim: ClaimReference(id: ClaimID(4), name: "n"), successor: ClaimID(7))),
+            .quota(header, Quota(prefix: "jobs/", maxClaims: 9)),
+            .quota(header, Quota(prefix: "jobs/", maxClaims: nil)),
+            .acquire(
+                header, Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever, oncePer: .seconds(3_600))),
+            .complete(header, ClaimReference(id: ClaimID(4), name: "n")), .endQuarantine(header),
+            .changeRights(header, .setRules([], replacing: 7)),
+            .changeRights(
+                header,
+                .setRules(
+                    [
+                        RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
+                        RightsRule(principal: "*", right: .read, prefix: ""),
+                    ], replacing: 0)),
+            .changeRights(header, .block("client/a")), .changeRights(header, .unblock("client/a")),
+            .changeBearerTokens(header, .revoke(BearerTokenID(7))),
+        ] + recordWrites.map { .writeRecord(header, $0) }
+
+    private static let recordWrites = [
+        RecordWrite(name: "n", content: [1, 2], version: 0, ttl: .seconds(2), flags: .max),
+        RecordWrite(name: "n", content: nil, claim: .keep(ClaimID(4))),
+        RecordWrite(name: "n", content: [], claim: .complete(ClaimID(4))),
+        RecordWrite(name: "k8s/n/a", content: [3], version: 0, claim: .acquire(holder: "é", ttl: .seconds(3))),
+        RecordWrite(name: "k8s/n/a", content: [3], version: 4, claim: .renew(ClaimID(4), ttl: .seconds(3))),
+        RecordWrite(name: "k8s/n/a", content: [3], version: 5, claim: .vacate),
+        RecordWrite(name: "consul/a", content: [3], claim: .release(ClaimID(4))),
+        RecordWrite(
+            name: "consul/a", content: [],
+            claim: .lock(
+                session: ClaimReference(id: ClaimID(4), name: "consul-session/s"), lockDelay: .seconds(1),
+                deletesWithSession: true)),
     ]
 
     static let completion = Completion(
@@ -68,6 +86,8 @@ enum Fixtures {
         .claimUnknown, .ended(.expired), .requestExpired, .requestReused, .overloaded,
         .quarantined(remaining: .seconds(7)), .malformed, .settingInvalid,
         .budgetExceeded(service: "é", available: 3, expected: 7), .budgetInvalid,
+        .recordTooLong, .versionMismatch(current: 7), .versionRequired, .recordQuotaExceeded(prefix: "é"),
+        .nameReserved,
         .alreadyDone(completion), .denied(principal: "client/é", .manage, name: "n"),
         .denied(principal: "client/é", .read, name: "", readable: ["a/", "é"]),
     ]

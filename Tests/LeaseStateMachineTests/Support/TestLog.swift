@@ -117,6 +117,7 @@ struct TestLog {
             case .ended(let reason): words.append("\(reason) \(name) \(event.claimID)")
             case .queued: words.append("queued \(name) \(event.claimID)")
             case .updated: words.append("updated \(name) \(event.claimID)")
+            case .record(let change): words.append("record \(change) \(name)")
             }
         }
         return words

@@ -163,6 +163,7 @@ extension WatchScope {
         switch self {
         case .name(let text): name == text
         case .prefix(let text): name.hasPrefix(text)
+        case .record, .records: false
         }
     }
 }

@@ -169,6 +169,17 @@ enum CommentCode {
         print(client)
     }
 
+    static func progress(client: LeaseClient) async throws {
+        @Sendable func importBatch(from offset: Int) async throws -> Int? { nil }
+        try await client.withLease("imports/orders", ttl: .seconds(15)) { lease in
+            var offset = lease.record?.contentString.flatMap { Int($0) } ?? 0
+            while let count = try await importBatch(from: offset) {
+                offset += count
+                try await lease.save("\(offset)".utf8)
+            }
+        }
+    }
+
     static func watching(client: LeaseClient) async throws {
         let status = try await client.get("services/scheduler")
         for try await event in client.watch(name: "services/scheduler", after: WatchPosition(status.readPoint)) {

@@ -8,7 +8,8 @@ extension ModelRun {
     static let names = ["a", "a/", "a/b", "a/bb", "b", "é", "a/b/c", "zz"]
 
     mutating func command() -> Command {
-        switch random.below(24) {
+        if usesRecords, random.chance(1, in: 2) { return recordCommand() }
+        return switch random.below(24) {
         case 0...5: .acquire(header(), acquire())
         case 6...8: .renew((0..<random.integer(in: 0...5)).map { _ in renewal() })
         case 9...10: random.chance(1, in: 2) ? .complete(header(), success()) : .release(header(), reference())
@@ -116,7 +117,7 @@ extension ModelRun {
         return random.chance(1, in: 2) ? hotName : Self.names[random.integer(in: 0...Self.names.count - 1)]
     }
 
-    private mutating func value() -> [UInt8] { [UInt8](repeating: 7, count: random.integer(in: 0...20)) }
+    mutating func value() -> [UInt8] { [UInt8](repeating: 7, count: random.integer(in: 0...20)) }
 
     private mutating func acquire() -> Acquire {
         let name = name()
@@ -152,7 +153,7 @@ extension ModelRun {
             of: service, random.chance(1, in: 2) ? .maxUnavailable(amount) : .minAvailable(amount), member: member)
     }
 
-    private mutating func claim() -> ClaimID {
+    mutating func claim() -> ClaimID {
         let live = model.claims
         if !live.isEmpty, random.chance(2, in: 3) { return live[random.integer(in: 0...live.count - 1)].id }
         return ClaimID(random.below(index + 2))
@@ -231,6 +232,9 @@ extension ModelRun {
             header.principal = "other"
             return .settings(header, changes)
         case .complete(let header, let claim): return .release(header, claim)
+        case .writeRecord(let header, var write):
+            write.flags += 1
+            return .writeRecord(header, write)
         case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights, .changeBearerTokens: return command
         }
     }

@@ -21,6 +21,8 @@ struct ModelRun {
     var marks: [UInt64] = [1, 1, 1, 1, 1, 1]
     /// The lease that half of the commands use.
     let hotName: String
+    /// Whether half of the commands concern records.
+    let usesRecords: Bool
     /// Copies of the state that must not change.
     private var frozen: [(StateMachine, ReferenceModel, Digest)] = []
     /// The next commands, in reverse order.
@@ -31,6 +33,7 @@ struct ModelRun {
     init(seed: UInt64) {
         random = RandomSource(seed: seed)
         hotName = Self.names[random.integer(in: 0...Self.names.count - 1)]
+        usesRecords = seed % 3 == 0
         var settings = Settings.initial
         settings.expirationsPerEntry = 1 + random.below(3)
         settings.retention = .seconds(Int64(2 + random.below(40)))
@@ -114,11 +117,13 @@ struct ModelRun {
         note(expected.outcome, events)
     }
 
+    /// The events of claims. Records are compared by their state.
     private static func events(of output: ApplyOutput) -> [ReferenceModel.Event] {
-        output.events.map { ReferenceModel.Event($0, of: output) }
+        output.events.filter { $0.claimID.rawValue > 0 }.map { ReferenceModel.Event($0, of: output) }
     }
 
     private mutating func compareReads(_ machine: StateMachine, _ model: ReferenceModel) {
+        if usesRecords { compareRecords(machine, model) }
         let prefix = random.chance(1, in: 2) ? "" : ["a", "a/", "b", "a/b", "é"][random.integer(in: 0...4)]
         let expected = model.page(prefix: prefix, after: "", limit: Limits.leasesPerPage).leases
         var found: [LeaseView] = []
@@ -224,6 +229,7 @@ extension ModelRun {
         case .quarantineEnded: coverage.note("quarantine ended")
         case .rightsChanged, .rightsUnchanged: coverage.note("rights")
         case .bearerToken: coverage.note("bearer token")
+        case .recordWritten: coverage.note("record")
         case .refused(let error): coverage.note(error.code)
         case nil: break
         }
@@ -237,7 +243,8 @@ extension ReferenceModel {
             claim.grant == nil && hasFreeSlot(claim.name)
                 && claims.first { $0.name == claim.name && $0.grant == nil }?.id == claim.id && allows(claim.budget)
         }
-        return isGrantable ? .zero : (claims.map { expiration(of: $0) } + lockDelays.map(\.until)).min()
+        let expirations = records.values.map(\.expiresAt).filter { $0 != .never }
+        return isGrantable ? .zero : (claims.map { expiration(of: $0) } + lockDelays.map(\.until) + expirations).min()
     }
 }
 

@@ -2,8 +2,8 @@
 from scenarios import (
     all_killed, attacks, audit, backups, bad_input, commands, data_directory, disk, distant, examples, exhaustion, floods,
     forgeries, forwarding, full_disk, http, http_identities, insiders, kills, live_page, lossy, members, monitoring, moving,
-    never_early, outages, python_client, queue, rights, rolling, schedule, security, security_guide, slow_name, snapshots,
-    soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
+    never_early, outages, python_client, queue, records, rights, rolling, schedule, security, security_guide, slow_name,
+    snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -20,6 +20,7 @@ SCENARIOS = {
     "watching": watching.watching,
     "http": http.http_interface,
     "http-identities": http_identities.http_identities,
+    "records": records.records,
     "monitoring": monitoring.monitoring,
     "examples": examples.examples,
     "rolling": rolling.rolling,

@@ -10,7 +10,7 @@ import time
 
 import processes
 from cluster import free_base
-from command_line import BENCH, CANCEL, NODE, RELEASE, STATUS, TENURE, UPDATE, CommandLine, check_keys, check_lease
+from command_line import BENCH, CANCEL, GRANT, NODE, RELEASE, STATUS, TENURE, UPDATE, CommandLine, check_keys, check_lease
 from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
@@ -111,7 +111,7 @@ def what_dev_says_next(dev, line):
 
 def leases(line):
     """Acquires, renews, changes and releases leases. Returns the token of one that stays held."""
-    tenure = line.value(TENURE, "acquire", "work/nightly", "--ttl", "60s", "--holder", "me", "--value", "10.0.0.7:80")
+    tenure = line.value(GRANT, "acquire", "work/nightly", "--ttl", "60s", "--holder", "me", "--value", "10.0.0.7:80")
     expect_equal((tenure["name"], tenure["holder"], tenure["ttl_ms"]), ("work/nightly", "me", 60_000), "new tenure")
     expect(50_000 < tenure["valid_for_ms"] < 60_000, f"valid_for_ms of 60 s is {tenure['valid_for_ms']}")
     claim = tenure["claim"]
@@ -133,7 +133,7 @@ def leases(line):
     check_lease(nothing, ["get"])
     expect_equal((nothing["capacity"], nothing["holders"], nothing["waiter_count"]), (1, [], 0), "unknown lease")
 
-    other = line.value(TENURE, "acquire", "work/daily", "--ttl=20s")
+    other = line.value(GRANT, "acquire", "work/daily", "--ttl=20s")
     expect(re.fullmatch(r"\S+:\d+", other["holder"]), f"the default label is {other['holder']!r}, not HOST:PID")
     listed = line.value(None, "list", "work/")
     expect_equal([lease["name"] for lease in listed], ["work/daily", "work/nightly"], "names of a list")
@@ -151,9 +151,9 @@ def leases(line):
     expect_equal((released["released"], released["reason"]), (True, None), "release")
     expect_equal(line.value(RELEASE, "release", "work/nightly", "--claim", claim)["released"], True, "repeated release")
     line.failure(79, "ended", "renew", "work/nightly", "--claim", claim, keys=["reason"])
-    newer = line.value(TENURE, "acquire", "work/nightly")
+    newer = line.value(GRANT, "acquire", "work/nightly")
     expect(int(newer["token"]) > int(tenure["token"]), f"token {newer['token']} was granted after {tenure['token']}")
-    short = line.value(TENURE, "acquire", "short", "--ttl", "500ms")
+    short = line.value(GRANT, "acquire", "short", "--ttl", "500ms")
     time.sleep(0.6)
     gone = line.failure(79, "ended", "renew", "short", "--claim", short["claim"], keys=["reason"])
     expect_equal(gone["reason"], "expired", "end reason of a lease with a TTL of 500 ms")
@@ -162,7 +162,7 @@ def leases(line):
     status = line.value(STATUS, "status")
     for node in status["nodes"]:
         check_keys(node, NODE, ["status"])
-    return line.value(TENURE, "acquire", "kept", "--ttl", "10m")["token"]
+    return line.value(GRANT, "acquire", "kept", "--ttl", "10m")["token"]
 
 
 def failures(line, base):
@@ -361,7 +361,7 @@ def five(stage, home):
     dev = Dev(stage.binary, 5, base, home, "--nodes", "5", "--base-port", str(base), "--data", f"{home}/five")
     line = CommandLine(stage.binary, dev.endpoints)
     expect_equal(len(line.value(STATUS, "status")["nodes"]), 5, "number of nodes")
-    first = line.value(TENURE, "acquire", "five", "--ttl", "60s")
+    first = line.value(GRANT, "acquire", "five", "--ttl", "60s")
     for number in (dev.leader, dev.leader % 5 + 1):
         os.kill(dev.pids[number], signal.SIGKILL)
     holders = line.value(None, "get", "five")["holders"]

@@ -163,14 +163,14 @@ def greedy_watches(cluster, folder):
     say(f"one client gets {WATCHES_PER_NODE // 4} watches, and others can still watch")
 
 
-def refused_renewal(cluster, folder, client, name, code):
+def refused_renewal(cluster, folder, client, name, code, count=1):
     """Checks that a renewal with this name is refused, and that the name does not reach the leader's disk.
 
     The last index would prove nothing, because the log grows by itself while a lease is held.
     """
     leader = cluster.leader()
     with connect(leader, folder, f"client-{client}") as sender, connect(leader, folder, "admin-ana") as admin:
-        answer = sender.ask(wire.COMMAND, wire.renew([(1, name, f"client/{client}".encode())]), 10)
+        answer = sender.ask(wire.COMMAND, wire.renew([(1, name, f"client/{client}".encode())] * count), 10)
         expect_equal(wire.code_of(answer), code, f"code of a renewal of client/{client} with a name of {len(name)} bytes")
         later = f"later/{code}".encode()
         acquire(admin, later, b"admin/ana")
@@ -189,9 +189,9 @@ def long_renewals(cluster, folder):
 
 
 def renewals_without_rights(cluster, folder):
-    """A client without rights and claims cannot write to the log."""
-    refused_renewal(cluster, folder, "nobody", b"jobs/renewed-by-nobody", "denied")
-    say("a renewal of a client without rights does not reach the log")
+    """A client without rights and claims can ask about 16 claims that it may have lost, and no more."""
+    refused_renewal(cluster, folder, "nobody", b"jobs/renewed-by-nobody", "denied", count=17)
+    say("a large renewal of a client without rights does not reach the log")
 
 
 @contextlib.contextmanager

@@ -3,7 +3,7 @@ import signal
 
 import processes
 from cluster import Cluster
-from command_line import TENURE, CommandLine
+from command_line import GRANT, CommandLine
 from proof import boot_time, expect, expect_equal, milliseconds, percentile, say, wait_for
 from relay import Relay
 
@@ -22,14 +22,14 @@ def forwarding(stage):
         relays[node.id] = Relay(node.client_address, [sockets[node.id]])
     leader = cluster.ready()
     line = CommandLine(stage.binary, cluster.endpoints)
-    line.value(TENURE, "acquire", "reach/before", "--ttl", "60s")
+    line.value(GRANT, "acquire", "reach/before", "--ttl", "60s")
     job = processes.start(
         [stage.binary, "run", JOB, "--ttl", f"{TTL}s", "--endpoints", cluster.endpoints, "--", "sleep", "60"])
     wait_for(lambda: line.value(None, "get", JOB)["holders"], 5, "the lease of the job", interval=0.1)
 
     relays[leader.id].close()
     cut = boot_time()
-    line.value(TENURE, "acquire", "reach/after", "--ttl", "60s", "--timeout", "5s")
+    line.value(GRANT, "acquire", "reach/after", "--ttl", "60s", "--timeout", "5s")
     expect_equal(len(line.value(None, "get", "reach/before", "--timeout", "5s")["holders"]), 1, "holders of a lease")
     say(f"without a connection to the leader, an acquire and a read took {milliseconds(boot_time() - cut)}")
     wait_for(lambda: boot_time() > cut + 2 * TTL, 3 * TTL, "the end of two TTLs")
@@ -47,7 +47,7 @@ def forwarding(stage):
     times = []
     for number in range(COMMANDS):
         began = boot_time()
-        balanced.value(TENURE, "acquire", f"balanced/{number}", "--ttl", "60s", "--timeout", "5s")
+        balanced.value(GRANT, "acquire", f"balanced/{number}", "--ttl", "60s", "--timeout", "5s")
         times.append(boot_time() - began)
     say(f"{COMMANDS} of {COMMANDS} commands succeeded through the load balancer, in {milliseconds(percentile(times, 0.5))} each")
     balancer.close()

@@ -77,7 +77,7 @@ def tenures(address):
     sent = boot_time()
     lease = caller.post("acquire", name="jobs/a b", ttl="60s", holder="python", value="é🙂")
     took = (boot_time() - sent) * 1000
-    expect_equal(list(lease), LEASE, "keys of an acquire")
+    expect_equal(list(lease), LEASE + ["record"], "keys of an acquire")
     expect(50_000 < lease["valid_ms_from_request"] <= 60_000 + took, f"validity of 60 s: {lease}")
     held = caller.post("acquire", 409, name="jobs/a b")
     expect_equal((held["error"], held["holder"], held["token"]), ("held", "python", lease["token"]), "error")
@@ -201,7 +201,7 @@ def bad_requests(address):
     body = {"name": "foreign"}
     for status, fields in (
             (403, {"Origin": "http://evil.example"}), (403, {"Sec_Fetch_Site": "cross-site"}),
-            (421, {"Host": "evil.example"}), (401, {"Authorization": "Bearer a"}), (501, {"Idempotency_Key": "a"})):
+            (421, {"Host": "evil.example"}), (401, {"Authorization": "Bearer a"})):
         expect_equal(caller.ask("POST", API + "acquire", body, **fields)[0], status, f"status with {fields}")
     expect_equal(caller.ask("DELETE", API + "leases/a")[0], 405, "status of DELETE")
     expect_equal(caller.ask("GET", API + "leases?token=a")[0], 400, "status with a secret in the URL")

@@ -81,7 +81,7 @@ extension Subcommand {
         name: "record put",
         parameters: [.required("NAME")],
         flags: [
-            .value("content", "TEXT", "the new content; at most 16 KiB"),
+            .value("text", "TEXT", "the new content; at most 16 KiB"),
             .value("file", "FILE", "read the new content from this file"),
             .value("ttl", "TIME", "delete the record after this long without a holder; 0s: never (default unchanged)"),
         ] + conditions + Flag.client,
@@ -93,7 +93,7 @@ extension Subcommand {
             not the current one.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold record put imports/orders --content 'offset 0' --if-version 0"
+        example: "leasehold record put imports/orders --text 4711 --if-version 0"
     ) { (arguments) throws(CommandError) -> Int32 in
         let ttl = try arguments.duration("ttl")
         if let ttl, ttl != .zero, !Limits.recordTTL.contains(ttl) {
@@ -111,7 +111,7 @@ extension Subcommand {
         details: "The conditions are those of leasehold record put.",
         prerequisite: "while leasehold dev runs",
         example: """
-            version=$(leasehold record put imports/old --content done --if-version 0 -o json | sed 's/.*: "//; s/".*//')
+            version=$(leasehold record put imports/old --text done --if-version 0 -o json | sed 's/.*: "//; s/".*//')
             leasehold record delete imports/old --if-version $version
             """
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -119,10 +119,10 @@ extension Subcommand {
     }
 
     private static func content(_ arguments: Arguments) throws(CommandError) -> [UInt8] {
-        switch (arguments.bytes("content"), arguments.text("file")) {
+        switch (arguments.bytes("text"), arguments.text("file")) {
         case (let content?, nil): return content
         case (nil, let path?): return try RecordFile.read(path)
-        default: throw CommandError(.usage, "give either --content or --file")
+        default: throw CommandError(.usage, "give either --text or --file")
         }
     }
 
@@ -135,8 +135,8 @@ extension Subcommand {
         guard write.version != nil || write.claim != .none else {
             throw CommandError(
                 .versionRequired,
-                "give --claim if you hold the lease, otherwise --if-version: the version from leasehold record get, or 0 "
-                    + "for a new record")
+                "give --claim if you hold the lease, otherwise --if-version: the version from leasehold record get, "
+                    + "or 0 for a new record")
         }
         var session = try ClientSession(arguments)
         let version = try session.write(write)

@@ -14,7 +14,9 @@ extension ReferenceModel {
     func allows(_ budget: BudgetRule?, ignoring former: ClaimID? = nil) -> Bool {
         guard let budget else { return true }
         let service = serviceStatus(of: budget.service, ignoring: former)
-        guard service.expected > 0 else { return false }
+        // After a restoration, nobody knows whether the members from the backup are still there.
+        let isCertain = !claims.contains { $0.name == budget.service && $0.grant != nil && $0.id <= restoredThrough }
+        guard service.expected > 0, isCertain else { return false }
         let (down, up) = (service.down + 1, service.available - 1)
         return switch budget.limit {
         case .maxUnavailable(.count(let most)): down <= Int(most)

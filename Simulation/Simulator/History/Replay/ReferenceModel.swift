@@ -262,6 +262,8 @@ struct ReferenceModel {
         }
         let known = instance(request.instance, principal)
         if let known, request.sequence < known.lowestUnanswered { return Result(outcome: .refused(.requestExpired)) }
+        let isKeyed = settings.level >= 4 && head.lowestUnanswered >= .keyed
+        if isKeyed, let known, known.lowestUnanswered < .keyed { return Result(outcome: .refused(.requestReused)) }
         let memory = self.requestRecord(for: request, principal)
         if let memory {
             let answer = replayOutcome(of: memory, for: command)
@@ -274,7 +276,8 @@ struct ReferenceModel {
         default: break
         }
         let isWithoutRights = known == nil && holdsNothing(principal)
-        let isHeard = !isWithoutRights && (known != nil || hasInstanceCapacity(of: principal, reserve: reserve))
+        let isHeard =
+            !isWithoutRights && (known != nil || isKeyed || hasInstanceCapacity(of: principal, reserve: reserve))
         if isHeard { recordContact(of: request.instance, principal, lowestUnanswered: head.lowestUnanswered) }
         let isRemembered = isHeard && hasRequestCapacity(for: request.instance, principal, reserve: reserve)
         guard isRemembered || isWithoutRights || command.endsClaim else {
@@ -348,7 +351,9 @@ struct ReferenceModel {
     /// Whether another instance can be remembered. Commands that change limits may use a reserve. A principal may use a
     /// quarter of the space.
     func hasInstanceCapacity(of principal: String, reserve: UInt64 = 0) -> Bool {
-        UInt64(instances.count) < settings.instances + reserve
+        // Requests with a key have a limit of their own, which no run reaches.
+        let instances = instances.filter { settings.level < 4 || $0.lowestUnanswered < .keyed }
+        return UInt64(instances.count) < settings.instances + reserve
             && (principal.isEmpty
                 || UInt64(instances.count { $0.principal == principal }) < max(1, settings.instances / 4) + reserve)
     }

@@ -1,0 +1,59 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdClientCore
+import LeaseholdHTTP
+import Testing
+
+/// The time limits that keep clients of Kubernetes and Consul from relying on a lease that they have lost.
+@Suite struct ForeignTimingTests {
+    private static let create = "POST /apis/coordination.k8s.io/v1/namespaces/default/leases"
+    private static let lease =
+        #"{"metadata": {"name": "a"}, "spec": {"holderIdentity": "one", "leaseDurationSeconds": 10}}"#
+    private static let granted = RequestResult.done(
+        .outcome(
+            .recordWritten(version: 10, claim: ClaimID(10), .holding(token: FencingToken(10), validFor: .seconds(11)))))
+
+    /// client-go counts its lease from the reply, and the claim lasts only a tenth longer than the duration.
+    @Test(arguments: [(999, 201), (1_000, 504)])
+    func grantIsReportedOnlyWithinATenthOfTheDuration(milliseconds: Int64, status: Int) throws {
+        var driver = try CallDriver(Self.create, Self.lease)
+        driver.answer([])
+        driver.answer(Self.granted, after: .milliseconds(milliseconds))
+        #expect(driver.status == status)
+        #expect(driver.text.contains("fencing-token") == (status == 201))
+    }
+
+    @Test func writeIsNotSentAfterASlowRead() throws {
+        var driver = try CallDriver(Self.create, Self.lease)
+        driver.answer([], after: .seconds(1))
+        #expect(driver.status == 504 && driver.call.channel.pending.isEmpty)
+    }
+
+    @Test func deletedLeaseStaysWithItsHolder() throws {
+        var driver = try CallDriver(Self.create, Self.lease)
+        driver.answer([], holder: RecordPage.Holder(claimID: ClaimID(4), label: "two"))
+        #expect(driver.status == 409 && driver.text.contains("two holds it"))
+    }
+
+    @Test func contendedWriteEndsWithAConflict() throws {
+        var driver = try CallDriver(Self.create, Self.lease)
+        for _ in 0..<8 {
+            #expect(driver.status == nil)
+            driver.answer([])
+            driver.answer(.done(.outcome(.refused(.versionMismatch(current: 5)))), after: .zero)
+        }
+        #expect(driver.status == 409)
+    }
+
+    /// A holder notices the loss of its lock only through its blocked read.
+    @Test(arguments: [true, false])
+    func blockedReadOfALockedKeyFailsWhenTheClusterIsSilent(isLocked: Bool) throws {
+        var key = StoredRecord(name: "consul/a", content: [], version: 5, createdIndex: 5)
+        if isLocked { (key.holder, key.holderTTL) = ("consul-session/1", .seconds(20)) }
+        var driver = try CallDriver("GET /v1/kv/a?index=9&wait=60s")
+        driver.answer([key])
+        #expect(driver.call.channel.timer == CallDriver.start + .seconds(isLocked ? 5 : 60))
+        driver.handle(.timer, after: .seconds(5))
+        #expect(driver.status == (isLocked ? 500 : nil))
+    }
+}

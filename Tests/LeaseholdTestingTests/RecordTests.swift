@@ -1,0 +1,47 @@
+import Leasehold
+import LeaseholdTesting
+import Testing
+
+/// Records through the SDK.
+struct RecordTests {
+    let cluster = InMemoryCluster()
+
+    @Test func waiterContinuesWhereTheHolderStopped() async throws {
+        let (one, two) = (cluster.client(holder: "one"), cluster.client(holder: "two"))
+        let first = try await one.acquire("imports/orders", ttl: .seconds(15))
+        #expect(first.record == nil)
+        async let waiting = two.acquire("imports/orders", ttl: .seconds(15), wait: .forever)
+        await cluster.advance(by: .seconds(1))
+        let version = try await first.save("41".utf8)
+        #expect(first.record?.version == version)
+        try await first.release()
+
+        let second = try await waiting
+        #expect(second.record?.contentString == "41" && second.record?.version == version)
+        try await second.release()
+        await one.stop()
+        await two.stop()
+    }
+
+    @Test func revokedHolderCannotSave() async throws {
+        let client = cluster.client()
+        let lease = try await client.acquire("imports/orders", ttl: .seconds(15))
+        try await lease.save("1".utf8)
+        try await cluster.revoke(lease)
+        await #expect(throws: LeaseholdError.self) { try await lease.save("2".utf8) }
+        #expect(try await client.record("imports/orders")?.contentString == "1")
+        await client.stop()
+    }
+
+    @Test func recordWithoutAHolderIsWrittenByVersion() async throws {
+        let client = cluster.client()
+        let version = try await client.saveRecord("config", "a".utf8, replacing: 0, ttl: .seconds(60))
+        await #expect(throws: LeaseholdError.refused(.versionMismatch(current: version))) {
+            try await client.deleteRecord("config", replacing: 0)
+        }
+        #expect(try await client.record("config")?.ttl == .seconds(60))
+        await cluster.advance(by: .seconds(62))
+        #expect(try await client.record("config") == nil)
+        await client.stop()
+    }
+}

@@ -1,0 +1,134 @@
+"""Records through the command line and HTTP, and requests with an `Idempotency-Key`."""
+import json
+import signal
+
+import processes
+from cluster import Cluster
+from command_line import CommandLine, parsed
+from proof import expect, expect_equal, say, wait_for
+from scenarios.http import API, Caller, queue_length
+
+RECORD = ["name", "version", "created_version", "bytes", "ttl_ms", "content"]
+WRITTEN = ["name", "version"]
+
+
+def records(stage):
+    """Holders pass on their progress and retry with keys, also after the leader was killed."""
+    cluster = Cluster(stage, "records", http=True)
+    cluster.start()
+    line = CommandLine(stage.binary, cluster.endpoints)
+    wait_for(lambda: all(node["level"] >= 4 for node in line.value(None, "status")["nodes"]), 10, "level 4")
+    fenced(line)
+    under_run(line)
+    watched(line)
+    over_http(Caller(cluster.nodes[1].http_address))
+    keyed_wait(cluster)
+    keyed_failover(cluster)
+    expect_equal(line.value(RECORD, "record", "get", "counter")["content"], "xxx", "content after a failover")
+
+
+def fenced(line):
+    """Only the holder writes, and the next holder gets the record with its grant."""
+    expect_equal(line.value(None, "record", "get", "a"), None, "record of a new lease")
+    first = line.value(None, "acquire", "a", "--ttl", "60s")
+    line.failure(64, "version_required", "record", "put", "a", "--text", "0")
+    line.failure(
+        75, "held", "record", "put", "a", "--text", "0", "--if-version", "0", keys=["name", "holder", "token", "remaining_ms"])
+    version = line.value(WRITTEN, "record", "put", "a", "--text", "é1", "--claim", first["claim"])["version"]
+    line.value(None, "release", "a", "--claim", first["claim"])
+    second = line.value(None, "acquire", "a", "--ttl", "60s")
+    expect_equal((second["record"]["content"], second["record"]["version"]), ("é1", version), "record of the next grant")
+    line.failure(79, "ended", "record", "put", "a", "--text", "stale", "--claim", first["claim"], keys=["reason"])
+    line.value(None, "release", "a", "--claim", second["claim"])
+    changed = line.failure(75, "version_mismatch", "record", "delete", "a", "--if-version", "1", keys=["version"])
+    expect_equal(changed["version"], version, "current version")
+    expect_equal(line.run("record", "get", "a", "--raw")[1], "é1", "raw content")
+    expect_equal([(found["name"], found["bytes"]) for found in line.value(None, "record", "list")], [("a", 3)], "list")
+    line.failure(64, "record_too_long", "record", "put", "a", "--text", "x" * 16_385, "--if-version", version)
+    line.failure(64, "name_reserved", "acquire", "k8s/default/a")
+    line.value(WRITTEN, "record", "put", "a", "--text", "brief", "--ttl", "1s", "--if-version", version)
+    wait_for(lambda: line.value(None, "record", "get", "a") is None, 10, "the end of the record's TTL", 0.2)
+    say("a former holder could not overwrite the record of its successor")
+
+
+def under_run(line):
+    """Three commands that wait for each other append to one record. A command that fails changes nothing."""
+    run = ["run", "counter", "--record", "--wait", "30s", "--", "sh", "-c"]
+    append = 'printf x >> "$LEASE_RECORD"; sleep 0.1'
+    workers = [processes.start([line.binary, *run, append], env=line.environment) for _ in range(3)]
+    for worker in workers:
+        expect_equal(worker.wait(timeout=30), 0, "exit status of run")
+        processes.forget(worker)
+    expect_equal(line.run(*run, append + "; exit 3")[0], 3, "exit status of a failed command")
+    status, _, error = line.run(*run, 'head -c 16385 /dev/zero > "$LEASE_RECORD"')
+    expect(status == 64 and "record_too_long" in error, f"a record that is too long: {status} {error}")
+    expect_equal(line.value(RECORD, "record", "get", "counter")["content"], "xxx", "content after three runs")
+    expect_equal(line.value(None, "get", "counter")["holders"], [], "holders after the runs")
+    say("three runs continued one after the other, and failed ones left the record alone")
+
+
+def watched(line):
+    """A watch of records has each version, and no events of claims."""
+    words = ["watch", "counter", "--records", "--content", "--from", "1", "--count", "3", "-o", "jsonl"]
+    events = [parsed(text, words) for text in line.run(*words)[1].splitlines()]
+    expect_equal(
+        [(event["event"], event["record"]["content"]) for event in events],
+        [("record_created", "x"), ("record_written", "xx"), ("record_written", "xxx")], "events")
+
+
+def over_http(caller):
+    """Conditional requests, and a write that releases."""
+    path = API + "records/web/a"
+    expect_equal(caller.ask("GET", path)[0], 404, "status without a record")
+    expect_equal(caller.ask("PUT", path, 1)[0], 428, "status without a condition")
+    status, written = caller.ask("PUT", path, 1, If_None_Match="*")
+    expect(status in (200, 201), f"status of the first write: {status}")
+    expect_equal(caller.ask("PUT", path, 2, If_None_Match="*")[0], 412, "status of a second creation")
+    expect_equal(caller.ask("GET", path), (200, "1"), "content")
+    expect_equal(caller.response.getheader("ETag"), f'"{written["version"]}"', "ETag")
+    lease = caller.post("acquire", name="web/a", ttl="60s")
+    expect_equal(lease["record"]["content"], "1", "record of a grant")
+    expect_equal(caller.ask("PUT", path, 2, If_Match=f'"{written["version"]}"')[0], 409, "status of a write by another client")
+    status, written = caller.ask("PUT", path + "?release=true", 2, Leasehold_Claim=lease["claim"])
+    expect_equal((status, caller.get(API + "leases/web/a")["holders"]), (200, []), "status and holders after the release")
+    listed = caller.get(API + "records?prefix=web/&content=true")["records"]
+    expect_equal([found["content"] for found in listed], ["2"], "list")
+    expect_equal(caller.ask("DELETE", path, If_Match=f'"{written["version"]}"')[0], 200, "status of the deletion")
+    expect_equal(caller.ask("GET", path)[0], 404, "status after the deletion")
+
+
+def keyed_wait(cluster):
+    """A caller that loses its connection keeps its place in the queue, and continues at another node."""
+    one, two = (cluster.nodes[number].http_address for number in (1, 2))
+    caller, lost, body = Caller(one), Caller(one), {"name": "queue", "ttl": "3s", "wait": "forever"}
+    holder = caller.post("acquire", name="queue", ttl="60s")
+    lost.send("POST", API + "acquire", body, Idempotency_Key="wait")
+    wait_for(lambda: queue_length(caller, "queue") == 1, 10, "a waiter")
+    waiter = caller.get(API + "leases/queue?details=true")["queue"][0]["claim"]
+    lost.connection.close()
+    again = Caller(two)
+    again.send("POST", API + "acquire", body, Idempotency_Key="wait")
+    caller.post("release", name="queue", claim=holder["claim"])
+    expect_equal(json.load(again.connection.getresponse()).get("claim"), waiter, "claim of the repeated acquire")
+
+
+def keyed_failover(cluster):
+    """A repeated request has one effect, at any node and under any leader."""
+    leader = cluster.leader()
+    caller, body = Caller(leader.http_address), {"name": "keyed", "ttl": "60s"}
+    first = caller.ask("POST", API + "acquire", body, Idempotency_Key="one")[1]
+    write = ("PUT", API + "records/once", 1)
+    written = caller.ask(*write, If_None_Match="*", Idempotency_Key="two")
+    leader.process.send_signal(signal.SIGKILL)
+    leader.gone()
+    caller = Caller(cluster.leader().http_address)
+    status, second = caller.ask("POST", API + "acquire", body, Idempotency_Key="one")
+    expect_equal((status, second.get("claim"), second.get("token")), (200, first["claim"], first["token"]), "repeated acquire")
+    expect_equal(caller.ask(*write, If_None_Match="*", Idempotency_Key="two"), written, "repeated write")
+    status, error = caller.ask("POST", API + "acquire", {"name": "other"}, Idempotency_Key="one")
+    expect_equal((status, error.get("error")), (422, "key_reused"), "another request with the same key")
+    expect_equal(caller.ask("POST", API + "acquire", body, Idempotency_Key="three")[0], 409, "status with another key")
+    say("an acquire and a write were repeated at another leader, without a second effect")
+
+
+records.seconds = 120

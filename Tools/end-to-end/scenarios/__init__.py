@@ -1,9 +1,10 @@
 """All scenarios by name, in the order of a complete run."""
 from scenarios import (
     all_killed, attacks, audit, backups, bad_input, commands, data_directory, disk, distant, examples, exhaustion, floods,
-    forgeries, forwarding, full_disk, http, http_identities, insiders, kills, live_page, lossy, members, monitoring, moving,
-    never_early, outages, python_client, queue, records, rights, rolling, schedule, security, security_guide, slow_name,
-    snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
+    forgeries, forwarding, full_disk, http, http_identities, insiders, kills, kubernetes, kubernetes_electors, live_page,
+    lossy, members, monitoring, moving, never_early, outages, python_client, queue, records, rights, rolling, schedule,
+    security, security_guide, slow_name, snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease,
+    watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -21,6 +22,7 @@ SCENARIOS = {
     "http": http.http_interface,
     "http-identities": http_identities.http_identities,
     "records": records.records,
+    "kubernetes": kubernetes.kubernetes,
     "monitoring": monitoring.monitoring,
     "examples": examples.examples,
     "rolling": rolling.rolling,
@@ -57,4 +59,9 @@ SCENARIOS = {
 DISK_SCENARIOS = {"all-killed", "disk", "data-directory", "full-disk", "syncs", "slow-name"}
 
 #: Scenarios that run only if they are named, because they take minutes.
-LONG_SCENARIOS = {"soak": soak.soak, "swift-server": swift_server.swift_server, "live-page": live_page.live_page}
+LONG_SCENARIOS = {
+    "soak": soak.soak,
+    "swift-server": swift_server.swift_server,
+    "live-page": live_page.live_page,
+    "kubernetes-electors": kubernetes_electors.kubernetes_electors,
+}

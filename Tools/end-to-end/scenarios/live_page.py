@@ -1,13 +1,11 @@
 """The live page in a real browser. It needs Chromium, and packages from PyPI, so `Tools/nightly` runs it."""
-import pathlib
 import shutil
 import site
-import subprocess
 import time
-import venv
 
 from cluster import Cluster
 from command_line import CommandLine
+from packages import install
 from proof import Timeout, expect, expect_equal, say, wait_for
 from scenarios.rights import wait_for_rights
 from scenarios.security import create
@@ -18,20 +16,9 @@ PACKAGES = ["playwright==1.66.1", "axe-playwright-python==0.1.8"]
 HOSTILE = ("jobs/<img src=x onerror=alert(1)>", "jobs/\u202egnp.exe")
 
 
-def load_packages():
-    """Installs the packages below `.build`, and makes them available here."""
-    folder = pathlib.Path(__file__).resolve().parents[3] / ".build/browser"
-    if not (folder / "ready").exists():
-        venv.create(folder, with_pip=True, clear=True)
-        subprocess.run([folder / "bin/pip", "install", "--quiet", *PACKAGES], check=True)
-        (folder / "ready").touch()
-    for packages in folder.glob("lib/python*/site-packages"):
-        site.addsitedir(str(packages))
-
-
 def live_page(stage):
     """A person reads leases, breaks one, and loses the leader and the node, without a reload."""
-    load_packages()
+    site.addsitedir(str(install("browser", PACKAGES)))
     from playwright.sync_api import sync_playwright
     chromium = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
     expect(chromium, "a browser: install chromium")

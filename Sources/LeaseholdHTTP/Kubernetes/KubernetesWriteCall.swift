@@ -138,6 +138,7 @@ struct KubernetesWriteCall: HTTPCall {
             throw .invalid("spec.leaseDurationSeconds must be from 1 to \(Self.maxSeconds)")
         }
         guard object.transitions ?? 0 >= 0 else { throw .invalid("spec.leaseTransitions must not be negative") }
+        try object.validateLabelsAndAnnotations()
         return object
     }
 

@@ -82,6 +82,24 @@ package struct LeaseObject: Hashable, Sendable {
         annotations = Self.sortedWithoutDuplicates(annotations)
     }
 
+    /// Checks the characters that Kubernetes allows. Others cannot be selected, or are directives of a strategic merge
+    /// patch, such as `$patch`.
+    func validateLabelsAndAnnotations() throws(HTTPError) {
+        func isPlain(_ text: some StringProtocol) -> Bool {
+            text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
+        }
+        for pair in labels + annotations {
+            let parts = pair.key.split(separator: "/", omittingEmptySubsequences: false)
+            guard parts.count <= 2, parts.allSatisfy({ !$0.isEmpty && isPlain($0) }) else {
+                throw .invalid(
+                    "the key \"\(pair.key)\" must consist of letters, digits, '-', '_', '.' and at most one '/'")
+            }
+        }
+        if let label = labels.first(where: { !isPlain($0.value) }) {
+            throw .invalid("the value of the label \"\(label.key)\" must consist of letters, digits, '-', '_' and '.'")
+        }
+    }
+
     /// The last value of a key counts, as in protobuf.
     private static func sortedWithoutDuplicates(_ pairs: [Pair]) -> [Pair] {
         var unique: [Pair] = []

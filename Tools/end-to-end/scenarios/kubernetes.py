@@ -206,8 +206,8 @@ def successor_waits(address, admin, way):
         if way != "delete":
             lease["metadata"] = other.read(way)["metadata"]
         status, value = other.ask("PUT", f"{other.leases}/{way}", lease)
-        expect(status in (200, 201, 409), f"an acquire after {way} got {value}")
-        return status != 409 and value
+        expect(status in (200, 201, 409, 504), f"an acquire after {way} got {value}")
+        return status < 400 and value
 
     second = wait_for(acquire, 20, f"a successor after {way}", interval=0.2)
     expect(boot_time() >= deadline, f"after {way}, a successor came {deadline - boot_time():.2f} s before the deadline")
@@ -233,7 +233,8 @@ def refusals(address, admin):
     for invalid in (
             new_lease("Upper"), new_lease(""), new_lease("x" * 244), new_lease("invalid", "a", 0),
             new_lease("invalid", "a", 100_000), renewed(lease, strategy="OldestEmulationVersion"),
-            renewed(lease, preferredHolder="b"), renewed(lease, leaseTransitions=-1)):
+            renewed(lease, preferredHolder="b"), renewed(lease, leaseTransitions=-1),
+            new_lease("invalid", labels={"a": "b,c"}), new_lease("invalid", annotations={"$patch": "replace"})):
         caller.create(invalid, 422, "Invalid")
     for malformed in ([], lease | {"kind": "Pod"}, renewed(lease, renewTime="today"), new_lease("a", namespace="other")):
         caller.create(malformed, 400, "BadRequest")

@@ -1,18 +1,21 @@
 """Unmodified electors of client-go and Python. Building client-go takes minutes, so `Tools/nightly` runs this."""
+import contextlib
+import http.client
 import os
 import pathlib
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 import processes
 from cluster import Cluster, free_base
 from command_line import CommandLine
 from packages import BUILD, install
-from proof import Timeout, expect, say, wait_for
+from proof import Timeout, expect, expect_equal, say, wait_for
 from scenarios.http import reachable
-from scenarios.kubernetes import LeaseCaller, token_of, write_kubeconfig
+from scenarios.kubernetes import LeaseCaller, token_of, version_of, write_kubeconfig
 
 SOURCES = pathlib.Path(__file__).resolve().parents[1] / "electors"
 #: Debian 13 has client-go 0.32, the first version that sends protobuf.
@@ -85,7 +88,7 @@ class Group:
     def __init__(self, stage, name, command, **environment):
         self.directory, self.name, self.command = stage.directory, name, command
         self.environment = os.environ | environment
-        self.electors, self.tokens = [], []
+        self.electors = []
         #: How each tenure was ended, with its elector and the time.
         self.endings = []
 
@@ -119,15 +122,18 @@ class Group:
         else:
             leader.kill(signal.Signals[ending])
 
-    def check(self, kills):
-        """Checks exclusion, fencing tokens, and the time until each successor."""
+    def check(self, kills, leases):
+        """Checks exclusion, fencing tokens, and the time until each successor. `leases` are the watched versions."""
         leaders = sorted(
             (elector for elector in self.electors if elector.time_of("started")), key=lambda one: one.time_of("started"))
         gaps = []
         for earlier, later in zip(leaders, leaders[1:]):
             gaps.append(later.time_of("started") - (earlier.ended_at or time.time()))
             expect(gaps[-1] > 0, f"{earlier.identity} and {later.identity} led together for {-gaps[-1]:.3f} s")
-        expect(self.tokens == sorted(set(self.tokens)), f"the fencing tokens of {self.name} do not grow: {self.tokens}")
+        own = [lease for lease in leases if lease["metadata"]["name"] == self.name]
+        holders = {lease["spec"]["holderIdentity"]: token_of(lease) for lease in own}
+        tokens = [holders.get(leader.identity, 0) for leader in leaders]
+        expect(tokens[0] > 0 and tokens == sorted(set(tokens)), f"the fencing tokens of {self.name} do not grow: {tokens}")
         delays = {}
         for ending, elector, began in self.endings:
             ended = leaders[leaders.index(elector) + 1].time_of("started")
@@ -154,7 +160,14 @@ def kubernetes_electors(stage):
     groups = [
         Group(stage, "client-go", [program, kubeconfig]),
         Group(stage, "python", [sys.executable, SOURCES / "elector.py", kubeconfig], PYTHONPATH=str(modules))]
-    kills = []
+    kills, events, stream = [], [], LeaseCaller(address, timeout=None).watch("resourceVersion=0")
+
+    def follow():
+        with contextlib.suppress(http.client.IncompleteRead, OSError):
+            for event in stream:
+                events.append(event)
+
+    threading.Thread(target=follow, daemon=True).start()
 
     def disturb():
         for group in groups:
@@ -170,20 +183,24 @@ def kubernetes_electors(stage):
         leaders = [group.leader for group in groups]
         return all(leaders) and all(group.is_settled() for group in groups) and leaders
 
-    for ending in [*ENDINGS, None]:
+    def steady_leaders():
+        """Waits for a new leader in each group, and for two kills during which they must renew their leases."""
         wait_for(settled_leaders, 90, "a new leader in each group", interval=0.1)
-        # The leaders renew their leases through a kill.
         goal = len(kills) + 2
-        leaders = wait_for(lambda: (found := settled_leaders()) and len(kills) >= goal and found, 90, "two kills", 0.1)
-        for group, leader in zip(groups, leaders):
-            lease = LeaseCaller(address).read(group.name)
-            if ending and lease["spec"]["holderIdentity"] == leader.identity:
-                group.tokens.append(token_of(lease))
-                group.end_tenure(ending, leader, admin)
+        return wait_for(lambda: (found := settled_leaders()) and len(kills) >= goal and found, 90, "two kills", 0.1)
+
+    for ending in ENDINGS:
+        for group, leader in zip(groups, steady_leaders()):
+            group.end_tenure(ending, leader, admin)
+    steady_leaders()
     say(f"the Leasehold leader was killed {len(kills)} times; lease duration {DURATION} s, retry period {RETRY_PERIOD} s")
+    seen = list(events)
+    expect_equal({event["type"] for event in seen}, {"ADDED", "MODIFIED"}, "events of the watch")
+    versions = [version_of(event["object"]) for event in seen]
+    expect(versions == sorted(set(versions)), "the watch has repeated or reordered versions")
+    say(f"one watch delivered {len(versions)} versions in order")
     for group in groups:
-        expect(len(group.endings) > len(ENDINGS) / 2, f"the Lease {group.name} seldom named its leader")
-        group.check(kills)
+        group.check(kills, [event["object"] for event in seen])
     cluster.ready()
 
 

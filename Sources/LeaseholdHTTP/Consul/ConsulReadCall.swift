@@ -18,9 +18,13 @@ struct ConsulReadCall: HTTPCall {
     private static let maxBytes = 8 << 20
     /// Nodes confirm a watch once a second.
     private static let minSilence = Nanoseconds.seconds(2)
+    /// `consul lock` repeats a failed read three times before it stops its command. With this timeout, it gives up
+    /// before its session and lock-delay can have ended.
+    private static let maxTimeout = Nanoseconds.seconds(3)
 
     init(_ query: KeyQuery, _ channel: CallChannel) {
         (self.query, self.channel, mayBlock) = (query, channel, query.index > 0)
+        self.channel.context.timeout = min(channel.context.timeout, Self.maxTimeout)
     }
 
     mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep

@@ -1,3 +1,4 @@
+internal import LeaseStateMachine
 internal import LeaseholdBase
 
 /// A parameter of a route: a key of the JSON body or of the query, or a field of the header.
@@ -5,6 +6,10 @@ package struct APIParameter: Sendable {
     /// What values a parameter takes.
     package enum Kind: Hashable, Sendable {
         case text
+        /// The name of a lease.
+        case name
+        /// Text that matches a regular expression.
+        case pattern(String)
         /// A duration such as `15s`. The text names other values that are possible.
         case duration(or: String? = nil)
         /// A claim ID or token. It is a string, because many JSON libraries lose digits of 64-bit numbers.
@@ -41,30 +46,33 @@ package struct APIParameter: Sendable {
             guard let text else { return value }
             return .object([("anyOf", .array([value, .object([("const", .string(text))])]))])
         }
+        func matching(_ pattern: String) -> JSON { type("string", [("pattern", .string(pattern))]) }
+        let identifier = matching("^0*[1-9][0-9]{0,19}$")
+        let name = type(
+            "string",
+            [
+                ("minLength", .number(1)), ("maxLength", .number(Limits.nameBytes)),
+                ("pattern", .string(#"^[^\x00-\x1F\x7F-\x9F]+$"#)),
+            ])
+        let claim = type(
+            "object",
+            [
+                ("required", .array([.string("name"), .string("claim")])), ("additionalProperties", .bool(false)),
+                ("properties", .object([("name", name), ("claim", identifier)])),
+            ])
         return switch kind {
         case .text: type("string")
-        case .duration(let text): either(type("string", [("pattern", .string("^[0-9]+(ms|s|m|h)$"))]), or: text)
-        case .identifier: type("string", [("pattern", .string("^[0-9]+$"))])
+        case .name: name
+        case .pattern(let pattern): matching(pattern)
+        case .duration(let text): either(matching("^[0-9]+(ms|s|m|h)$"), or: text)
+        case .identifier: identifier
         case .number(let range, let text):
             either(
                 type("integer", [("minimum", .number(range.lowerBound)), ("maximum", .number(range.upperBound))]),
                 or: text)
         case .boolean: type("boolean")
         case .claims:
-            type(
-                "array",
-                [
-                    (
-                        "items",
-                        .object([
-                            ("type", .string("object")), ("required", .array([.string("name"), .string("claim")])),
-                            (
-                                "properties",
-                                .object([("name", type("string")), ("claim", type("string"))])
-                            ),
-                        ])
-                    )
-                ])
+            type("array", [("items", claim), ("minItems", .number(1)), ("maxItems", .number(Limits.claimsPerRenewal))])
         }
     }
 }
@@ -72,10 +80,13 @@ package struct APIParameter: Sendable {
 /// The parameters of one request.
 struct APIArguments {
     private let values: [JSON.Member]
+    /// Whether the values come from the query and the header, where numbers and Booleans are text too.
+    private let isText: Bool
 
     /// Reads the query or the body. Refuses unknown keys, because a misspelled one would silently have no effect.
     init(_ request: HTTPRequest, _ route: APIRoute) throws(HTTPError) {
         let query = try HTTPQuery(request).pairs
+        isText = !route.hasJSONBody
         if route.hasJSONBody {
             guard query.isEmpty else { throw .usage("\(route.path) takes its parameters in the body, as JSON") }
             values = try Self.members(of: request.body, for: route)
@@ -97,7 +108,7 @@ struct APIArguments {
             guard !names.contains(name) else { throw .usage("'\(name)' is given twice") }
             names.append(name)
         }
-        for parameter in route.parameters where parameter.isRequired && !names.contains(parameter.name) {
+        for parameter in route.parameters where parameter.isRequired && value(parameter.name) == nil {
             throw .usage("'\(parameter.name)' is missing: \(parameter.help)")
         }
     }
@@ -150,8 +161,7 @@ struct APIArguments {
         let number: Int? =
             switch value {
             case .integer(let number): Int(exactly: number)
-            // In a query, everything is text.
-            case .string(let text): Int(text)
+            case .string(let text) where isText: Int(text)
             default: nil
             }
         guard let number, range.contains(number) else {
@@ -163,8 +173,9 @@ struct APIArguments {
 
     func boolean(_ name: String) throws(HTTPError) -> Bool {
         switch value(name) {
-        case nil, .string("false"), .bool(false): false
-        case .string(""), .string("true"), .bool(true): true
+        case nil: false
+        case .bool(let value): value
+        case .string(let text) where isText && ["", "true", "false"].contains(text): text != "false"
         case .some(let value): throw .usage("'\(name)' takes true or false, not \(value.text)")
         }
     }

@@ -30,16 +30,16 @@ package enum APIRequest: Hashable, Sendable {
         let name = route.hasName ? try route.name(in: request) : try arguments.text("name") ?? ""
         let claim = ClaimID(try arguments.identifier("claim") ?? 0)
         let reference = ClaimReference(id: claim, name: name)
-        if !route.method.isSafe, name.isEmpty, arguments.value("claims") == nil {
-            throw HTTPError(.badRequest, "name_invalid", "the name of the lease is empty")
-        }
+        let needsName = arguments.value("name") != nil || !route.method.isSafe && arguments.value("claims") == nil
+        if needsName { try Self.validate(name: name) }
         switch route.operation {
         case .acquire: self = .acquire(try Self.acquire(name, arguments, caller: caller))
         case .renew: self = try Self.renew(reference, arguments)
         case .release: self = .release(reference)
         case .transfer: self = .transfer(reference, to: ClaimID(try arguments.identifier("to") ?? 0))
         case .cancel:
-            guard let target = parseRequestID(try arguments.text("request") ?? "") else {
+            let text = try arguments.text("request") ?? ""
+            guard !text.contains("+"), let target = parseRequestID(text) else {
                 throw .usage("'request' takes the request ID from the error of an acquire, such as 00000000000000ff-1")
             }
             self = .cancel(Cancel(target: target, name: name))
@@ -90,6 +90,14 @@ package enum APIRequest: Hashable, Sendable {
         case .metrics: self = .metrics
         case .page: self = .page
         }
+    }
+
+    private static func validate(name: String) throws(HTTPError) {
+        let bytes = Array(name.utf8)
+        guard unsafe CommandView.validationError(forName: bytes.span.bytes) != nil else { return }
+        throw HTTPError(
+            .badRequest, "name_invalid",
+            "a lease name needs 1 to \(Limits.nameBytes) bytes of UTF-8 without control characters")
     }
 
     private static func acquire(
@@ -144,6 +152,7 @@ package enum APIRequest: Hashable, Sendable {
                 case .string(let name)? = members.first(where: { $0.key == "name" })?.value, !name.isEmpty,
                 let id = members.first(where: { $0.key == "claim" })?.value
             else { throw .usage("each of the 'claims' is an object with name and claim, not \(element.text)") }
+            try validate(name: name)
             renewals.append(Renewal(claimID: ClaimID(try APIArguments.identifier(id, "claim")), name: name))
         }
         return .renew(renewals, isList: true)
@@ -166,7 +175,8 @@ package enum APIRequest: Hashable, Sendable {
         case (nil, nil): break
         case (nil, "*"): write.version = 0
         case (let tag?, nil):
-            write.version = UInt64(tag.filter { $0 != "\"" })
+            let digits = tag.hasPrefix("\"") && tag.hasSuffix("\"") ? tag.dropFirst().dropLast() : tag[...]
+            write.version = digits.first?.isNumber == true ? UInt64(digits) : nil
             if write.version == nil { throw .usage("If-Match takes one version from ETag, not \(tag)") }
         default: throw .usage("give either If-Match with a version, or If-None-Match: *")
         }

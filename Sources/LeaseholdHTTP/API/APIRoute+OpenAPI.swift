@@ -40,7 +40,7 @@ extension APIRoute {
         var members: [JSON.Member] = [
             ("operationId", .string(operation.rawValue)), ("summary", .string(summary)),
         ]
-        let name = APIParameter("name", .text, "the lease; slashes may be escaped", isRequired: true)
+        let name = APIParameter("name", .name, "the lease; slashes may be escaped", isRequired: true)
         var outsideBody = hasName ? [name.openAPI(in: "path")] : []
         if !hasJSONBody { outsideBody += parameters.map { $0.openAPI(in: $0.isField ? "header" : "query") } }
         if !method.isSafe { outsideBody.append(Self.idempotencyKey.openAPI(in: "header")) }
@@ -56,7 +56,7 @@ extension APIRoute {
     }
 
     private static let idempotencyKey = APIParameter(
-        "Idempotency-Key", .text,
+        "Idempotency-Key", .pattern("^.{1,255}$"),
         "1 to 255 bytes. A request with the same key has no second effect at any node, until ten minutes after its last "
             + "attempt")
 
@@ -68,7 +68,8 @@ extension APIRoute {
         let required = parameters.filter(\.isRequired).map { JSON.string($0.name) }
         let schema = JSON.object([
             ("type", .string("object")), ("required", .array(required)),
-            ("properties", .object(parameters.map { ($0.name, $0.schema) })), ("additionalProperties", .bool(false)),
+            ("properties", .object(parameters.map { ($0.name, $0.schemaInBody) })),
+            ("additionalProperties", .bool(false)),
         ])
         return .object([("required", .bool(true)), ("content", Self.content("application/json", schema))])
     }
@@ -116,7 +117,7 @@ extension APIRoute {
     private static let recordKeys = "name version created_version bytes ttl_ms content"
     private static let numbers = [
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
-        "plaintext_connections", "capacity", "waiter_count", "index", "bytes",
+        "plaintext_connections", "capacity", "waiter_count", "index", "bytes", "valid_ms_from_request",
     ]
     private static let booleans = ["quorum", "released", "cancelled", "current", "ended", "succeeded"]
     private static let alwaysPresent = ["name", "claim", "error", "message", "position", "event", "index", "capacity"]
@@ -148,9 +149,16 @@ extension APIRoute {
 
 extension APIParameter {
     fileprivate func openAPI(in place: String) -> JSON {
-        .object([
+        .object(omittingNil: [
             ("name", .string(name)), ("in", .string(place)), ("required", .bool(isRequired)),
-            ("description", .string(help)), ("schema", schema),
+            ("description", .string(help)), ("allowEmptyValue", kind == .boolean ? .bool(true) : nil),
+            ("schema", schema),
         ])
+    }
+
+    /// In a body, null means that an optional parameter is absent.
+    fileprivate var schemaInBody: JSON {
+        let choices = isRequired ? [schema] : [schema, .object([("type", .string("null"))])]
+        return .object([("description", .string(help)), ("anyOf", .array(choices))])
     }
 }

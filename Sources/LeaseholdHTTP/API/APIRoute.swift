@@ -47,7 +47,7 @@ package struct APIRoute: Sendable {
     }
 
     private static let prefix = "/leasehold/v1/"
-    private static let name = APIParameter("name", .text, "the lease", isRequired: true)
+    private static let name = APIParameter("name", .name, "the lease", isRequired: true)
     private static let claim = APIParameter("claim", .identifier, "the claim ID from acquire", isRequired: true)
     private static let stale = APIParameter("stale", .boolean, "read from any node; the data may be old")
     private static let value: [APIParameter] = [
@@ -59,8 +59,9 @@ package struct APIRoute: Sendable {
     private static let content = APIParameter("content", .boolean, "include the contents of records")
     private static let recordWrite = [
         APIParameter("Leasehold-Claim", .identifier, "the claim ID that holds the lease; required while it is held"),
-        APIParameter("If-Match", .text, "the version that the record must have, as in ETag"),
-        APIParameter("If-None-Match", .text, "*: the record must not exist"),
+        APIParameter(
+            "If-Match", .pattern(#"^([0-9]+|"[0-9]+")$"#), "the version that the record must have, as in ETag"),
+        APIParameter("If-None-Match", .pattern(#"^\*$"#), "*: the record must not exist"),
         APIParameter("release", .boolean, "release the claim in the same step"),
     ]
     private static let forcedEnd = [
@@ -86,7 +87,7 @@ package struct APIRoute: Sendable {
         APIRoute(
             .post, prefix + "renew", .renew, "Extend a lease by another TTL, or many at once",
             [
-                APIParameter("name", .text, "the lease"),
+                APIParameter("name", .name, "the lease"),
                 APIParameter("claim", .identifier, "the claim ID from acquire"),
                 APIParameter("claims", .claims, "instead of name and claim: up to 1000 claims"),
             ], result: heldLease),
@@ -98,7 +99,11 @@ package struct APIRoute: Sendable {
             result: "name claim token"),
         APIRoute(
             .post, prefix + "cancel", .cancel, "Cancel an acquire of the command line whose outcome is unknown",
-            [name, APIParameter("request", .text, "the request ID from the error", isRequired: true)],
+            [
+                name,
+                APIParameter(
+                    "request", .pattern("^[0-9a-fA-F]{16}-[0-9]+$"), "the request ID from the error", isRequired: true),
+            ],
             result: "name cancelled"),
         APIRoute(
             .post, prefix + "update", .update, "Change the value of a lease that is held", [name, claim] + value,
@@ -129,7 +134,7 @@ package struct APIRoute: Sendable {
             "Follow events of leases, as text/event-stream or as JSON lines, as the field Accept asks",
             [
                 APIParameter("prefix", .text, "the beginning of the names"),
-                APIParameter("name", .text, "instead of prefix: one lease"),
+                APIParameter("name", .name, "instead of prefix: one lease"),
                 APIParameter("after", .text, "continue after this position (default: now)"),
                 APIParameter("records", .boolean, "follow records instead of claims"), content,
             ], result: "position event name claim token holder value by note successor succeeded time_ms"),

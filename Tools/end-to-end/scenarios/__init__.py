@@ -1,10 +1,10 @@
 """All scenarios by name, in the order of a complete run."""
 from scenarios import (
-    all_killed, attacks, audit, backups, bad_input, commands, data_directory, disk, distant, examples, exhaustion, floods,
-    forgeries, forwarding, full_disk, http, http_identities, insiders, kills, kubernetes, kubernetes_electors, live_page,
-    lossy, members, monitoring, moving, never_early, outages, python_client, queue, records, rights, rolling, schedule,
-    security, security_guide, slow_name, snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease,
-    watching)
+    all_killed, attacks, audit, backups, bad_input, commands, consul, consul_electors, data_directory, disk, distant,
+    examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_identities, insiders, kills, kubernetes,
+    kubernetes_electors, live_page, lossy, members, monitoring, moving, never_early, openapi, outages, python_client, queue,
+    records, rights, rolling, schedule, security, security_guide, slow_name, snapshots, soak, stopped_leader, swift_server,
+    syncs, tokens, trouble, under_lease, watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -23,6 +23,7 @@ SCENARIOS = {
     "http-identities": http_identities.http_identities,
     "records": records.records,
     "kubernetes": kubernetes.kubernetes,
+    "consul": consul.consul,
     "monitoring": monitoring.monitoring,
     "examples": examples.examples,
     "rolling": rolling.rolling,
@@ -64,4 +65,6 @@ LONG_SCENARIOS = {
     "swift-server": swift_server.swift_server,
     "live-page": live_page.live_page,
     "kubernetes-electors": kubernetes_electors.kubernetes_electors,
+    "consul-electors": consul_electors.consul_electors,
+    "openapi": openapi.openapi,
 }

@@ -1,0 +1,421 @@
+"""Consul's sessions and keys, with plain HTTP and with the package py-consul."""
+import base64
+import concurrent.futures
+import json
+import os
+import shutil
+import signal
+import site
+import uuid
+
+import packages
+import processes
+from cluster import Cluster, free_base
+from command_line import CommandLine
+from proof import Timeout, boot_time, expect, expect_equal, milliseconds, say, wait_for
+from scenarios.http import Caller, metrics_of, reachable
+from scenarios.rights import set_rules, wait_for_rights
+from scenarios.security import create
+from scenarios.tokens import WRONG, new_token
+
+PACKAGES = [
+    "py-consul==1.8.0", "requests==2.34.2", "urllib3==2.8.1", "idna==3.22", "charset-normalizer==3.5.3",
+    "certifi==2026.10.19.post1"]
+KEYS_PER_SESSION = 1_000
+
+
+class Agent:
+    """A client of Consul's API with one connection. `token` is sent as X-Consul-Token."""
+
+    def __init__(self, address, tls=None, token=None):
+        self.connection = Caller(address, tls=tls).connection
+        self.fields = {"X-Consul-Token": token} if token else {}
+        #: X-Consul-Index of the last response that had one.
+        self.index = None
+
+    def send(self, method, path, body=None):
+        self.connection.request(method, "/v1/" + path, body, self.fields)
+        return self
+
+    def receive(self, status=200, what="a blocking read"):
+        """Returns the value of the next response, which must have this status."""
+        response = self.connection.getresponse()
+        content = response.read()
+        expect_equal(response.status, status, f"status of {what} ({content[:200]})")
+        if response.getheader("X-Consul-Index"):
+            self.index = int(response.getheader("X-Consul-Index"))
+        return json.loads(content) if response.getheader("Content-Type") == "application/json" else content
+
+    def ask(self, method, path, body=None, status=200):
+        return self.send(method, path, body).receive(status, f"{method} {path}")
+
+    def session(self, **fields):
+        return self.ask("PUT", "session/create", json.dumps(fields))["ID"]
+
+    def entry(self, key):
+        return self.ask("GET", f"kv/{key}")[0]
+
+    def put(self, target, expected=True, value=b""):
+        expect(self.ask("PUT", f"kv/{target}", value) is expected, f"PUT {target} must answer {expected}")
+
+    def delete(self, target, expected=True):
+        expect(self.ask("DELETE", f"kv/{target}") is expected, f"DELETE {target} must answer {expected}")
+
+
+def start_gateway(stage, cluster):
+    """Starts a gateway, which survives the nodes. Returns its address."""
+    address = f"127.0.0.1:{free_base() + 1}"
+    processes.start([stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address])
+    wait_for(lambda: reachable(address), 10, "the gateway")
+    return address
+
+
+def blocked_read(address, target, index, wait="25s"):
+    """Begins a blocking read. Returns the client that receives its response."""
+    return Agent(address).send("GET", f"kv/{target}{'&' if '?' in target else '?'}index={index}&wait={wait}")
+
+
+def in_time(began, limit, what):
+    """Returns the seconds since `began`. More than the limit is a timeout."""
+    took = boot_time() - began
+    if took > limit:
+        raise Timeout(f"{what} took {took:.2f} s, more than {limit:g} s")
+    return took
+
+
+def consul(stage):
+    """Consul's clients create sessions, lock keys and wait for changes, with the rights of their tokens."""
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        installation = pool.submit(packages.install, "py-consul", PACKAGES)
+        cluster = Cluster(stage, "consul", http=True)
+        cluster.start()
+        first, second, _ = [node.http_address for node in cluster.running]
+        admin = CommandLine(stage.binary, cluster.endpoints)
+        wait_for_rights(admin)
+        sessions(Agent(first))
+        # These checks mostly wait, and each has its own keys.
+        waiting = [pool.submit(check, first, second) for check in (expiration, renewal, destruction)]
+        keys(Agent(first))
+        locks(Agent(first), admin)
+        blocking_reads(first, second)
+        revocation(first, admin)
+        for check in waiting:
+            check.result()
+        key_limit(first)
+        site.addsitedir(str(installation.result()))
+    python_package(first)
+    silent_cluster(cluster, start_gateway(stage, cluster))
+    cluster.stop()
+    rights(stage)
+
+
+def sessions(agent):
+    """Sessions have Consul's defaults, and their keys may have any case."""
+    expect(agent.ask("GET", "agent/self")["Config"]["NodeName"], "the agent has no name")
+    plain = agent.ask("PUT", "session/create")["ID"]
+    expect_equal(str(uuid.UUID(plain)), plain, "form of a session ID")
+    named = agent.session(name="worker", ttl="1m30s", LOCKDELAY="0s", behavior="delete")
+    for session, expected in ((plain, ["", "", 15 * 10**9, "release"]), (named, ["worker", "1m30s", 0, "delete"])):
+        agent.index = None
+        entry, = agent.ask("GET", f"session/info/{session}")
+        expect(agent.index, "the response to a read has no X-Consul-Index")
+        expect_equal([entry[key] for key in ("Name", "TTL", "LockDelay", "Behavior")], expected, "a session")
+        expect_equal(agent.ask("PUT", f"session/renew/{session}"), [entry], "response to a renewal")
+    expect_equal({entry["ID"] for entry in agent.ask("GET", "session/list")}, {plain, named}, "listed sessions")
+    native = Caller(f"{agent.connection.host}:{agent.connection.port}")
+    remaining = native.get(f"/leasehold/v1/leases/consul-session/{plain}")["holders"][0]["remaining_ms"]
+    expect_equal(round(remaining / 3_600_000), 24, "hours of a session without a TTL")
+    for session in (plain, named, named):
+        expect_equal(agent.ask("PUT", f"session/destroy/{session}"), True, "response to a destruction")
+        agent.ask("PUT", f"session/renew/{session}", status=404)
+        expect_equal(agent.ask("GET", f"session/info/{session}"), [], "a destroyed session")
+    for body in ('{"TTL": "soon"}', '{"TTL": "25h"}', '{"Behavior": "keep"}', '{"LockDelay": "-1s"}', "[]"):
+        agent.ask("PUT", "session/create", body, 400)
+    agent.ask("GET", "session/create", status=405)
+    agent.ask("GET", "catalog/services", status=404)
+
+
+def keys(agent):
+    """Values, flags, compare-and-set and prefixes."""
+    agent.index = None
+    agent.ask("GET", "kv/tree/a", status=404)
+    expect(agent.index, "the response for a missing key has no X-Consul-Index")
+    value, flags = bytes(range(256)), 2**64 - 1
+    agent.put(f"tree/a?cas=0&flags={flags}", value=value)
+    agent.put("tree/a?cas=0", False)
+    old = agent.entry("tree/a?consistent=")
+    expect_equal((old["Key"], base64.b64decode(old["Value"]), old["Flags"]), ("tree/a", value, flags), "an entry")
+    expect(agent.index >= old["ModifyIndex"] == old["CreateIndex"] and "Session" not in old, f"a new entry: {old}")
+    expect_equal(agent.ask("GET", "kv/tree/a?raw"), value, "raw value")
+    agent.put(f"tree/a?cas={old['ModifyIndex']}")
+    agent.put(f"tree/a?cas={old['ModifyIndex']}", False)
+    agent.delete(f"tree/a?cas={old['ModifyIndex']}", False)
+    new = agent.entry("tree/a")
+    expect_equal((new["Value"], new["Flags"], new["CreateIndex"]), (None, 0, old["CreateIndex"]), "a replaced entry")
+    for key in ("tree/b/1", "tree/b/2", "tree/c%20%C3%A9", "treetop", "treetop"):
+        agent.put(key)
+    found = [entry["Key"] for entry in agent.ask("GET", "kv/tree/?recurse=")]
+    expect_equal(found, ["tree/a", "tree/b/1", "tree/b/2", "tree/c é"], "keys with a prefix")
+    expect_equal(agent.ask("GET", "kv/tree/?keys&separator=/"), ["tree/a", "tree/b/", "tree/c é"], "names")
+    agent.delete(f"tree/a?cas={new['ModifyIndex']}")
+    agent.ask("GET", "kv/tree/a", status=404)
+    agent.delete("tree/a")
+    agent.delete("tree/?recurse=")
+    expect_equal(agent.ask("GET", "kv/tree?keys"), ["treetop"], "names after a recursive deletion")
+    for target in ("", "a?flags=-1", f"a?flags={2**64}", "a?cas=x", "a?cas=1&acquire=b", "a" * 249):
+        agent.ask("PUT", f"kv/{target}", status=400)
+    agent.ask("PUT", "kv/a", bytes((16 << 10) + 1), 413)
+
+
+def locks(agent, admin):
+    """A locked key is a lease. LockIndex is its token, and a release has no lock-delay."""
+    one, two = agent.session(Name="one"), agent.session(Name="two")
+    expect(b"invalid session" in agent.ask("PUT", f"kv/lock?acquire={uuid.uuid4()}", status=500), "Consul's message")
+    agent.put(f"lock?acquire={one}&flags=7", value=b"one")
+    first = agent.entry("lock")
+    expect_equal((first["Session"], first["Flags"]), (one, 7), "session and flags of a lock")
+    holder, = admin.value(None, "get", "consul/lock")["holders"]
+    expect_equal(holder["token"], str(first["LockIndex"]), "token of the lease")
+    agent.put(f"lock?acquire={two}", False, b"two")
+    agent.put(f"lock?release={two}", False, b"two")
+    expect_equal(agent.entry("lock"), first, "the entry after refused writes")
+    # Locks are advisory: a write needs no session.
+    for target in (f"lock?acquire={one}", "lock"):
+        agent.put(target, value=target.encode())
+        entry = agent.entry("lock")
+        expect_equal(
+            (entry["Session"], entry["LockIndex"], base64.b64decode(entry["Value"]).decode()),
+            (one, first["LockIndex"], target), "a lock after a write")
+    native = Caller(f"{agent.connection.host}:{agent.connection.port}")
+    expect_equal(native.post("acquire", 400, name="consul/free")["error"], "name_reserved", "error of an acquire")
+    refusal = native.post("transfer", 400, name="consul/lock", claim=holder["claim"], to="1")
+    expect_equal(refusal["error"], "name_reserved", "error of a transfer")
+    agent.put(f"lock?release={one}")
+    free = agent.entry("lock")
+    expect("Session" not in free and free["ModifyIndex"] > entry["ModifyIndex"], f"a released key: {free}")
+    expect_equal(free["LockIndex"], first["LockIndex"], "LockIndex after a release")
+    agent.put(f"lock?acquire={two}")
+    second = agent.entry("lock")["LockIndex"]
+    agent.delete("lock")
+    agent.put(f"lock?acquire={one}")
+    expect(first["LockIndex"] < second < agent.entry("lock")["LockIndex"], "LockIndex grows, also after a deletion")
+    say("sessions, keys and locks behave as in Consul, and LockIndex is the fencing token")
+
+
+def blocking_reads(address, other):
+    """A read waits for its own key or prefix, and misses no change since its index."""
+    agent = Agent(other)
+    agent.ask("GET", "kv/watched/a", status=404)
+    before, began = agent.index, boot_time()
+    key, prefix = blocked_read(address, "watched/a", before), blocked_read(address, "watched/?recurse", before)
+    idle = blocked_read(address, "watched/a", before, "500ms")
+    agent.put("watched-not")
+    idle.receive(404)
+    expect(boot_time() - began >= 0.5, "a change of another key has ended a blocking read")
+    began = boot_time()
+    agent.put("watched/b")
+    expect_equal([entry["Key"] for entry in prefix.receive()], ["watched/b"], "keys after a change below a prefix")
+    agent.put("watched/a")
+    expect(key.receive()[0]["ModifyIndex"] > before, "ModifyIndex grows")
+    blocked_read(address, "watched/a", before).receive()
+    deletion = blocked_read(address, "watched/a", key.index)
+    agent.delete("watched/a")
+    deletion.receive(404)
+    expect(deletion.index > key.index, "X-Consul-Index grows with a deletion")
+    # No remaining key shows this change. Only the kept events do.
+    blocked_read(address, "watched/?recurse", key.index).receive()
+    in_time(began, 10, "waking five blocking reads")
+
+
+def acquire_time(agent, key, session, seconds=10):
+    """Tries to lock a key until it succeeds. Returns the time of the response."""
+    wait_for(lambda: agent.ask("PUT", f"kv/{key}?acquire={session}"), seconds, f"the lock of {key}", 0.05)
+    return boot_time()
+
+
+def expiration(address, other):
+    """A session expires with all its keys. Readers learn it at once, and the lock-delay follows."""
+    agent = Agent(address)
+    session, successor = agent.session(TTL="2s", LockDelay="1s"), agent.session()
+    lock_briefly(agent, "expires/a", session)
+    began = boot_time()
+    lock_briefly(agent, "expires/b", session)
+    old = agent.entry("expires/a")
+    entry = blocked_read(other, "expires/a", old["ModifyIndex"]).receive()[0]
+    woken = in_time(began, 6, "the end of a session of 2 s")
+    expect("Session" not in entry and woken >= 2, f"the entry after {woken:.2f} s: {entry}")
+    expect("Session" not in agent.entry("expires/b"), "the second key of an expired session is locked")
+    agent.ask("PUT", f"session/renew/{session}", status=404)
+    agent.ask("PUT", f"kv/expires/c?acquire={session}", status=500)
+    free = acquire_time(agent, "expires/a", successor) - began
+    expect(free >= 3, f"the key was free after {free:.2f} s")
+    say(f"TTL 2 s, lock-delay 1 s: a reader woke after {milliseconds(woken)}, the key was free after {milliseconds(free)}")
+
+
+def lock_briefly(agent, key, session):
+    """Locks a key with a short session, which a busy machine may let expire."""
+    agent.send("PUT", f"kv/{key}?acquire={session}")
+    response = agent.connection.getresponse()
+    content = response.read()
+    if b"invalid session" in content:
+        raise Timeout(f"the session has expired before the lock of {key}")
+    expect_equal((response.status, content.strip()), (200, b"true"), f"response to the lock of {key}")
+
+
+def renewal(address, other):
+    """Renewals at any node keep the keys of a session beyond its TTL, and do not change them."""
+    agent, renewer = Agent(address), Caller(other)
+    renewed_at = began = boot_time()
+    session = agent.session(TTL="2s")
+    lock_briefly(agent, "renewed", session)
+    entry = agent.entry("renewed")
+
+    def renew():
+        nonlocal renewed_at
+        sent, (status, _), found = boot_time(), renewer.ask("PUT", f"/v1/session/renew/{session}"), agent.entry("renewed")
+        in_time(renewed_at, 1.9, "a renewal")
+        expect_equal((status, found), (200, entry), "status of a renewal, and the key")
+        renewed_at = sent
+        return sent > began + 3
+
+    wait_for(renew, 10, "renewals for 3 s", 0.2)
+
+
+def destruction(address, other):
+    """The end of a session releases or deletes its keys. Either way, the lock-delay applies unless it is zero."""
+    agent = Agent(address)
+    successor = agent.session()
+    for behavior, status, delay in (("release", 200, 1), ("delete", 404, 1), ("release", 200, 0)):
+        key, session = f"destroyed/{behavior}-{delay}", agent.session(Behavior=behavior, LockDelay=f"{delay}s")
+        agent.put(f"{key}?acquire={session}")
+        reader = blocked_read(other, key, agent.entry(key)["ModifyIndex"])
+        began = boot_time()
+        agent.ask("PUT", f"session/destroy/{session}")
+        entries = reader.receive(status)
+        in_time(began, 5, "waking a reader")
+        expect(not entries or "Session" not in entries[0], f"the key of a destroyed session: {entries}")
+        if delay:
+            expect(acquire_time(agent, key, successor) - began >= delay, f"{key} had no lock-delay")
+        else:
+            agent.put(f"{key}?acquire={successor}")
+
+
+def revocation(address, admin):
+    """The holder of a revoked key learns it at once. Others get the key only after the holder's deadline."""
+    agent = Agent(address)
+    session, successor = agent.session(LockDelay="0s"), agent.session()
+    for key, flags in (("revoked/later", []), ("revoked/now", ["--now"])):
+        agent.put(f"{key}?acquire={session}")
+        reader, began = blocked_read(address, key, agent.entry(key)["ModifyIndex"]), boot_time()
+        admin.value(None, "revoke", f"consul/{key}", *flags)
+        expect("Session" not in reader.receive()[0], "a revoked key names its session")
+        in_time(began, 10, "waking the holder of a revoked key")
+        agent.put(f"{key}?acquire={successor}", bool(flags))
+    agent.put(f"revoked/later?acquire={session}", False)
+    agent.put(f"revoked/session?acquire={session}")
+    admin.value(None, "revoke", f"consul-session/{session}", "--now")
+    agent.ask("PUT", f"session/renew/{session}", status=404)
+    expect("Session" not in agent.entry("revoked/session"), "the key of a revoked session is locked")
+
+
+def key_limit(address):
+    """A session has at most 1,000 keys, and its end frees them all."""
+    agent, threads = Agent(address), 25
+    session = agent.session(Behavior="delete")
+
+    def lock(first):
+        own = Agent(address)
+        for number in range(first, KEYS_PER_SESSION, threads):
+            own.put(f"many/{number}?acquire={session}")
+
+    with concurrent.futures.ThreadPoolExecutor(threads) as pool:
+        list(pool.map(lock, range(threads)))
+    agent.ask("PUT", f"kv/many/more?acquire={session}", status=429)
+    agent.put("many/plain")
+    expect_equal(len(agent.ask("GET", "kv/many/?recurse")), KEYS_PER_SESSION + 1, "entries on two pages")
+    agent.ask("PUT", f"session/destroy/{session}")
+    expect_equal(agent.ask("GET", "kv/many/?keys"), ["many/plain"], "keys after the end of the session")
+
+
+def python_package(address):
+    """The calls of py-consul."""
+    from consul import Consul, NotFound
+    host, port = address.split(":")
+    client = Consul(host, int(port), consistency="consistent")
+    one, two = (client.session.create(name=name, ttl=60, lock_delay=0) for name in ("one", "two"))
+    expect_equal(client.session.renew(one)["TTL"], "60s", "TTL of a renewed session")
+    expect_equal(client.session.info(two)[1]["Name"], "two", "name of a session")
+    expect({one, two} <= {entry["ID"] for entry in client.session.list()[1]}, "the list lacks a session")
+    expect_equal([client.kv.put("py/lock", "é", acquire=session) for session in (one, two)], [True, False], "locks")
+    index, entry = client.kv.get("py/lock")
+    expect_equal((entry["Value"].decode(), entry["Session"]), ("é", one), "value and session")
+    client.session.destroy(one)
+    expect("Session" not in client.kv.get("py/lock", index=index, wait="20s")[1], "the key is still locked")
+    expect_equal(client.session.info(one)[1], None, "a destroyed session")
+    try:
+        expect(not client.session.renew(one), "a destroyed session was renewed")
+    except NotFound:
+        pass
+    expect(client.kv.put("py/lock", None, acquire=two) and client.kv.put("py/lock", None, release=two), "a second lock")
+    expect_equal(client.kv.get("py/", keys=True)[1], ["py/lock"], "names")
+    expect(client.kv.delete("py/", recurse=True), "a recursive deletion")
+    expect_equal(client.kv.get("py/lock")[1], None, "a deleted key")
+    client.http.session.close()
+    say("py-consul locks, waits and releases")
+
+
+def silent_cluster(cluster, address):
+    """A holder that cannot hear the cluster gets 500 long before its session ends, and so does its next read."""
+    agent, ttl = Agent(address), 12
+    agent.put(f"silent?acquire={agent.session(TTL=f'{ttl}s')}")
+    watchers = [Caller(node.http_address) for node in cluster.running]
+
+    def watch_count():
+        return sum(metrics_of(caller)["leasehold_watchers"] for caller in watchers)
+
+    wait_for(lambda: watch_count() == 0, 5, "the end of earlier watches")
+    reader = blocked_read(address, "silent", agent.entry("silent")["ModifyIndex"])
+    wait_for(watch_count, 5, "the watch of the blocking read")
+    nodes, began = [node.process for node in cluster.running], boot_time()
+    processes.signal_all(nodes, signal.SIGSTOP)
+    try:
+        agent.send("GET", "kv/silent")
+        reader.receive(500)
+        took = in_time(began, ttl / 4 + 2, "the failure of a blocking read")
+        agent.receive(500, "a read without a cluster")
+        in_time(began, 6, "the failure of a read")
+    finally:
+        processes.signal_all(nodes, signal.SIGCONT)
+    say(f"TTL {ttl} s: a blocking read failed {milliseconds(took)} after the cluster had stopped")
+
+
+def rights(stage):
+    """X-Consul-Token names a principal. It needs rights for sessions and keys, and cannot use another one's session."""
+    folder, trust = create(stage, "certs"), f"{stage.directory}/trust"
+    os.makedirs(trust)
+    shutil.copy(f"{folder}/ca.crt", trust)
+    cluster = Cluster(stage, "rights", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}")
+    address = cluster.start().http_address
+    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
+    wait_for_rights(admin)
+    set_rules(stage, admin, "client/app* hold consul-session/\nclient/* hold consul/app/\n")
+    owner, other, keys_only = (
+        Agent(address, trust, new_token(admin, f"client/{name}")[1]) for name in ("app-1", "app-2", "web"))
+    for agent in (Agent(address, trust), Agent(address, trust, WRONG), keys_only):
+        agent.ask("PUT", "session/create", status=403)
+    session = owner.session()
+    owner.put(f"app/lock?acquire={session}")
+    owner.ask("PUT", f"kv/web/lock?acquire={session}", status=403)
+    owner.ask("GET", "kv/web/lock", status=403)
+    entry = other.entry("app/lock")
+    for path in ("session/renew/", "session/destroy/", "kv/app/other?acquire=", "kv/app/lock?acquire=",
+                 "kv/app/lock?release="):
+        other.ask("PUT", path + session, status=403)
+    other.ask("DELETE", "kv/app/lock", status=403)
+    expect_equal(owner.entry("app/lock"), entry, "a lock after the attempts of another principal")
+    owner.put(f"app/lock?release={session}")
+    other.put(f"app/lock?acquire={other.session()}")
+    say("only the principal that has created a session can use it")
+
+
+consul.seconds = 120

@@ -1,0 +1,198 @@
+"""Unmodified clients of Consul elect leaders while nodes are killed. It needs the program `consul`, and takes minutes."""
+import os
+import pathlib
+import shutil
+import signal
+import sys
+import time
+
+import packages
+import processes
+from cluster import Cluster
+from proof import Timeout, boot_time, expect, say, wait_for
+from scenarios.consul import PACKAGES, start_gateway
+
+#: Records one tenure: it appends the time to a file for as long as the condition is true.
+WORK = """
+import os, sys, time
+
+def work(path, condition):
+    with open(path, "a", buffering=1) as file:
+        while True:
+            now = time.clock_gettime(time.CLOCK_BOOTTIME)
+            if not condition():
+                return
+            print(now, file=file)
+            time.sleep(0.05)
+"""
+
+#: The child of `consul lock`. It ends with its parent, as if their machine had failed.
+CHILD = WORK + """
+parent = os.getppid()
+work(f"{sys.argv[1]}/{parent}-0", lambda: os.getppid() == parent != 1)
+"""
+
+#: The election of Consul's documentation, for one tenure.
+ELECTOR = WORK + """
+import signal, threading, consul
+
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+client, key, lost = consul.Consul(), "python/leader", threading.Event()
+session = client.session.create(ttl=10, lock_delay=1)
+
+def renew():
+    own = consul.Consul()
+    while not lost.wait(2):
+        try:
+            own.session.renew(session)
+        except consul.ConsulException as error:
+            print(error, file=sys.stderr)
+
+threading.Thread(target=renew, daemon=True).start()
+while not client.kv.put(key, "", acquire=session):
+    time.sleep(0.5)
+index, entry = client.kv.get(key)
+worker = threading.Thread(target=work, args=(f"{sys.argv[1]}/{os.getpid()}-{entry['LockIndex']}", lambda: not lost.is_set()))
+worker.start()
+try:
+    while entry.get("Session") == session:
+        index, entry = client.kv.get(key, index=index)
+finally:
+    lost.set()
+    worker.join()
+    client.kv.put(key, "", release=session)
+"""
+
+#: How the leading elector ends in each round.
+ROUNDS = (signal.SIGKILL, signal.SIGTERM, signal.SIGKILL, signal.SIGTERM)
+
+
+class Election:
+    """Processes that compete for `limit` slots. One more runs than can lead, and those that exit are restarted."""
+
+    def __init__(self, stage, name, command, environment, limit, ttl, lock_delay, retry, renewal):
+        self.name, self.limit, self.environment = name, limit, environment
+        self.folder = pathlib.Path(stage.directory, name.replace(" ", ""))
+        self.folder.mkdir()
+        self.command = [*command, str(self.folder)]
+        self.takeover_limit = ttl + lock_delay + 5 * retry
+        #: How long after the last contact with the cluster another process can lead at the earliest.
+        self.stop_limit = ttl - renewal + lock_delay
+        self.electors, self.takeovers, self.exits = [], [], 0
+        #: The round in progress: its beginning, and the number of tenures and of killed nodes before it.
+        self.round = None
+
+    @property
+    def tenures(self):
+        """The first and last time of work, the process ID and the token of each tenure, the oldest first."""
+        found = []
+        for path in self.folder.iterdir():
+            times = path.read_text().split("\n")[:-1]
+            if times:
+                found.append((float(times[0]), float(times[-1]), *map(int, path.name.split("-"))))
+        return sorted(found)
+
+    @property
+    def leaders(self):
+        """The processes that have worked for two seconds, and still do."""
+        working = {pid for first, last, pid, _ in self.tenures if last - first > 2 and boot_time() - last < 1}
+        return [process for process in self.electors if process.pid in working]
+
+    @property
+    def is_done(self):
+        return len(self.takeovers) == len(ROUNDS)
+
+    def restart_electors(self):
+        for process in [process for process in self.electors if process.poll() is not None]:
+            self.exits += 1
+            self.electors.remove(process)
+        with open(f"{self.folder}.log", "ab") as log:
+            while len(self.electors) <= self.limit:
+                self.electors.append(processes.start(self.command, stdout=log, stderr=log, env=self.environment))
+
+    def advance(self, kills):
+        """Ends a leading process, or checks for its successor. `kills` counts the killed nodes."""
+        self.restart_electors()
+        if self.round:
+            began, count, earlier_kills = self.round
+            successors, limit = self.tenures[count:], self.takeover_limit + kills - earlier_kills
+            took = (successors[0][0] if successors else boot_time()) - began
+            if took > limit:
+                raise Timeout(f"{self.name}: no new leader within {limit:g} s")
+            if successors:
+                self.takeovers.append(took)
+                self.round = None
+        elif not self.is_done and len(leaders := self.leaders) == self.limit:
+            self.round = (boot_time(), len(self.tenures), kills)
+            leaders[0].send_signal(ROUNDS[len(self.takeovers)])
+
+    def check_exclusion(self):
+        tenures = self.tenures
+        for began, *_ in tenures:
+            together = [tenure for tenure in tenures if tenure[0] <= began <= tenure[1]]
+            expect(len(together) <= self.limit, f"{self.name}: too many leaders at once: {together}")
+        tokens = [token for *_, token in tenures if token]
+        expect(tokens == sorted(set(tokens)), f"{self.name}: the tokens do not grow: {tokens}")
+
+    def report(self):
+        def times(number):
+            return " and ".join(f"{took:.1f} s" for took, sent in zip(self.takeovers, ROUNDS) if sent == number)
+
+        say(f"{self.name}: a successor {times(signal.SIGKILL)} after SIGKILL (limit {self.takeover_limit:g} s), "
+            f"{times(signal.SIGTERM)} after SIGTERM; {self.exits - len(ROUNDS)} other exits")
+
+
+def consul_electors(stage):
+    """py-consul, `consul lock` and its semaphore never have too many leaders, while nodes and electors are killed."""
+    program = shutil.which("consul")
+    expect(program, "the program consul is missing: install it, for example from conda-forge, and add it to PATH")
+    folder = packages.install("py-consul", PACKAGES)
+    cluster = Cluster(stage, "electors")
+    cluster.start()
+    environment = dict(os.environ, CONSUL_HTTP_ADDR=start_gateway(stage, cluster), PYTHONPATH=str(folder))
+    lock, child = [program, "lock", "-verbose", "-shell=false"], [sys.executable, "-c", CHILD]
+    elections = [
+        Election(stage, "py-consul", [sys.executable, "-B", "-c", ELECTOR], environment, 1, 10, 1, 0.5, renewal=2),
+        Election(stage, "consul lock", [*lock, "go/lock", *child], environment, 1, 15, 15, 5, renewal=7.5),
+        # The lock-delay does not protect a semaphore, so its holders have no time for retries.
+        Election(
+            stage, "consul lock -n 2", [*lock, "-n", "2", "-monitor-retry=0", "go/semaphore", *child], environment,
+            2, 15, 0, 5, renewal=7.5)]
+    kills = 0
+    while not all(election.is_done for election in elections):
+        for _ in range(10):
+            for election in elections:
+                election.advance(kills)
+            time.sleep(0.25)
+        victim = cluster.leader()
+        victim.kill()
+        kills += 1
+        cluster.leader(other_than=victim.id)
+        victim.start()
+        cluster.ready()
+    for election in elections:
+        election.report()
+    outage(cluster, elections)
+    for election in elections:
+        election.check_exclusion()
+    say(f"never too many leaders in {sum(len(election.tenures) for election in elections)} tenures, "
+        f"while {kills} leaders of the cluster were killed")
+
+
+def outage(cluster, elections):
+    """Leaders that hear nothing from the cluster stop before a cluster behind a partition could choose others."""
+    for election in elections:
+        wait_for(lambda: len(election.leaders) == election.limit, 60, f"the leaders of {election.name}", 0.2)
+    nodes, began = [node.process for node in cluster.running], boot_time()
+    processes.signal_all(nodes, signal.SIGSTOP)
+    try:
+        time.sleep(max(election.stop_limit for election in elections) + 1)
+        for election in elections:
+            worked = max(last for _, last, _, _ in election.tenures) - began
+            expect(worked < election.stop_limit, f"{election.name}: a leader worked for {worked:.1f} s without a cluster")
+            say(f"{election.name}: the work stopped {worked:.1f} s after the cluster (limit {election.stop_limit:g} s)")
+    finally:
+        processes.signal_all(nodes, signal.SIGCONT)
+
+
+consul_electors.seconds = 400

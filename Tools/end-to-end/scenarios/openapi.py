@@ -1,0 +1,78 @@
+"""Schemathesis generates requests from the OpenAPI description, and checks the responses against it."""
+import os
+import pathlib
+import re
+import sys
+
+import packages
+import processes
+from cluster import Cluster
+from command_line import CommandLine
+from proof import expect, say
+from scenarios.http import API, Caller
+from scenarios.rights import wait_for_rights
+
+PACKAGES = ["schemathesis==4.32.5"]
+
+#: Shortens valid waits, because an acquire of a held lease would otherwise get no response.
+HOOKS = """
+import re, schemathesis
+
+@schemathesis.hook
+def before_call(context, case, kwargs):
+    if isinstance(case.body, dict) and re.fullmatch("forever|[0-9]+(ms|s|m|h)", str(case.body.get("wait"))):
+        case.body["wait"] = "20ms"
+"""
+
+#: Many requests name a lease that has a holder, a record and a history.
+CONFIGURATION = """
+[dictionaries.names]
+values = ["known"]
+
+[dictionaries.claims]
+values = ["%s"]
+
+[parameters]
+"path.name" = { dictionary = "names", probability = 0.5 }
+"body.name" = { dictionary = "names", probability = 0.5 }
+"body.claim" = { dictionary = "claims", probability = 0.5 }
+"header.Leasehold-Claim" = { dictionary = "claims", probability = 0.5 }
+
+# A list with too many items can exceed the size of a body, and gets 413. The default lacks this status.
+[checks.negative_data_rejection]
+expected-statuses = [400, 401, 403, 404, 405, 406, 409, 413, 415, 422, 428, 429]
+"""
+
+EXCLUSIONS = [
+    # The response never ends.
+    "--exclude-operation-id", "watch",
+    # JSON Schema cannot express all rules for requests: limits in bytes, ranges of durations such as "15s", and
+    # conditions between header and query. So some requests that fit the schema rightly get 400, 410, 412 or 428.
+    "--exclude-checks", "positive_data_acceptance",
+]
+
+
+def openapi(stage):
+    """Schemathesis finds no difference between the HTTP interface and its description."""
+    folder = packages.install("schemathesis", PACKAGES)
+    cluster = Cluster(stage, "openapi", http=True)
+    address = cluster.start().http_address
+    wait_for_rights(CommandLine(stage.binary, cluster.endpoints))
+    caller = Caller(address)
+    caller.ask("PUT", API + "records/known", "content", If_Match="0")
+    caller.post("release", name="known", claim=caller.post("acquire", name="known")["claim"])
+    claim = caller.post("acquire", name="known", ttl="1h")["claim"]
+    pathlib.Path(stage.directory, "hooks.py").write_text(HOOKS)
+    pathlib.Path(stage.directory, "schemathesis.toml").write_text(CONFIGURATION % claim)
+    status, output, error = processes.run(
+        [sys.executable, f"{folder}/bin/schemathesis", "run", f"http://{address}{API}openapi.json", "--checks", "all",
+         "--max-examples", "100", "--continue-on-failure", "--no-color", *EXCLUSIONS],
+        800, cwd=stage.directory, env=dict(os.environ, PYTHONPATH=str(folder), SCHEMATHESIS_HOOKS="hooks"))
+    report = "\n".join(line[:400] for line in (output + error).splitlines() if line)
+    expect(status == 0, f"Schemathesis has exited with {status}:\n{report}")
+    count = int(re.search(r"(\d+) generated", output)[1])
+    expect(count > 1_000, f"Schemathesis has generated only {count} requests")
+    say(f"Schemathesis found nothing in {count} requests")
+
+
+openapi.seconds = 900

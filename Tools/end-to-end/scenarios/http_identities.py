@@ -152,7 +152,9 @@ def separate_gateway(stage, cluster, admin, folder, trust):
     expect_equal(metrics_of(callers[0])["leasehold_http_callers"], 4, "callers with connections to the nodes")
     for caller in callers[:4]:
         caller.send("GET", f"{API}watch?prefix=jobs/")
-        expect_equal(caller.connection.getresponse().status, 200, "status of an event stream")
+        # The stream ends when its response is dropped.
+        caller.response = caller.connection.getresponse()
+        expect_equal(caller.response.status, 200, "status of an event stream")
     callers[4].get(API + "leases/jobs/a", 429)
     strangers = [Caller(address, tls=trust) for _ in range(60)]
     for stranger in strangers:

@@ -27,6 +27,7 @@ def work(lease):
     started = seen = client._clock.now()
     reason = None
     try:
+        print("leads", file=sys.stderr, flush=True)
         while True:
             now = client._clock.now()
             lease.check()
@@ -101,6 +102,8 @@ def python_client(stage):
     second = wait_for(lambda: leader(other_than=first), 5, "the next leading worker")
     took = boot_time() - began
     expect(took < 1.5, f"the next worker leads within 1.5 s, not after {took:.2f} s")
+    # The cluster knows of a grant before the worker does.
+    wait_for(lambda: "leads" in pathlib.Path(f"{by_pid[second].path}.log").read_text(), 5, "the work of the next leader")
     by_pid[second].process.send_signal(signal.SIGSTOP)
     wait_for(lambda: leader(other_than=second), TTL + 3, "another leading worker after SIGSTOP")
     by_pid[second].process.send_signal(signal.SIGCONT)

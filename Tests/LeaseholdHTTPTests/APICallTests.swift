@@ -46,6 +46,15 @@ import Testing
         #expect(requestsInFlight == 2, "the late claim is released")
     }
 
+    /// The caller may have repeated the request at another node, and use the lease.
+    @Test func lateGrantWithAKeyIsNotReleased() {
+        let acquire = Acquire(name: "jobs/a", holder: "h", ttl: .seconds(15))
+        var driver = CallDriver(APICall(.acquire(acquire), key: "k", CallDriver.context))
+        let holding = ClaimStatus.holding(token: FencingToken(6), validFor: .seconds(15))
+        driver.answer(acquired(holding, until: .seconds(14)), after: .seconds(20))
+        #expect(driver.status == 504 && driver.core.requestsInFlight == 1)
+    }
+
     @Test(arguments: [
         (
             RequestResult.done(

@@ -90,9 +90,11 @@ extension ClientCore {
         case .ended where requests[index].isResuming: requeue(index)
         case .ended: complete(index, with: .done(.acquired(unheldClaim(details.claim, status))))
         case .ending:
-            // An administrator ended the claim before the caller could use it.
+            // An administrator ended the claim before the caller could use it. With a key, the caller may have got it
+            // through another client.
+            let isUnused = requests[index].key == nil
             complete(index, with: .done(.acquired(unheldClaim(details.claim, status))))
-            release(details.claim, of: details.name, ttl: details.ttl)
+            if isUnused { release(details.claim, of: details.name, ttl: details.ttl) }
         }
     }
 

@@ -241,7 +241,12 @@ package struct APICall: HTTPCall {
             return nil
         }
         guard claim.heldUntil > now else {
-            // The answer came too late. Nobody would use the lease.
+            // The answer came too late. With a key, the caller may have got the lease through another node.
+            guard key == nil else {
+                throw HTTPError(
+                    .gatewayTimeout, "outcome_unknown", "the answer came too late; repeat the request with the same key"
+                )
+            }
             _ = try? core.release(reference, now: now)
             throw HTTPError(ErrorReport.ended(.expired, words: context.words))
         }

@@ -1,14 +1,26 @@
+internal import LeaseStateMachine
 internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdHTTP
 internal import LeaseholdReports
 internal import LeaseholdSystem
+internal import LeaseholdWire
 
 /// Calls: requests that wait for the cluster.
 extension Gateway {
     /// The shortest time between two searches for calls whose timers have ended.
     private static var timerResolution: Nanoseconds { .milliseconds(50) }
+
+    /// How many calls may collect pages at once. Each can take 8 MiB.
+    private static var maxCollectingCalls: Int { 16 }
+    /// A response of this size is sent only while all clients together have less than ``maxUnreadTotal`` to read.
+    private static var largeResponseBytes: Int { 64 << 10 }
+    private static var maxUnreadTotal: Int { 128 << 20 }
+
+    private static var tooManyLargeReads: HTTPError {
+        HTTPError(.tooManyRequests, "overloaded", "this server has too many large responses in progress; try again")
+    }
 
     /// Begins the call of a request.
     mutating func beginCall(_ request: RoutedRequest, _ id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
@@ -39,8 +51,37 @@ extension Gateway {
             let message =
                 "\(refusal.report.message); a request in flight may still take effect, until its TTL has passed"
             failCall(of: id, .unauthenticated(message), now)
+        case (.done(.records(let response)), _) where response.page.hasMore && !beginCollecting(for: id):
+            failCall(of: id, Self.tooManyLargeReads, now)
+        case (.done(.page(let response)), _) where response.page.hasMore && !beginCollecting(for: id):
+            failCall(of: id, Self.tooManyLargeReads, now)
         default: continueCall(of: id, .result(result), now)
         }
+    }
+
+    /// Counts a call that may read further pages. Returns false if there are too many.
+    /// - Complexity: O(connections)
+    private mutating func beginCollecting(for id: ConnectionID) -> Bool {
+        if connections[id.slot].isCollecting { return true }
+        guard connections.indices.count(where: { connections[$0].isCollecting }) < Self.maxCollectingCalls else {
+            return false
+        }
+        connections[id.slot].isCollecting = true
+        return true
+    }
+
+    /// Why there is no memory for a response, or nil.
+    /// - Complexity: O(connections) for a large response.
+    private func sizeError(of response: HTTPResponse) -> HTTPError? {
+        guard response.body.count > Self.largeResponseBytes else { return nil }
+        guard response.body.count < Self.maxOutputBytes - 2 * Self.highWatermark else {
+            return HTTPError(.badRequest, "usage", "the response would be too long: ask for less")
+        }
+        var unread = 0
+        for slot in connections.indices {
+            if let id = connections[slot].id { unread += loop.loop.queuedBytes(for: id) }
+        }
+        return unread < Self.maxUnreadTotal ? nil : Self.tooManyLargeReads
     }
 
     /// Lets a call take a step, and sends what it produces.
@@ -65,6 +106,8 @@ extension Gateway {
         switch step {
         case .success(.wait): break
         case .success(.respond(let response)):
+            // Only reads have large responses, so nothing has to be undone.
+            if let error = sizeError(of: response) { return failCall(of: id, error, now) }
             endCall(of: id, now)
             if !respond(response, to: id, now) { call.undo(&loop.cores[client], now: now) }
         case .success(.stream(let lines, let isLast)): send(lines, isLast: isLast, to: id, now)
@@ -89,6 +132,7 @@ extension Gateway {
         call.channel.close(&loop.cores[client], now: now)
         connections[id.slot].holderWrites = call.channel.context.holderWrites
         releaseStream(of: id)
+        connections[id.slot].isCollecting = false
         callers.endUse(of: client, now: now)
         loop.scheduleTurn(of: client)
     }

@@ -53,7 +53,7 @@ package struct Gateway: ~Copyable {
     /// How long a stopping gateway waits until the acquires of its callers are cancelled.
     private static var stopTimeout: Nanoseconds { .seconds(1) }
     /// The output of one connection. The longest response is a list whose values need escape sequences.
-    private static var maxOutputBytes: Int { 16 << 20 }
+    static var maxOutputBytes: Int { 16 << 20 }
 
     /// Opens the port.
     package init(_ configuration: GatewayConfiguration) throws(GatewayError) {
@@ -88,6 +88,7 @@ package struct Gateway: ~Copyable {
     static func makeCore(_ configuration: GatewayConfiguration) throws(SystemError) -> ClientCore {
         var client = ClientConfiguration(endpoints: configuration.cluster.map(\.description))
         client.requestTimeout = configuration.requestTimeout
+        client.trustsWatchPositions = false
         client.maxConcurrentRequests = configuration.maxConnections + refusedConnections
         return ClientCore(
             configuration: client, instance: ClientInstance(try SystemRandom.next()), seed: try SystemRandom.next(),

@@ -35,6 +35,8 @@ struct GatewayConnection {
     var call: (any HTTPCall)?
     /// Whether the call has begun a response without an end.
     var isCallStreaming = false
+    /// Whether the call collects several pages for one response.
+    var isCollecting = false
     /// Whether the call or the stream counts against the limit of streams.
     var hasReservedStream = false
     var stream: Stream?

@@ -75,6 +75,17 @@ struct WatchTests {
         }
     }
 
+    @Test(arguments: [true, false])
+    func positionFromTheFutureMakesANodeLagOnlyIfItIsTrusted(isTrusted: Bool) throws {
+        var harness = ClientHarness { $0.trustsWatchPositions = isTrusted }
+        _ = try harness.core.watch(.prefix("jobs/"), after: .end(of: LogIndex(999)), now: harness.now)
+        harness.turn()
+        let served = try serve(&harness, topic: 4)
+        harness.run(.seconds(1))
+        harness.receive(served.connection, mark(10))
+        #expect((harness.core.watchesConfirmedAt == harness.now) != isTrusted)
+    }
+
     @Test func clientWithoutWorkOpensNoConnection() {
         var harness = ClientHarness()
         harness.run(.seconds(60))

@@ -35,12 +35,15 @@ public struct ClientConfiguration: Sendable {
     public var retryBurst = 100
     /// Connects without waiting for the first request, and stays connected.
     public var connectsEagerly = false
-    /// Keeps a connection to a second node while there are leases. After a failure of the leader, the first renewal then
-    /// needs no new connection, which takes long with TLS.
+    /// Keeps a connection to a second node while there are leases. After a failure of the leader, the first renewal
+    /// then needs no new connection, which takes long with TLS.
     public var keepsSpareConnection = false
     /// How long a node that serves watches may be silent, or know no leader, before another one is used. Nodes report
     /// every second.
     public var watchTimeout: Nanoseconds = .seconds(3)
+    /// Whether a node counts as lagging while it is behind the position at which a watch has started. A client that
+    /// watches for several callers must not assume that: one position from the future would affect all watches.
+    public var trustsWatchPositions = true
     /// If a turn comes this much later than its deadline, the process was paused.
     public var pauseThreshold: Nanoseconds = .milliseconds(100)
 

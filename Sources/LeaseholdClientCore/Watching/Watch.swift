@@ -40,6 +40,8 @@ struct Watch: Sendable {
     let scope: WatchScope
     /// All events up to here were reported; nil before the start.
     var position: EventPosition?
+    /// The position at the start, if it may never have existed.
+    var unverifiedPosition: EventPosition?
     /// Events were missed, and the next start reports that.
     var needsResync = false
     var state = State.idle(until: .zero)

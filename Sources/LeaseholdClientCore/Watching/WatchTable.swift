@@ -41,6 +41,7 @@ struct WatchTable: Sendable {
         if slot == watches.count { watches.append(nil) }
         let handle = WatchHandle(slot: UInt32(slot), generation: generation)
         watches[slot] = Watch(handle: handle, scope: scope, position: position)
+        if !configuration.trustsWatchPositions { watches[slot]?.unverifiedPosition = position }
         count += 1
         return handle
     }
@@ -304,7 +305,7 @@ struct WatchTable: Sendable {
         for slot in watches.indices {
             guard let watch = watches[slot], case .served = watch.state, let position = watch.position else { continue }
             if position < mark.through { watches[slot]?.position = mark.through }
-            if position.index > mark.applied { isLagging = true }
+            if position.index > mark.applied, position != watch.unverifiedPosition { isLagging = true }
         }
         if !isLagging { confirmedAt = Swift.max(confirmedAt, context.now - mark.staleness) }
         let laggingSince = isLagging ? server?.laggingSince ?? context.now : nil

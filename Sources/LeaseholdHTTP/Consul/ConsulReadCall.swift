@@ -68,7 +68,9 @@ struct ConsulReadCall: HTTPCall {
         let shortestTTL = records.filter { !$0.holder.isEmpty }.map(\.holderTTL).min()
         (mayBlock, records, self.metadata) = (false, [], nil)
         blocking = (now, shortestTTL.map { max($0 / 4, Self.minSilence) })
-        try channel.beginWatch(query.scope, after: .end(of: LogIndex(query.index)), &core, now: now)
+        // A higher index may be from another cluster. The next change must end the wait anyway.
+        try channel.beginWatch(
+            query.scope, after: .end(of: min(LogIndex(query.index), metadata.index)), &core, now: now)
         try checkBlocking(&core, now)
         return .wait
     }

@@ -95,9 +95,9 @@ struct RecordTests {
         log.pulse(after: .seconds(8))
         log.release(1)
         log.pulse(after: .milliseconds(2_999))
-        #expect(record() != nil && log.machine.nextDue == .zero + .seconds(11))
+        #expect(record() != nil && log.machine.hasExpiringRecords && log.machine.nextDue == .zero + .seconds(11))
         log.pulse(after: .milliseconds(1))
-        #expect(log.events == ["record deleted a"])
+        #expect(log.events == ["record deleted a"] && !log.machine.hasExpiringRecords)
     }
 
     @Test mutating func limitsRefuseOnlyGrowth() {

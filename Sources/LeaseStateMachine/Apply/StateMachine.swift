@@ -133,6 +133,8 @@ public struct StateMachine: Sendable {
     /// Whether any recorded success is stored. Without regular entries, a leader change could extend its period, and
     /// the next run might be skipped. Entries a few seconds apart are enough.
     public var hasCompletions: Bool { completionStore.count > 0 }
+    /// Whether any record has a TTL. It needs regular entries for the same reason.
+    public var hasExpiringRecords: Bool { recordStore.expirations.count > 0 }
 
     /// The number of leases. Includes leases that only have running lock-delays.
     public var leaseCount: Int { claimStore.leases.count }

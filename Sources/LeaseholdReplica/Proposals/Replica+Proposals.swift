@@ -181,7 +181,8 @@ extension Replica {
         #endif
         if machine.hasPendingDeadlines { return machine.settings.pulse }
         let idle =
-            machine.hasCompletions ? ReplicaLimits.completionPulseInterval : machine.settings.retention / 4
+            machine.hasCompletions || machine.hasExpiringRecords
+            ? ReplicaLimits.completionPulseInterval : machine.settings.retention / 4
         return max(machine.settings.pulse, idle)
     }
 

@@ -150,9 +150,10 @@ extension Runner {
     /// Saves the record and releases the lease in one log entry, so that the next holder finds both or neither.
     /// - Returns: False if there is nothing to save. The lease is then still held.
     /// - Throws: If the record may not have been saved. The lease is then released without a success.
-    mutating func saveRecordAndRelease(_ handle: LeaseHandle, _ lease: HeldLease) throws(CommandError) -> Bool {
-        let action: RecordWrite.ClaimAction =
-            plan.acquire.oncePer == nil ? .release(lease.claim) : .complete(lease.claim)
+    mutating func saveRecordAndRelease(_ handle: LeaseHandle, _ lease: HeldLease, recordsSuccess: Bool)
+        throws(CommandError) -> Bool
+    {
+        let action: RecordWrite.ClaimAction = recordsSuccess ? .complete(lease.claim) : .release(lease.claim)
         do throws(CommandError) {
             guard let write = try recordFile?.change(of: lease.name, claim: action) else { return false }
             session.resetDeadline()

@@ -84,9 +84,11 @@ struct Runner: ~Copyable {
                 outcome = try runCommand(&run, handle, channel)
             } catch { throw CommandError(error) }
             session.loop.stopWatching(signals)
-            let hasSucceeded = outcome == .ended(.exited(0)) && !hasTerminationSignal
-            if hasSucceeded, try saveRecordAndRelease(handle, lease) { return 0 }
-            release(handle, lease, recordsSuccess: hasSucceeded && plan.acquire.oncePer != nil)
+            // After a signal, the command may have left a checkpoint without finishing its work.
+            let hasSucceeded = outcome == .ended(.exited(0))
+            let isDone = hasSucceeded && !hasTerminationSignal && plan.acquire.oncePer != nil
+            if hasSucceeded, try saveRecordAndRelease(handle, lease, recordsSuccess: isDone) { return 0 }
+            release(handle, lease, recordsSuccess: isDone)
             return try exitStatus(for: outcome, lease: lease)
         }
     }

@@ -1,10 +1,10 @@
 """All scenarios by name, in the order of a complete run."""
 from scenarios import (
     all_killed, attacks, audit, backups, bad_input, commands, consul, consul_electors, data_directory, disk, distant,
-    examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_identities, insiders, kills, kubernetes,
-    kubernetes_electors, live_page, lossy, members, monitoring, moving, never_early, openapi, outages, python_client, queue,
-    records, rights, rolling, schedule, security, security_guide, slow_name, snapshots, soak, stopped_leader, swift_server,
-    syncs, tokens, trouble, under_lease, watching)
+    examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd, http_identities, insiders, kills,
+    kubernetes, kubernetes_electors, live_page, lossy, members, monitoring, moving, never_early, openapi, outages,
+    python_client, queue, records, rights, rolling, schedule, security, security_guide, slow_name, snapshots, soak,
+    stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -59,10 +59,11 @@ SCENARIOS = {
 #: Scenarios that always use a real disk: they test it, or run programs from it.
 DISK_SCENARIOS = {"all-killed", "disk", "data-directory", "full-disk", "syncs", "slow-name"}
 
-#: Scenarios that run only if they are named, because they take minutes.
+#: Scenarios that run only if they are named, because they take minutes, or need an idle machine.
 LONG_SCENARIOS = {
     "soak": soak.soak,
     "swift-server": swift_server.swift_server,
+    "http-crowd": http_crowd.http_crowd,
     "live-page": live_page.live_page,
     "kubernetes-electors": kubernetes_electors.kubernetes_electors,
     "consul-electors": consul_electors.consul_electors,

@@ -59,6 +59,10 @@ class Worker:
         with open(self.path, encoding="utf-8") as file:
             return [json.loads(line) for line in file]
 
+    def wait_for_work(self):
+        """The cluster knows of a grant before the worker does."""
+        wait_for(lambda: "leads" in pathlib.Path(f"{self.path}.log").read_text(), 5, "the work of a new leader")
+
     def end(self, number=signal.SIGTERM):
         """Sends a signal, and waits for the end of the process."""
         self.process.send_signal(number)
@@ -102,10 +106,10 @@ def python_client(stage):
     second = wait_for(lambda: leader(other_than=first), 5, "the next leading worker")
     took = boot_time() - began
     expect(took < 1.5, f"the next worker leads within 1.5 s, not after {took:.2f} s")
-    # The cluster knows of a grant before the worker does.
-    wait_for(lambda: "leads" in pathlib.Path(f"{by_pid[second].path}.log").read_text(), 5, "the work of the next leader")
+    by_pid[second].wait_for_work()
     by_pid[second].process.send_signal(signal.SIGSTOP)
-    wait_for(lambda: leader(other_than=second), TTL + 3, "another leading worker after SIGSTOP")
+    third = wait_for(lambda: leader(other_than=second), TTL + 3, "another leading worker after SIGSTOP")
+    by_pid[third].wait_for_work()
     by_pid[second].process.send_signal(signal.SIGCONT)
     wait_for(lambda: by_pid[second].tenures, 5, "the end of the tenure of the stopped worker")
     expect_equal(by_pid[second].tenures[0][3], "expired_locally", "reason for the loss")

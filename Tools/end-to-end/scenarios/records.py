@@ -1,6 +1,7 @@
 """Records through the command line and HTTP, and requests with an `Idempotency-Key`."""
 import json
 import signal
+import subprocess
 
 import processes
 from cluster import Cluster
@@ -21,6 +22,8 @@ def records(stage):
     fenced(line)
     under_run(line)
     watched(line)
+    checkpoint(line)
+    unread(cluster.nodes[1].http_address)
     over_http(Caller(cluster.nodes[1].http_address))
     keyed_wait(cluster)
     keyed_failover(cluster)
@@ -65,6 +68,33 @@ def under_run(line):
     expect_equal(line.value(RECORD, "record", "get", "counter")["content"], "xxx", "content after three runs")
     expect_equal(line.value(None, "get", "counter")["holders"], [], "holders after the runs")
     say("three runs continued one after the other, and failed ones left the record alone")
+
+
+def checkpoint(line):
+    """A command that ends normally after SIGTERM leaves its record."""
+    script = 'trap \'echo saved > "$LEASE_RECORD"; exit 0\' TERM; echo; sleep 30 & wait'
+    run = processes.start(
+        [line.binary, "run", "checkpoint", "--record", "--", "sh", "-c", script], env=line.environment, stdout=subprocess.PIPE)
+    run.stdout.readline()
+    run.send_signal(signal.SIGTERM)
+    expect_equal(run.wait(timeout=30), 0, "exit status of run after SIGTERM")
+    processes.forget(run)
+    expect_equal(line.run("record", "get", "checkpoint", "--raw")[1], "saved\n", "content after SIGTERM")
+
+
+def unread(address):
+    """Large responses that nobody reads take a limited amount of memory."""
+    caller = Caller(address)
+    for number in range(450):
+        expect_equal(caller.ask("PUT", f"/v1/kv/large/{number}", "x" * 16_000), (200, True), "answer to a write")
+    responses = []
+    while not responses or responses[-1].status == 200:
+        expect(len(responses) < 64, "responses of 10 MB are sent without limit")
+        reader = Caller(address)
+        reader.send("GET", "/v1/kv/large/?recurse")
+        responses.append(reader.connection.getresponse())
+    expect_equal(responses[-1].status, 429, "status at the limit")
+    say(f"{len(responses) - 1} unread responses of 10 MB filled the memory for them")
 
 
 def watched(line):

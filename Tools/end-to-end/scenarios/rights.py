@@ -172,11 +172,13 @@ def watch(line, name, *words):
 def blocked(cluster, admin, worker, identity):
     """A block ends the connections of a client on all nodes, and lasts until an administrator ends it."""
     claim = worker.value(None, "acquire", "jobs/kept", "--ttl", "60s")["claim"]
-    # The Swift library connects again by itself.
     watching = watch(worker, "jobs/kept", "--count", "2")
     connections = [Connection(address, tls=identity) for address in cluster.addresses]
     block = check_documented(admin, "rights block", "client/worker")
     expect_equal((block["applied"], block["missing"]), ([1, 2, 3], []), "nodes that have ended the connections, and others")
+    error = watching.communicate(timeout=20)[1]
+    processes.forget(watching)
+    expect(watching.returncode == 77 and "is blocked" in error, f"the end of a watch: {watching.returncode} {error!r}")
     for connection in connections:
         try:
             while True:
@@ -198,9 +200,6 @@ def blocked(cluster, admin, worker, identity):
     wait_for(lambda: worker.run("get", "jobs/kept")[0] == 0, 5, "an answer to the client that is no longer blocked")
     expect_equal(worker.value(None, "renew", "jobs/kept", "--claim", claim)["claim"], claim, "claim after the block")
     expect_equal(worker.value(None, "release", "jobs/kept", "--claim", claim)["released"], True, "release")
-    output, error = watching.communicate(timeout=20)
-    processes.forget(watching)
-    expect("released" in output, f"a watch has not continued after the block: {output!r} {error!r}")
     say("a block ends all connections of a client, which can return afterwards")
 
 

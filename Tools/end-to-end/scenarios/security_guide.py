@@ -1,6 +1,7 @@
 """The commands that the page "Protect a cluster" and `dev --tls` print."""
 import os
 import re
+import shlex
 import shutil
 
 import processes
@@ -69,7 +70,9 @@ def development_cluster(stage):
     commands = [line.strip() for line in dev.lines if line.startswith("  ")]
     expect(commands[0].startswith("export LEASE_TLS="), f"dev does not print the variable: {dev.lines}")
     has_curl = shutil.which("curl") is not None
-    shell(stage, "\n".join(command for command in commands if has_curl or not command.startswith("curl")))
+    # The path of the program is relative to the directory in which dev was started.
+    runnable = [command for command in commands if has_curl or not command.startswith("curl")]
+    shell(stage, "\n".join([f"cd {shlex.quote(os.getcwd())}", *runnable]))
     output = shell(stage, f"{commands[0]}\nleasehold list", LEASE_ENDPOINTS=dev.endpoints)
     expect("jobs/nightly" in output and ("jobs/http" in output or not has_curl), f"the commands have acquired only {output}")
     CommandLine(stage.binary, dev.endpoints, LEASE_TLS="").failure(78, "tls_required", "list")

@@ -114,7 +114,7 @@ struct ConsulReadCall: HTTPCall {
 
     private func name(of record: StoredRecord, upTo separator: String) -> String {
         let key = Array(Self.key(of: record).utf8)
-        let start = (query.key.utf8.count..<key.count).first { key[$0...].starts(with: separator.utf8) }
+        let start = key.indices.dropFirst(query.key.utf8.count).first { key[$0...].starts(with: separator.utf8) }
         guard let start, !separator.isEmpty else { return Self.key(of: record) }
         return String(decoding: key[..<(start + separator.utf8.count)], as: UTF8.self)
     }

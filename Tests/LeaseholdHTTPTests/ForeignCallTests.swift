@@ -4,8 +4,8 @@ import LeaseholdClientCore
 import LeaseholdHTTP
 import Testing
 
-/// The time limits that keep clients of Kubernetes and Consul from relying on a lease that they have lost.
-@Suite struct ForeignTimingTests {
+/// Calls for clients of Kubernetes and Consul, above all the time limits that keep them from relying on a lost lease.
+@Suite struct ForeignCallTests {
     private static let create = "POST /apis/coordination.k8s.io/v1/namespaces/default/leases"
     private static let lease =
         #"{"metadata": {"name": "a"}, "spec": {"holderIdentity": "one", "leaseDurationSeconds": 10}}"#
@@ -43,6 +43,13 @@ import Testing
             driver.answer(.done(.outcome(.refused(.versionMismatch(current: 5)))), after: .zero)
         }
         #expect(driver.status == 409)
+    }
+
+    /// A faulty node may answer with a key that is not under the prefix.
+    @Test func keyShorterThanThePrefixIsListedAsItIs() throws {
+        var driver = try CallDriver("GET /v1/kv/long/prefix?keys&separator=/")
+        driver.answer([StoredRecord(name: "consul/a", content: [], version: 5, createdIndex: 5)])
+        #expect(driver.text == #"["a"]"# + "\n")
     }
 
     /// A holder notices the loss of its lock only through its blocked read.

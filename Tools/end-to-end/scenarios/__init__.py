@@ -1,10 +1,10 @@
 """All scenarios by name, in the order of a complete run."""
 from scenarios import (
     all_killed, attacks, audit, backups, bad_input, commands, consul, consul_electors, data_directory, disk, distant,
-    examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd, http_identities, insiders, kills,
-    kubernetes, kubernetes_electors, live_page, lossy, members, monitoring, moving, never_early, openapi, outages,
-    python_client, queue, records, rights, rolling, schedule, security, security_guide, slow_name, snapshots, soak,
-    stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
+    examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd, http_identities, http_mistakes,
+    insiders, kills, kubernetes, kubernetes_electors, live_page, lossy, members, monitoring, moving,
+    never_early, openapi, outages, python_client, queue, records, rights, rolling, schedule, security, security_guide,
+    slow_name, snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -21,6 +21,7 @@ SCENARIOS = {
     "watching": watching.watching,
     "http": http.http_interface,
     "http-identities": http_identities.http_identities,
+    "http-mistakes": http_mistakes.http_mistakes,
     "records": records.records,
     "kubernetes": kubernetes.kubernetes,
     "consul": consul.consul,

@@ -1,4 +1,5 @@
 """The live page in a real browser. It needs Chromium, and packages from PyPI, so `Tools/nightly` runs it."""
+import functools
 import shutil
 import site
 import time
@@ -7,6 +8,8 @@ from cluster import Cluster
 from command_line import CommandLine
 from packages import install
 from proof import Timeout, expect, expect_equal, say, wait_for
+from scenarios import browser_security
+from scenarios.http import API, Caller
 from scenarios.rights import wait_for_rights
 from scenarios.security import create
 from scenarios.tokens import new_token
@@ -28,7 +31,8 @@ def live_page(stage):
     for name in ("jobs/nightly", "services/web", *HOSTILE):
         client.acquire(name, 3600.0, holder="worker")
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox"])
+        launch = functools.partial(playwright.chromium.launch, executable_path=chromium, args=browser_security.ARGUMENTS)
+        browser = launch()
         page = new_page(browser)
         errors = []
         page.on("pageerror", lambda error: errors.append(str(error)))
@@ -37,8 +41,11 @@ def live_page(stage):
         outages(cluster, page)
         expect_equal(errors, [], "errors of the script")
         accessible(cluster, browser)
+        hostile_text(cluster, browser)
+        browser_security.foreign_pages(cluster.nodes[1].http_address, new_page(browser))
         login(stage, browser)
         browser.close()
+        browser_security.certificates(stage, launch)
 
 
 def login(stage, browser):
@@ -50,14 +57,20 @@ def login(stage, browser):
     wait_for_rights(admin)
     page = new_page(browser, ignore_https_errors=True)
     page.goto(f"https://{node.http_address}/")
-    page.fill("#secret", new_token(admin)[1])
+    _, secret = new_token(admin)
+    page.fill("#secret", secret)
     page.press("#secret", "Enter")
-    page.wait_for_selector("#main")
+    # The page lists the leases after its event stream has begun.
+    shows(page, "#leases", "Nobody holds a lease")
     admin.value(None, "acquire", "jobs/secure", "--ttl", "60s")
-    shows(page, "#main", "jobs/secure")
+    shows(page, "#events", "jobs/secure")
+    shows(page, "#rows", "secure")
+    stored = page.evaluate("JSON.stringify([localStorage, sessionStorage, document.cookie, location.href])")
+    expect(secret not in stored, "the page has stored the bearer token")
     page.reload()
     page.wait_for_selector("#login")
-    say("with TLS, the page shows leases after a login, and asks again after a reload")
+    expect("jobs/" not in text(page, "body"), "the page shows leases before the login")
+    say("with TLS, the page shows events after a login, and asks again after a reload")
 
 
 def new_page(browser, **options):
@@ -103,6 +116,39 @@ def look(cluster, client, page):
     shows(page, "#detail-body", "a <b>reason</b>")
     expect_equal(client.get("jobs/nightly")["holders"], [], "holders after revoke")
     say("leases and events appear as they happen, and a lease was revoked with a reason")
+
+
+def hostile_text(cluster, browser):
+    """Scripts in a name, label, value, note and record are text, even without the Content Security Policy."""
+    name, label, value, note, record = (
+        f"<img src=x onerror=alert('{kind}')>" for kind in ("name", "label", "value", "note", "record"))
+    caller, page, dialogs = Caller(cluster.nodes[1].http_address), new_page(browser, bypass_csp=True), []
+    page.on("dialog", lambda dialog: (dialogs.append(dialog.message), dialog.dismiss()))
+    caller.post("acquire", name="hostile/first")
+    page.goto(address(cluster, 1) + "#prefix=hostile/")
+    shows(page, "#rows", "first")
+    lease = {"name": f"hostile/{name}", "holder": label, "value": value, "ttl": "60s"}
+    caller.post("acquire", **lease)
+    caller.post("revoke", name=lease["name"], note=note, now=True)
+    caller.post("acquire", **lease)
+    for place, parts in (("#rows", (name, label)), ("#events", (name, label, note))):
+        for part in parts:
+            shows(page, place, part)
+    page.locator(".row:visible", has_text="onerror").click()
+    for part in (name, label, value, note):
+        shows(page, "#detail", part)
+    page.get_by_text("Break…").click()
+    for part in (name, label):
+        shows(page, "#ending", part)
+    expect_equal(page.locator("img").count(), 0, "elements made from stored text")
+    path = API + "records/hostile/a.html"
+    caller.ask("PUT", path, record, If_None_Match="*", Content_Type="text/html")
+    with page.expect_download() as download:
+        page.evaluate("path => { location.href = path; }", path)
+    expect(record in download.value.path().read_text(), "the downloaded record has another content")
+    expect_equal(dialogs, [], "scripts that were executed")
+    page.close()
+    say("scripts in a name, a label, a value and a note were shown as text, and a record was only downloaded")
 
 
 def outages(cluster, page):

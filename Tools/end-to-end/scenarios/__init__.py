@@ -2,7 +2,7 @@
 from scenarios import (
     all_killed, attacks, audit, backups, bad_input, commands, consul, consul_electors, data_directory, disk, distant,
     examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd, http_identities, http_mistakes,
-    insiders, kills, kubernetes, kubernetes_electors, live_page, lossy, members, monitoring, moving,
+    insiders, kills, kubernetes, kubernetes_electors, kubernetes_timing, live_page, lossy, members, monitoring, moving,
     never_early, openapi, outages, python_client, queue, records, rights, rolling, schedule, security, security_guide,
     slow_name, snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
 
@@ -67,6 +67,7 @@ LONG_SCENARIOS = {
     "http-crowd": http_crowd.http_crowd,
     "live-page": live_page.live_page,
     "kubernetes-electors": kubernetes_electors.kubernetes_electors,
+    "kubernetes-timing": kubernetes_timing.kubernetes_timing,
     "consul-electors": consul_electors.consul_electors,
     "openapi": openapi.openapi,
 }

@@ -1,0 +1,111 @@
+"""The rules of the Lease API that depend on time. They take two minutes, so `Tools/nightly` runs this."""
+import concurrent.futures
+import json
+import os
+import select
+import signal
+import time
+
+from cluster import Cluster
+from command_line import CommandLine
+from proof import boot_time, expect, expect_equal, say
+from scenarios.kubernetes import LeaseCaller, holders, new_lease, released, renewed, version_of
+from scenarios.rights import wait_for_rights
+
+#: In seconds.
+BOOKMARK_INTERVAL, IDLE_TIME = 60, 120
+#: Seconds by which a timer may deviate on a busy machine.
+TOLERANCE = 4
+
+
+def kubernetes_timing(stage):
+    """Watches get a bookmark every minute, idle connections stay open, and nodes wait for a version that they lack."""
+    cluster = Cluster(stage, "timing", http=True)
+    leader = cluster.start()
+    follower = next(node for node in cluster.running if node is not leader)
+    admin = CommandLine(stage.binary, cluster.endpoints)
+    wait_for_rights(admin)
+    lagging_node(leader.http_address, follower)
+    future_watch(follower.http_address)
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        checks = [pool.submit(bookmarks, follower), pool.submit(idle_connection, follower.http_address, admin)]
+        for check in checks:
+            check.result()
+
+
+def lagging_node(address, follower):
+    """A stopped follower receives requests for a version that it has not applied. None gets older data, or 410."""
+    writer = LeaseCaller(address, "lagging")
+    getter, lister, watcher = (LeaseCaller(follower.http_address, "lagging") for _ in range(3))
+    lease = writer.create(new_lease("a", "a"))
+    for caller in (getter, lister, watcher):
+        caller.read("a")
+    os.kill(follower.pid, signal.SIGSTOP)
+    try:
+        for _ in range(20):
+            lease = writer.replace(renewed(lease))
+        query = f"resourceVersion={version_of(lease)}"
+        getter.send("GET", f"{getter.leases}/a?{query}")
+        lister.send("GET", f"{lister.leases}?{query}&resourceVersionMatch=NotOlderThan")
+        watcher.send("GET", f"{watcher.leases}?watch=true&{query}")
+    finally:
+        os.kill(follower.pid, signal.SIGCONT)
+    expect_equal(json.load(getter.connection.getresponse()), lease, "the Lease from a lagging node")
+    expect_equal(json.load(lister.connection.getresponse()).get("items"), [lease], "the list from a lagging node")
+    events = watcher.connection.getresponse()
+    lease = writer.replace(renewed(lease))
+    expect_equal(json.loads(events.readline()), {"type": "MODIFIED", "object": lease}, "first event from a lagging node")
+    say("a lagging node answered a get, a list and a watch with the requested version")
+
+
+def future_watch(address):
+    """A watch from a version that no node has applied is silent until the log has passed that version."""
+    writer = LeaseCaller(address, "future")
+    lease = writer.create(new_lease("a", "a"))
+    version = version_of(lease) + 20
+    watcher = LeaseCaller(address, "future")
+    watcher.send("GET", f"{watcher.leases}?watch=true&resourceVersion={version}")
+    time.sleep(1)
+    while version_of(lease) <= version:
+        lease = writer.replace(renewed(lease))
+    event = json.loads(watcher.connection.getresponse().readline())
+    expect_equal(event, {"type": "MODIFIED", "object": lease}, f"first event after the version {version}")
+    say("a watch from a future version began with the first change after it")
+
+
+def bookmarks(node):
+    """Only a watch that allows bookmarks gets them. They have the applied index, also if other objects have changed."""
+    began, address = boot_time(), node.http_address
+    writer = LeaseCaller(address, "elsewhere")
+    allowing, other = (
+        LeaseCaller(address, "quiet", timeout=BOOKMARK_INTERVAL + 30).watch(query)
+        for query in ("allowWatchBookmarks=true", ""))
+    for number in (1, 2):
+        written = version_of(writer.create(new_lease(f"lease-{number}")))
+        event = next(allowing)
+        seconds, bookmark = boot_time() - began, event["object"]
+        expect_equal((event["type"], bookmark["kind"]), ("BOOKMARK", "Lease"), f"event {number} of a quiet watch")
+        expect(abs(seconds - number * BOOKMARK_INTERVAL) < TOLERANCE, f"bookmark {number} came after {seconds:.1f} s")
+        applied = node.status(5)["applied"]
+        expect(written <= version_of(bookmark) <= applied, f"{bookmark} is not between the indexes {written} and {applied}")
+    resumed = LeaseCaller(address, "quiet").watch(f"resourceVersion={version_of(bookmark)}")
+    lease = LeaseCaller(address, "quiet").create(new_lease("last"))
+    for events in (allowing, other, resumed):
+        expect_equal(next(events), {"type": "ADDED", "object": lease}, "first event after the bookmarks")
+    say("a watch got a bookmark each minute, and another one continued from it")
+
+
+def idle_connection(address, admin):
+    """After two idle minutes, the holder's connection still releases its Lease at once."""
+    caller = LeaseCaller(address)
+    lease = caller.create(new_lease("idle", "a"))
+    began = boot_time()
+    is_closed = select.select([caller.connection.sock], [], [], IDLE_TIME)[0]
+    expect(not is_closed, f"an idle connection was closed after {boot_time() - began:.0f} s")
+    expect_equal(len(holders(admin, "idle")), 1, "holders before the release")
+    caller.replace(released(lease))
+    expect_equal(holders(admin, "idle"), [], "holders after the release")
+    say(f"a connection was idle for {IDLE_TIME} s, and then released its Lease at once")
+
+
+kubernetes_timing.seconds = 200

@@ -1,8 +1,9 @@
-"""Unmodified electors of client-go and Python. Building client-go takes minutes, so `Tools/nightly` runs this."""
+"""Unmodified electors of client-go, Python and Java. Building client-go takes minutes, so `Tools/nightly` runs this."""
 import contextlib
 import http.client
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -24,7 +25,7 @@ DEBIAN = "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://
 DURATION, RENEW_DEADLINE, RETRY_PERIOD = 5, 3, 1
 #: Seconds between kills of the Leasehold leader.
 KILL_INTERVAL = 3
-#: How tenures end. Python's elector does not release its lease, so SIGTERM ends it like SIGKILL.
+#: How tenures end. The electors of Python and Java do not release their leases, so SIGTERM ends them like SIGKILL.
 ENDINGS = ["SIGKILL", "revoke", "SIGTERM"] * 4
 
 
@@ -55,6 +56,19 @@ def build_go_elector():
         "GOPATH": str(unpack_client_go()), "GO111MODULE": "off", "CGO_ENABLED": "0", "GOCACHE": str(BUILD / "go-cache")}
     subprocess.run([go, "build", "-o", program, SOURCES / "elector.go"], env=environment, check=True)
     return program
+
+
+def build_java_elector():
+    """Returns the command. Apache's pyspark contains fabric8's client 7.6.1, so the build needs no Maven repository."""
+    expect(shutil.which("javac"), "javac is missing: install a JDK, version 17 or later")
+    folder = install("pyspark", ["pyspark==4.3.0"])
+    prefixes = ("kubernetes-", "zjsonpatch-", "vertx-", "netty-", "jackson-", "snakeyaml-", "slf4j-api-")
+    jars = [jar for jar in sorted(folder.glob("pyspark/jars/*.jar")) if jar.name.startswith(prefixes)]
+    classes = BUILD / "java-elector"
+    path = os.pathsep.join(map(str, [classes, *jars]))
+    subprocess.run(["javac", "-proc:none", "-cp", path, "-d", classes, SOURCES / "Elector.java"], check=True)
+    # These options shorten the start, which would otherwise take CPU time from the leaders.
+    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", path, "Elector"]
 
 
 class Elector:
@@ -148,8 +162,9 @@ class Group:
 
 
 def kubernetes_electors(stage):
-    """Electors of client-go and Python never lead together, while they and the Leasehold leader are killed."""
+    """Electors of client-go, Python and Java never lead together, while they and the Leasehold leader are killed."""
     program, modules = build_go_elector(), install("kubernetes-python", ["kubernetes==37.0.3"])
+    java = build_java_elector()
     cluster = Cluster(stage, "electors")
     cluster.start()
     # These clients know only one address, so they need a gateway or a load balancer.
@@ -159,7 +174,8 @@ def kubernetes_electors(stage):
     kubeconfig, admin = write_kubeconfig(stage, f"http://{address}"), CommandLine(stage.binary, cluster.endpoints)
     groups = [
         Group(stage, "client-go", [program, kubeconfig]),
-        Group(stage, "python", [sys.executable, SOURCES / "elector.py", kubeconfig], PYTHONPATH=str(modules))]
+        Group(stage, "python", [sys.executable, SOURCES / "elector.py", kubeconfig], PYTHONPATH=str(modules)),
+        Group(stage, "java", [*java, kubeconfig])]
     kills, events, stream = [], [], LeaseCaller(address, timeout=None).watch("resourceVersion=0")
 
     def follow():

@@ -1,6 +1,8 @@
 """Mistakes and attacks at the HTTP port: wrong protocols, wrong certificates, foreign pages and misplaced tokens."""
 import concurrent.futures
+import json
 import os
+import pathlib
 import shutil
 import socket
 import ssl
@@ -14,7 +16,7 @@ from proof import Contradiction, expect, expect_equal, say, wait_for
 from scenarios.http import API, Caller
 from scenarios.rights import wait_for_rights
 from scenarios.security import add, create, sign
-from scenarios.tokens import new_token
+from scenarios.tokens import WRONG, new_token
 
 #: A name in the certificate of the node.
 HOST = "leases.example.com"
@@ -32,7 +34,9 @@ def http_mistakes(stage):
 def over_loopback(stage):
     """The checks of one node with TLS, and one without TLS and OpenSSL."""
     folder = create(stage, "certs", "--nodes", "1", "--host", HOST)
-    secure = Cluster(stage, "secure", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-1")
+    secure = Cluster(
+        stage, "secure", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-1",
+        audit=f"{stage.directory}/audit")
     plain = Cluster(stage, "plain", nodes=1, http=True, http_host="listed.example")
     plain.nodes[1].start(before=["env", "LEASE_OPENSSL=/nowhere"])
     node, plain_address = secure.start(), plain.ready().http_address
@@ -46,6 +50,10 @@ def over_loopback(stage):
     refused(Caller(plain_address, token="a"), "GET", API + "leases", 503, "tls_unavailable", "libssl3")
     tokens_in_urls(node, secure.identity)
     unix_socket(stage, plain)
+    tls_not_spoken(plain_address, secure.identity)
+    logged_certificates(node)
+    audited_token(node, secure.identity, f"{stage.directory}/audit")
+    uncovered_address(node)
 
 
 def refused(caller, method, path, status, code, words="", body=None, **fields):
@@ -157,6 +165,43 @@ def unix_socket(stage, cluster):
     with socket.socket(socket.AF_UNIX) as caller.connection.sock:
         wait_for(lambda: caller.connection.sock.connect_ex(path) == 0, 5, "the gateway")
         caller.get(API + "leases")
+
+
+def tls_not_spoken(address, identity):
+    """A port without TLS answers a handshake with the same alert as the native ports."""
+    expect_equal(
+        handshake_error(address, tls_context(identity, None)), "TLSV1_ALERT_INSUFFICIENT_SECURITY",
+        "answer to TLS at a plaintext port")
+
+
+def logged_certificates(node):
+    """The node has logged a refused certificate with its address. It logs only one refusal a second."""
+    expect(
+        any("connection_refused" in line and "127.0.0.1:" in line for line in node.said().splitlines()),
+        "the log has no line for the refused certificates")
+
+
+def audited_token(node, identity, path):
+    """The audit log has a refused bearer token with its address."""
+
+    def is_audited():
+        Caller(node.http_address, tls=identity, token=WRONG).get(API + "leases", 401)
+        lines = map(json.loads, pathlib.Path(path).read_text(encoding="utf-8").split("\n")[:-1])
+        return any(line.get("address") == "127.0.0.1" and "token" in line.get("note", "") for line in lines)
+
+    wait_for(is_audited, 5, "the refused bearer token in the audit log", interval=0.2)
+
+
+def uncovered_address(node):
+    """A node warns if its certificate lacks its HTTP address, because browsers will refuse it."""
+    address = node.http_address.replace("127.0.0.1", "127.0.0.2")
+    expect(" warning " not in node.said().split(" leader ")[0], "the node warns although its certificate has its address")
+    node.kill()
+    node.start(listen_http=address)
+    node.cluster.ready()
+    expect(
+        any(" warning " in line and "127.0.0.2" in line for line in node.said().splitlines()),
+        "the node does not warn that its certificate lacks its HTTP address")
 
 
 def over_network(stage):

@@ -31,6 +31,7 @@ def kubernetes_timing(stage):
         checks = [pool.submit(bookmarks, follower), pool.submit(idle_connection, follower.http_address, admin)]
         for check in checks:
             check.result()
+    future_list(follower.http_address)
 
 
 def lagging_node(address, follower):
@@ -71,6 +72,14 @@ def future_watch(address):
     event = json.loads(watcher.connection.getresponse().readline())
     expect_equal(event, {"type": "MODIFIED", "object": lease}, f"first event after the version {version}")
     say("a watch from a future version began with the first change after it")
+
+
+def future_list(address):
+    """A list is never older than the requested version. Kubernetes waits for that version, and then answers 504."""
+    caller = LeaseCaller(address)
+    version = version_of(caller.call("GET", "")) + 1000
+    status, value = caller.ask("GET", f"{caller.leases}?resourceVersion={version}&resourceVersionMatch=NotOlderThan")
+    expect_equal(status, 504, f"status of a list that must have the version {version} ({value['metadata']})")
 
 
 def bookmarks(node):

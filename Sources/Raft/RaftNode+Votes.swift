@@ -20,12 +20,12 @@ extension RaftNode {
 
     /// Answers a pre-vote request. Neither the term nor the vote changes, whatever the answer (trap 8).
     ///
-    /// A refusal carries this node's own term. A lagging node learns it from there, and next asks for a term that can be
-    /// won.
+    /// A refusal carries this node's own term. A lagging node learns it from there, and next asks for a term that can
+    /// be won.
     ///
-    /// Two nodes that lose their leader at once would split the vote. So a pre-candidate that grants a pre-vote to a node
-    /// with precedence gives up its own round. It grants one to a node without precedence as well, but goes on: if it
-    /// refused, nobody could win while messages get through in one direction only.
+    /// Two nodes that lose their leader at once would split the vote. So a pre-candidate that grants a pre-vote to a
+    /// node with precedence gives up its own round. It grants one to a node without precedence as well, but goes on: if
+    /// it refused, nobody could win while messages get through in one direction only.
     mutating func handlePreVoteRequest(
         for wanted: Term, lastIndex: LogIndex, lastTerm: Term, from sender: NodeID, into effects: inout [RaftEffect]
     ) {
@@ -79,8 +79,9 @@ extension RaftNode {
         for wanted: Term, lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool, from sender: NodeID,
         into effects: inout [RaftEffect]
     ) {
-        // A node with a live leader ignores greater terms of candidates. Otherwise a node that was partitioned or removed
-        // could depose the leader (thesis §4.2.3; trap 10). In a transfer, the leader itself asked for the election.
+        // A node with a live leader ignores greater terms of candidates. Otherwise a node that was partitioned or
+        // removed could depose the leader (thesis §4.2.3; trap 10). In a transfer, the leader itself asked for the
+        // election.
         if wanted > term {
             if isTransfer || !hasLiveLeader { advanceTerm(to: wanted) } else { marks.hit(.voteRefusedForLeader) }
         }
@@ -88,7 +89,7 @@ extension RaftNode {
             send(.voteResponse(granted: false), to: sender, into: &effects)
             return
         }
-        // Once the term has a known leader, nobody else can win it (trap 5).
+        // Once the term has a known leader, no other node can win it (trap 5).
         let isVoteAvailable = votedFor == nil && termLeader == nil
         let mayVote = isVoteAvailable || votedFor == sender
         guard mayVote, isCurrentIncarnation, isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm) else {

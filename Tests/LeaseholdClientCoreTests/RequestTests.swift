@@ -308,15 +308,15 @@ struct RequestTests {
         harness.run(.seconds(1))
         let old = try #require(harness.takeRequests().last)
         harness.answer(old, .refused(.requestExpired))
-        let anew = try #require(harness.takeRequests().last)
-        guard case .cancel(let before, let cancelled) = old.command, case .cancel(let after, let other) = anew.command
+        let retry = try #require(harness.takeRequests().last)
+        guard case .cancel(let before, let cancelled) = old.command, case .cancel(let after, let other) = retry.command
         else {
             Issue.record("no cancels")
             return
         }
         #expect(cancelled == other && after.request != before.request && after.newestSeen > before.newestSeen)
         #expect(after.lowestUnanswered <= cancelled.target.sequence)
-        harness.answer(anew, .cancelled(.ended(claim: ClaimID(7))))
+        harness.answer(retry, .cancelled(.ended(claim: ClaimID(7))))
         #expect(harness.core.requestsInFlight == 0)
     }
 

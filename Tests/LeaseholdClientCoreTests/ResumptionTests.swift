@@ -92,7 +92,7 @@ struct ResumptionTests {
         var (harness, former) = try lapsed(capacity: 1)
         _ = try register(&harness, former, 1)
         guard case .acquire = harness.takeRequests().last?.command else {
-            Issue.record("it is not asked for anew")
+            Issue.record("the claim is not requested again")
             return
         }
     }

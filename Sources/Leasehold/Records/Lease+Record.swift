@@ -6,7 +6,7 @@ internal import LeaseholdClientCore
 extension Lease {
     /// The record as of the grant, or as this tenure has saved it last. Nil if there is none. Uses no network.
     ///
-    /// Nobody else can change the record of an exclusive lease while it is held. Holders of a shared lease read the
+    /// While an exclusive lease is held, only its holder can change the record. Holders of a shared lease read the
     /// current one with ``LeaseClient/record(_:consistency:timeout:)``.
     public var record: LeaseRecord? { tenure.record }
 

@@ -25,7 +25,7 @@ extension Replica {
             guard isVerified(view, for: principal) else {
                 return refuseRequest(requester, with: foreignPrincipalRefusal(for: principal))
             }
-            // The validation of a list of rules takes milliseconds, so nobody else may ask for it.
+            // Validating a list of rules takes milliseconds, so the right is checked first.
             if kind == .changeRights, machine.settings.level >= Settings.rightsLevel,
                 let error = machine.authorizationError(for: view)
             {

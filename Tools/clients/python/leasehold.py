@@ -150,7 +150,7 @@ class Lease:
 
     @property
     def time_left(self) -> float:
-        """For how many seconds nobody else gets the lease. Can be positive after `leasehold break`."""
+        """For how many seconds no other client gets the lease. Can be positive after `leasehold break`."""
         return max(0.0, self._valid_until - self._client._clock.now())
 
     def check(self) -> None:
@@ -620,7 +620,7 @@ class _Endpoint:
 
     @property
     def is_private(self) -> bool:
-        """Whether nobody else can read what is sent."""
+        """Whether the connection is encrypted or local."""
         if self.is_encrypted or self.host == "localhost":
             return True
         try:

@@ -45,6 +45,15 @@ import Testing
         #expect(driver.status == 409)
     }
 
+    /// The answer of the driver has the index 9.
+    @Test(arguments: [(9, 200), (10, 504)])
+    func listIsNeverOlderThanTheRequestedVersion(version: Int, status: Int) throws {
+        var driver = try CallDriver("GET /apis/coordination.k8s.io/v1/leases?resourceVersion=\(version)")
+        driver.answer([])
+        #expect(driver.status == status)
+        #expect(driver.text.contains("ResourceVersionTooLarge") == (status == 504))
+    }
+
     /// A faulty node may answer with a key that is not under the prefix.
     @Test func keyShorterThanThePrefixIsListedAsItIs() throws {
         var driver = try CallDriver("GET /v1/kv/long/prefix?keys&separator=/")

@@ -48,6 +48,12 @@ struct KubernetesReadCall: HTTPCall {
     private mutating func add(
         _ response: RecordsResponse, _ query: ObjectQuery, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> CallStep {
+        // The read is linearizable, so waiting would not help: the version belongs to another cluster.
+        guard query.version <= response.preface.index.rawValue else {
+            throw HTTPError(
+                .gatewayTimeout, KubernetesStatus.versionTooLarge,
+                "Too large resource version: \(query.version), current: \(response.preface.index)")
+        }
         version = version ?? response.preface.index.rawValue
         for (position, record) in response.page.records.enumerated() {
             guard let object = LeaseObject(record, cluster: core.clusterID), query.selector.matchesFields(of: object),

@@ -57,7 +57,8 @@ package struct ObjectQuery: Sendable {
     let scope: WatchScope
     let selector: ObjectSelector
     let format: ObjectFormat
-    /// The version after which a watch begins. Zero: it begins with all objects.
+    /// The version after which a watch begins, and the oldest one that a list may have. Zero: a watch begins with all
+    /// objects.
     let version: UInt64
     /// The most objects in a list. Nil for all.
     let limit: Int?

@@ -8,6 +8,9 @@ struct KubernetesStatus {
     let message: String
     let details: [JSON.Member]
 
+    /// The error code for a list of a version that does not exist yet.
+    static let versionTooLarge = "version_too_large"
+
     init(_ error: HTTPError) {
         message = error.report.message
         let (code, reason): (HTTPStatus, String) =
@@ -29,9 +32,19 @@ struct KubernetesStatus {
             case (_, let status): (status, status.rawValue < 500 ? "BadRequest" : "InternalError")
             }
         (self.code, self.reason) = (code, reason)
-        // Of an invalid object, kubectl prints only the causes.
-        let cause = JSON.object([("reason", .string("FieldValueInvalid")), ("message", .string(message))])
-        details = reason == "Invalid" ? [("kind", .string("Lease")), ("causes", .array([cause]))] : []
+        if reason == "Invalid" {
+            // Of an invalid object, kubectl prints only the causes.
+            details = [("kind", .string("Lease")), Self.causes("FieldValueInvalid", message)]
+        } else if error.report.code == Self.versionTooLarge {
+            // With this cause, informers list again without a version.
+            details = [Self.causes("ResourceVersionTooLarge", "Too large resource version")]
+        } else {
+            details = []
+        }
+    }
+
+    private static func causes(_ reason: String, _ message: String) -> JSON.Member {
+        ("causes", .array([.object([("reason", .string(reason)), ("message", .string(message))])]))
     }
 
     var json: JSON {

@@ -28,7 +28,7 @@ struct KubernetesWatchCall: HTTPCall {
             if let duration = query.duration { endsAt = now + duration }
             // The read also tells a client without the right, before the stream has answered 200.
             var read = query.read(after: "")
-            if query.version > 0 { (read.limit, read.wantsContent) = (1, false) }
+            if query.version > 0, !query.selector.hasLabels { (read.limit, read.wantsContent) = (1, false) }
             try channel.read(read, &core, now: now)
             return .wait
         case .result(let result): return try handlePage(try channel.records(in: result), &core, now)
@@ -59,14 +59,26 @@ struct KubernetesWatchCall: HTTPCall {
             // A later page may show a change that the watch repeats.
             if version == 0 { version = response.preface.index.rawValue }
             for record in response.page.records { lines += line(for: .created, record, core, now) }
-            if response.page.hasMore, let last = response.page.records.last {
-                try channel.read(query.read(after: last.name), &core, now: now)
-                return .stream(lines)
+        } else if query.selector.hasLabels {
+            // The former labels of newer objects are unknown. The client may know these objects, so they count as
+            // shown.
+            for record in response.page.records where record.version <= version {
+                guard let object = LeaseObject(record, cluster: core.clusterID) else { continue }
+                if !query.selector.matchesLabels(of: object) { exclude(record.name) }
             }
+        }
+        if query.version == 0 || query.selector.hasLabels, response.page.hasMore, let last = response.page.records.last
+        {
+            try channel.read(query.read(after: last.name), &core, now: now)
+            return .stream(lines)
         }
         try channel.beginWatch(query.scope, after: .end(of: LogIndex(version)), &core, now: now)
         setTimer(now)
         return .stream(lines)
+    }
+
+    private mutating func exclude(_ name: String) {
+        if excluded.count < Self.maxExcluded { excluded.insert(name) }
     }
 
     private mutating func setTimer(_ now: MonotonicTime) {
@@ -82,7 +94,7 @@ struct KubernetesWatchCall: HTTPCall {
         }
         let wasShown = excluded.remove(record.name) == nil && change != .created
         let matches = query.selector.matchesLabels(of: object)
-        if !matches, change != .deleted, excluded.count < Self.maxExcluded { excluded.insert(record.name) }
+        if !matches, change != .deleted { exclude(record.name) }
         let type: String
         switch (wasShown, matches, change) {
         case (false, false, _), (_, false, .deleted), (false, _, .deleted): return ""

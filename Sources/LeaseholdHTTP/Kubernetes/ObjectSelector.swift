@@ -23,6 +23,9 @@ struct ObjectSelector: Hashable, Sendable {
         }
     }
 
+    /// Whether labels decide which objects match.
+    var hasLabels: Bool { !labels.isEmpty }
+
     /// The only name that can match, if there is one.
     var onlyName: String? {
         fields.first { $0.key == "metadata.name" && !$0.isNegated && $0.values?.count == 1 }?.values?.first

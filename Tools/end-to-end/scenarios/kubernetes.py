@@ -303,7 +303,8 @@ def watches(address, other_address):
 
     lease = caller.create(new_lease("a", "a"))
     listed = version_of(caller.call("GET", ""))
-    everything, selected = watch("resourceVersion=0"), watch("labelSelector=app%3Dweb")
+    everything = watch("resourceVersion=0")
+    selected = [watch("labelSelector=app%3Dweb"), watch(f"labelSelector=app%3Dweb&resourceVersion={listed}")]
     expect_equal(next(everything), {"type": "ADDED", "object": lease}, "first event")
     resumed = watch(f"resourceVersion={listed}&fieldSelector=metadata.name%3Da")
     caller.replace(lease)
@@ -313,8 +314,8 @@ def watches(address, other_address):
         lease = caller.patch("a", patch)
         for events in (everything, resumed):
             expect_equal(next(events), {"type": "MODIFIED", "object": lease}, f"event for {patch}")
-        if selected_type:
-            expect_equal(next(selected)["type"], selected_type, f"event of a watch with a selector for {patch}")
+        for events in selected if selected_type else []:
+            expect_equal(next(events)["type"], selected_type, f"event of a watch with a selector for {patch}")
     caller.call("DELETE", "/a")
     deleted = next(resumed)
     expect_equal((deleted["type"], deleted["object"]["spec"]), ("DELETED", lease["spec"]), "last event")

@@ -2,6 +2,7 @@ internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdHTTP
+internal import LeaseholdReports
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
@@ -20,13 +21,17 @@ extension Gateway {
         // A listener without TLS recognizes HTTP by the first bytes.
         case .unexpectedProtocol(let id, _, .http) where !policy.isEncrypted: receive(id, now)
         case .unexpectedProtocol(let id, _, let found):
-            if found != .tls {
+            if found == .tls {
+                loop.loop.send(UnexpectedProtocol.tlsNotSpokenAlert, to: id)
+            } else {
                 accept(id, now)
                 refuse(id, HTTPError(.badRequest, "tls_required", "this port accepts only TLS: use https://"), now)
             }
             end(id, now)
             loop.loop.close(id)
-        case .connected, .dialFailed, .handshakeFailed, .readingPaused, .ready: break
+        case .handshakeFailed(let id, _, let failure):
+            configuration.reportRefusal(loop.loop.remoteAddress(of: id), "\(failure)")
+        case .connected, .dialFailed, .readingPaused, .ready: break
         }
     }
 
@@ -187,7 +192,12 @@ extension Gateway {
                     let client = try client(for: check.caller, check.request.routed, after: result, now)
                     connections[id.slot].caller = check.caller.identity
                     try perform(check.request, by: client, id, now)
-                } catch { respond(error, to: id, now) }
+                } catch {
+                    if error.status == .forbidden {
+                        configuration.reportRefusal(connections[id.slot].address, error.report.message)
+                    }
+                    respond(error, to: id, now)
+                }
             } else {
                 continueCall(of: id, handle, result, now)
             }
@@ -200,6 +210,9 @@ extension Gateway {
     /// Sends an error in the format of the request's interface.
     mutating func respond(_ error: HTTPError, to id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
+        if error.status == .unauthorized {
+            configuration.reportRefusal(connections[id.slot].address, error.report.message)
+        }
         respond(connections[id.slot].interface.response(for: error), to: id, now)
     }
 

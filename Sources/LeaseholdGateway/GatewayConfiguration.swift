@@ -30,6 +30,9 @@ package struct GatewayConfiguration: Sendable {
     package var version: String
     /// Another origin whose pages may send requests with a bearer token.
     package var trustedOrigin: String?
+    /// Receives the address of each caller without a valid identity or without any right, and the reason. It must not
+    /// block.
+    package var reportRefusal: @Sendable (_ address: String, _ reason: String) -> Void = { _, _ in }
     /// How long the cluster may take to answer a request.
     package var requestTimeout = Nanoseconds.seconds(10)
     /// The limit on connections.

@@ -28,6 +28,9 @@ public struct ServerConfiguration: Sendable {
     public var whenServing: (@Sendable () -> Void)?
     /// Called once a second with the node's metrics, on the node's thread. It must not block.
     public var publishMetrics: (@Sendable (MetricsPage) -> Void)?
+    /// Returns the callers that other threads have refused since the last call. Called like ``publishMetrics``, and
+    /// only if that is set.
+    public var takeRefusedCallers: (@Sendable () -> [RefusedCaller])?
 
     /// Creates an instance from its fields.
     public init(

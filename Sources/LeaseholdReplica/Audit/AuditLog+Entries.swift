@@ -53,7 +53,8 @@ extension AuditLog {
     private mutating func begin(_ header: EntryHeader) {
         lines.begin()
         lines.add("index", header.index.rawValue)
-        lines.add("time", header.wallTime)
+        // The first entry of a cluster has no time, because each node creates an identical copy of it.
+        if header.wallTime != .zero { lines.add("time", header.wallTime) }
     }
 
     // MARK: Changes of the cluster

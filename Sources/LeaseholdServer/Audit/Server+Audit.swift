@@ -37,9 +37,13 @@ extension Server {
 
     /// Audits that a connection was refused.
     mutating func auditRefusal(of connection: ConnectionID, _ reason: String) {
+        if audit != nil { auditRefusal(from: loop.remoteAddress(of: connection), reason) }
+    }
+
+    /// Audits that a caller at an address was refused.
+    mutating func auditRefusal(from address: String, _ reason: String) {
         guard audit != nil else { return }
         // Each connection has another port.
-        let address = loop.remoteAddress(of: connection)
         let host = address.lastIndex(of: ":").map { address[..<$0] } ?? address[...]
         replica.auditRefusedConnection(from: String(host), reason: reason)
     }

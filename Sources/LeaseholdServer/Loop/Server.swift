@@ -30,9 +30,8 @@ public struct Server: ~Copyable {
     var loggedExpiration: Int?
     /// Bearer tokens of new clients, which are hashed after all effects were performed.
     var bearerTokens: [(connection: ConnectionID, secret: [UInt8])] = []
-    /// When the next refused connection can be logged, and how many were not.
-    var nextRefusalLog = MonotonicTime.zero
-    var suppressedRefusals = 0
+    var refusalLog = RefusalLog()
+    let takeRefusedCallers: (@Sendable () -> [RefusedCaller])?
     /// The file of the audit log, if there is one.
     let audit: AuditFile?
     private let metricsReceiver: (@Sendable (MetricsPage) -> Void)?
@@ -79,6 +78,7 @@ public struct Server: ~Copyable {
         acceptsPlaintext = configuration.acceptsPlaintext
         knownPeers = configuration.knownPeers
         metricsReceiver = configuration.publishMetrics
+        takeRefusedCallers = configuration.takeRefusedCallers
         signalPolicy = SignalPolicy(
             hasTerminal: ControllingTerminal() != nil, canReload: credentials != nil || audit != nil)
     }
@@ -228,6 +228,7 @@ public struct Server: ~Copyable {
             for event in events { handleLoopEvent(event, now) }
             if now.monotonic >= nextCertificateCheck { checkCertificates(now) }
             deliverDiskCompletions(now)
+            if now.monotonic >= nextMetrics { reportRefusedCallers(now) }
             replica.endTurn(now: now)
             performEffects()
             if now.monotonic >= nextMetrics { publishMetrics(now) }

@@ -72,7 +72,7 @@ extension Server {
         case .plaintext:
             refuse(connection, .tlsRequired, "this node accepts only TLS: use --tls DIR or LEASE_TLS", now)
         case .tls:
-            loop.send(Self.notSpokenAlert, to: connection)
+            loop.send(UnexpectedProtocol.tlsNotSpokenAlert, to: connection)
             loop.close(connection)
         case .http:
             let text = "This port speaks the protocol of leasehold clients and nodes, not HTTP.\n"
@@ -83,9 +83,6 @@ extension Server {
             loop.close(connection)
         }
     }
-
-    /// A TLS record with the fatal alert `insufficient_security`: this node does not use TLS.
-    private static var notSpokenAlert: [UInt8] { [0x15, 3, 3, 0, 2, 2, 71] }
 
     private mutating func refuse(
         _ connection: ConnectionID, _ code: ConnectionErrorCode, _ reason: String, _ now: TimeReading
@@ -98,15 +95,17 @@ extension Server {
         loop.close(connection)
     }
 
-    /// Logs why a connection was refused, once a second at most. Anybody can cause such lines.
+    /// Logs why a connection was refused.
     mutating func logRefusal(_ message: String, _ now: TimeReading) {
-        guard now.monotonic >= nextRefusalLog else {
-            suppressedRefusals += 1
-            return
+        if let line = refusalLog.line(for: message, now: now.monotonic) { log.write(line) }
+    }
+
+    /// Logs and audits the callers that other threads of the process have refused.
+    mutating func reportRefusedCallers(_ now: TimeReading) {
+        for caller in takeRefusedCallers?() ?? [] {
+            logRefusal("\(caller)", now)
+            auditRefusal(from: caller.address, caller.reason)
         }
-        let note = suppressedRefusals == 0 ? "" : " (\(suppressedRefusals) similar messages suppressed)"
-        log.write(LogLine(.warning, "connection_refused", message + note))
-        (nextRefusalLog, suppressedRefusals) = (now.monotonic + .seconds(1), 0)
     }
 
     // MARK: Dialed connections

@@ -55,6 +55,9 @@ public enum UnexpectedProtocol: Hashable, Sendable {
     /// HTTP.
     case http
 
+    /// The answer to ``tls``: a record with the fatal alert `insufficient_security`.
+    public static var tlsNotSpokenAlert: [UInt8] { [0x15, 3, 3, 0, 2, 2, 71] }
+
     private static let httpBeginnings = [
         "GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI ",
     ]

@@ -97,6 +97,16 @@ public struct Certificate: Hashable, Sendable {
         WallTime(min(UInt64(max(seconds, 0)), .max / 1_000_000_000) * 1_000_000_000)
     }
 
+    /// Whether the certificate is for a host name or an IP address. A leading `*` stands for one label (RFC 6125).
+    public func covers(host: String) -> Bool {
+        func address(of text: String) -> [UInt8]? {
+            Endpoint.internet(host: text, port: 1).numericAddress.map { unsafe withUnsafeBytes(of: $0.raw, Array.init) }
+        }
+        if let wanted = address(of: host) { return hosts.contains { address(of: $0) == wanted } }
+        let name = host.lowercased()
+        return hosts.contains { $0.lowercased() == name || $0.lowercased() == "*" + name.drop { $0 != "." } }
+    }
+
     private static func addressText(_ bytes: [UInt8]) -> String {
         if bytes.count == 4 { return bytes.map { "\($0)" }.joined(separator: ".") }
         let groups = stride(from: 0, to: bytes.count - 1, by: 2).map { UInt16(bytes[$0]) << 8 | UInt16(bytes[$0 + 1]) }

@@ -16,6 +16,15 @@ struct CertificateIdentityTests {
         #expect(other.description == "leasehold:admin/ana" && other.kind == .other)
     }
 
+    @Test func certificateCoversOnlyItsHosts() {
+        var certificate = Self.administrator
+        certificate.hosts = ["Node.example", "*.cluster.example", "10.0.0.1", "0:0:0:0:0:0:0:1"]
+        for host in ["node.EXAMPLE", "a.cluster.example", "10.0.0.1", "::1"] { #expect(certificate.covers(host: host)) }
+        for host in ["example", "cluster.example", "a.b.cluster.example", "10.0.0.2", "::2"] {
+            #expect(!certificate.covers(host: host))
+        }
+    }
+
     @Test func leaseholdAuthorityMustSignDirectly() {
         // This one is not self-signed, so it is no authority.
         let intermediate = Certificate(uris: Self.authority.uris)

@@ -176,9 +176,9 @@ def tls_not_spoken(address, identity):
 
 def logged_certificates(node):
     """The node has logged a refused certificate with its address. It logs only one refusal a second."""
-    expect(
-        any("connection_refused" in line and "127.0.0.1:" in line for line in node.said().splitlines()),
-        "the log has no line for the refused certificates")
+    wait_for(
+        lambda: any("connection_refused" in line and "HTTP caller 127.0.0.1:" in line for line in node.said().splitlines()),
+        5, "a log line for the refused certificates")
 
 
 def audited_token(node, identity, path):

@@ -1,5 +1,6 @@
 internal import CommandLineToolkit
 internal import LeaseholdGateway
+internal import LeaseholdServer
 internal import LeaseholdSystem
 
 extension Subcommand {
@@ -27,6 +28,13 @@ extension Subcommand {
         configuration.requestTimeout = try arguments.timeout()
         configuration.hosts = httpHosts(arguments, cluster + [endpoint])
         configuration.trustedOrigin = try trustedOrigin(arguments)
+        warnAboutUncoveredHosts(arguments, endpoint.isAdvertisable ? endpoint : nil)
+        let refusalLog = Monitor(RefusalLog())
+        configuration.reportRefusal = { address, reason in
+            let message = "\(RefusedCaller(address: address, reason: reason))"
+            guard let line = refusalLog.withLock({ $0.line(for: message, now: SystemClocks.monotonic) }) else { return }
+            EventLogWriter().write(line)
+        }
         configuration.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
         if configuration.certificateFolder == nil { _ = try isUnprotected([endpoint], arguments) }
         // The process has a private key, and sees bearer tokens.

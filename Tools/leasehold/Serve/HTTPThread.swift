@@ -13,13 +13,23 @@ struct HTTPThread {
 
     /// Older metrics are left out, because a node that is stuck would otherwise look healthy.
     private static var maxMetricsAge: Nanoseconds { .seconds(5) }
+    /// The most refused callers that the node logs and audits in a second. Further ones are not counted.
+    private static var maxRefusedCallers: Int { 1_000 }
 
-    /// Opens the port, and starts the thread. HTTP clients get responses from now on, also while the node reads its data.
+    /// Opens the port, and starts the thread. HTTP clients get responses from now on, also while the node reads its
+    /// data.
     init(_ http: GatewayConfiguration, for configuration: inout ServerConfiguration) throws(CommandError) {
         var http = http
         http.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
         configuration.reservedDescriptors = http.neededDescriptors
         http.node = Self.observe(&configuration)
+        let refused = Monitor<[RefusedCaller]>([])
+        http.reportRefusal = { address, reason in
+            refused.withLock {
+                if $0.count < Self.maxRefusedCallers { $0.append(RefusedCaller(address: address, reason: reason)) }
+            }
+        }
+        configuration.takeRefusedCallers = { refused.withLock { exchange(&$0, with: []) } }
         // The thread creates the gateway, which cannot move to another thread, and reports whether the port is open.
         let started = Monitor<Result<Void, GatewayError>?>(nil)
         isRunning = Monitor(true)
@@ -32,7 +42,8 @@ struct HTTPThread {
         do throws(GatewayError) { try started.wait { $0 }.get() } catch { throw CommandError(error) }
     }
 
-    /// Cancels the acquires of waiting callers through the other nodes, and ends the thread. Takes about a second at most.
+    /// Cancels the acquires of waiting callers through the other nodes, and ends the thread. Takes about a second at
+    /// most.
     func stop() {
         isRunning.withLock { $0 = false }
         wakeUp.signal()
@@ -101,7 +112,24 @@ extension Subcommand {
         http.trustedOrigin = try trustedOrigin(arguments)
         http.certificateFolder = node.certificateFolder
         http.hosts = httpHosts(arguments, listed + [endpoint])
+        // A wildcard address stands for the address under which clients know the node.
+        let advertised = node.replica.listed.first { $0.id == node.replica.id }.flatMap { Endpoint($0.clientAddress) }
+        warnAboutUncoveredHosts(arguments, endpoint.isAdvertisable ? endpoint : advertised)
         return http
+    }
+
+    /// Warns if HTTP clients will refuse the certificate, because it lacks a host in `--http-host` or in the endpoint.
+    static func warnAboutUncoveredHosts(_ arguments: Arguments, _ endpoint: Endpoint?) {
+        // Opening the port reports files that cannot be used.
+        guard let path = DialCredentials.folder, let folder = try? CertificateFolder(path),
+            let certificate = try? Certificate.parse(folder.certificates, path: path).first
+        else { return }
+        let missing = httpHosts(arguments, endpoint.map { [$0] } ?? []).filter { !certificate.covers(host: $0) }
+        guard !missing.isEmpty else { return }
+        let message =
+            "the certificate in \(path) is not for \(missing.joined(separator: ", ")), so HTTP clients will refuse it "
+            + "there: make one with --host"
+        EventLogWriter().write(LogLine(.warning, "certificate_lacks_host", message))
     }
 
     /// The origin in `--http-cors`; nil without it.

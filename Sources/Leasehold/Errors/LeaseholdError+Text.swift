@@ -74,7 +74,8 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .capacityMismatch: "the lease is in use with another capacity"
         case .notSupported: "the cluster does not support this yet: upgrade all nodes"
         case .ended(let reason): "the claim has ended (\(reason)) and cannot be renewed"
-        case .claimUnknown: "the lease has no such claim: it never existed, or ended long ago"
+        case .claimUnknown:
+            "the lease has no such claim: it never existed, ended long ago, or belongs to another identity"
         case .notWaiting: "the target claim is not waiting for the lease"
         case .quotaExceeded("", let limit): "one principal can have at most \(limit) claims"
         case .quotaExceeded(let prefix, 0): "a quota allows no claims under \(prefix)"

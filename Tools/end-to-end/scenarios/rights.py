@@ -274,7 +274,7 @@ def outdated_file(stage, admin):
     """A file of rules that was made before the last change is refused."""
     path = write_rules(stage, admin.table("rights", "show"))
     admin.value(None, "rights", "set", path)
-    error = admin.failure(69, "change_in_progress", "rights", "set", path)
+    error = admin.failure(75, "version_mismatch", "rights", "set", path, keys=["version"])
     expect("rights show" in error["message"], f"the message does not say what to do: {error['message']}")
 
 

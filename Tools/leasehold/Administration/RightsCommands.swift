@@ -51,9 +51,10 @@ extension Subcommand {
         let current = try session.readRights()
         if let version = file.version, version != current.version {
             throw CommandError(
-                .changeInProgress,
+                .versionMismatch,
                 "nothing was done: \(path) was made from version \(version) of the rules, and they now have version "
-                    + "\(current.version); run leasehold rights show, and make your changes to its output")
+                    + "\(current.version); run leasehold rights show, and make your changes to its output",
+                details: [("version", .decimalString(current.version))])
         }
         // Without an identity, nobody can set rules, and the answer says so.
         if !arguments.has("force"), DialCredentials.folder != nil {
@@ -187,7 +188,7 @@ extension ClientSession {
         let answer = try perform { (core, now) throws(SubmissionError) in try core.changeRights(change, now: now) }
         if case .outcome(.rightsUnchanged) = answer {
             throw CommandError(
-                .changeInProgress, "nothing was done: somebody else has changed the rules meanwhile; try again")
+                .versionMismatch, "nothing was done: another administrator has changed the rules meanwhile; try again")
         }
         guard case .outcome(.rightsChanged(let version)) = answer else { throw Self.unexpectedAnswerError(answer) }
         return version

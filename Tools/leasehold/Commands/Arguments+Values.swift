@@ -35,20 +35,20 @@ extension Arguments {
 
     /// The cluster's client endpoints: `--endpoints`, `LEASE_ENDPOINTS`, or those of `leasehold dev`.
     package func endpoints() throws(CommandError) -> [Endpoint] {
-        let (list, source) =
-            if let text = text("endpoints") {
-                (text, "--endpoints")
-            } else if let text = CurrentProcess.environment("LEASE_ENDPOINTS"), !text.isEmpty {
-                (text, "LEASE_ENDPOINTS")
-            } else {
-                ("127.0.0.1:7401,7402,7403", "the default")
-            }
+        let (list, source) = namedEndpoints ?? ("127.0.0.1:7401,7402,7403", "the default")
         guard let endpoints = parseEndpoints(list) else {
             throw CommandError(
                 .usage,
                 "\(source) takes comma-separated addresses such as 127.0.0.1:7401 or [::1]:7401, not '\(list)'")
         }
         return endpoints
+    }
+
+    /// The list of endpoints that the user gave, and where. Nil if the default applies.
+    var namedEndpoints: (list: String, source: String)? {
+        if let list = text("endpoints") { return (list, "--endpoints") }
+        guard let list = CurrentProcess.environment("LEASE_ENDPOINTS"), !list.isEmpty else { return nil }
+        return (list, "LEASE_ENDPOINTS")
     }
 
     /// The timeout of a client command.

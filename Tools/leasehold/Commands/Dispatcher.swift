@@ -33,11 +33,22 @@ package struct Dispatcher: Sendable {
                 }
                 let takesToken = command.flags.contains { $0.name == Flag.bearerTokenFile.name }
                 try Self.useBearerToken(arguments, isAllowed: takesToken)
-                return try command.action(arguments)
+                return try Self.perform(command, arguments)
             }
         } catch {
             output.write(error)
             return error.exitStatus
+        }
+    }
+
+    /// Runs a command. If no node answers at the default addresses, the error says how to name others.
+    private static func perform(_ command: Subcommand, _ arguments: Arguments) throws(CommandError) -> Int32 {
+        do throws(CommandError) { return try command.action(arguments) } catch {
+            guard error.code == .unreachable, command.flags.contains(where: { $0.name == "endpoints" }),
+                arguments.namedEndpoints == nil
+            else { throw error }
+            let advice = "if you do not use leasehold dev, name your nodes with --endpoints or LEASE_ENDPOINTS"
+            throw CommandError(error.code, "\(error.message); \(advice)", details: error.details)
         }
     }
 

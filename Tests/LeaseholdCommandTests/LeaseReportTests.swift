@@ -21,11 +21,13 @@ struct LeaseReportTests {
     @Test func leasesHaveAllKeys() {
         #expect(
             Self.report([]).json.text
-                == #"{"name": "jobs/a", "capacity": 1, "holders": [], "waiter_count": 0, "index": 17}"#)
+                == #"{"name": "jobs/a", "capacity": 1, "holders": [], "waiter_count": 0, "#
+                + #""record_version": null, "index": 17}"#
+        )
         #expect(
             Self.report([Self.holder(Array("x".utf8))]).json.text
                 == #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "5", "token": "7", "holder": "h:1", "#
-                + #""value": "x", "remaining_ms": 14990}], "waiter_count": 0, "index": 17}"#)
+                + #""value": "x", "remaining_ms": 14990}], "waiter_count": 0, "record_version": null, "index": 17}"#)
         #expect(Self.report([], stale: true).json.text.hasSuffix(#""index": 17, "staleness_ms": 42}"#))
     }
 

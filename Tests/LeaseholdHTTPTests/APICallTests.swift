@@ -84,7 +84,8 @@ import Testing
         #expect(
             response.text
                 == #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "5", "token": "6", "holder": "h", "#
-                + #""value": null, "remaining_ms": 9000}], "waiter_count": 0, "index": 9, "last_success": null, "#
+                + #""value": null, "remaining_ms": 9000}], "waiter_count": 0, "record_version": null, "#
+                + #""index": 9, "last_success": null, "#
                 + #""queue": [{"claim": "8", "holder": "w", "remaining_ms": 1000}], "next": null}"# + "\n")
     }
 

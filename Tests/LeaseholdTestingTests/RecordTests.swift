@@ -18,7 +18,10 @@ struct RecordTests {
 
         let second = try await waiting
         #expect(second.record?.contentString == "41" && second.record?.version == version)
+        #expect(try await one.list(prefix: "imports/").leases.map(\.recordVersion) == [version])
         try await second.release()
+        #expect(try await one.get("imports/orders").recordVersion == version)
+        #expect(try await one.get("imports/other").recordVersion == nil)
         await one.stop()
         await two.stop()
     }

@@ -59,8 +59,8 @@ struct CallTests {
 
     @Test func listContinuesAfterTheLastNameOfAPage() async throws {
         let client = try SharedNode.client()
-        for number in 1...5 { _ = try await client.acquire("calls/list/\(number)", ttl: .seconds(15)) }
-        _ = try await client.acquire("calls/lisu", ttl: .seconds(15))
+        for number in 1...5 { _ = try await client.acquire("calls/list/\(number)", ttl: .seconds(3_600)) }
+        _ = try await client.acquire("calls/lisu", ttl: .seconds(3_600))
         var names: [String] = []
         var page = try await client.list(prefix: "calls/list/", limit: 2)
         #expect(page.leases.count == 2)

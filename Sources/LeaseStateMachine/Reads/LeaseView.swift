@@ -12,6 +12,8 @@ public struct LeaseView: Hashable, Sendable {
     public var holderCount: UInt32
     /// The number of waiting claims.
     public var waiterCount: UInt32
+    /// The version of the lease's record. Zero if there is none, or if the read did not ask for it.
+    public var recordVersion: UInt64 = 0
 
     /// Creates a view. `holderCount` defaults to the number of holders given.
     public init(name: String, capacity: UInt32, holders: [Holder], holderCount: UInt32? = nil, waiterCount: UInt32) {
@@ -55,8 +57,10 @@ public struct LeaseView: Hashable, Sendable {
 
 /// The encoding of a view, little-endian: name with a two-byte length, capacity 4, waiter count 4, total holder count
 /// 4, count of the holders that follow 4; then for each holder claim 8, token 8, TTL 8, remaining time 8, label and
-/// value with a two-byte length each.
+/// value with a two-byte length each. If the count has ``recordVersionFlag`` set, the record's version 8 comes last.
 extension LeaseView {
+    /// Marks a view with the version of a record. Only clients that have asked for the version can decode it.
+    static let recordVersionFlag: UInt32 = 1 << 31
     /// The minimum size of an encoded holder, used to reject impossible counts.
     private static let minHolderBytes = 36
 
@@ -66,7 +70,7 @@ extension LeaseView {
         bytes.append(uint32: capacity)
         bytes.append(uint32: waiterCount)
         bytes.append(uint32: holderCount)
-        bytes.append(uint32: UInt32(clamping: holders.count))
+        bytes.append(uint32: UInt32(clamping: holders.count) | (recordVersion > 0 ? Self.recordVersionFlag : 0))
         for holder in holders {
             bytes.append(uint64: holder.claimID.rawValue)
             bytes.append(uint64: holder.token.rawValue)
@@ -76,6 +80,7 @@ extension LeaseView {
             bytes.append(uint16: UInt16(clamping: holder.value.count))
             bytes.append(contentsOf: holder.value.prefix(Int(UInt16.max)))
         }
+        if recordVersion > 0 { bytes.append(uint64: recordVersion) }
     }
 
     /// Decodes a view.
@@ -85,7 +90,8 @@ extension LeaseView {
         capacity = try reader.uint32()
         waiterCount = try reader.uint32()
         holderCount = try reader.uint32()
-        let count = Int(try reader.uint32())
+        let flaggedCount = try reader.uint32()
+        let count = Int(flaggedCount & ~Self.recordVersionFlag)
         guard count <= reader.remaining / Self.minHolderBytes else { throw .truncated }
         holders = []
         for _ in 0..<count {
@@ -98,6 +104,9 @@ extension LeaseView {
             holders.append(
                 Holder(claimID: claim, token: token, label: holder, value: value, ttl: ttl, remaining: remaining))
         }
+        guard flaggedCount & Self.recordVersionFlag != 0 else { return }
+        recordVersion = try reader.uint64()
+        guard recordVersion > 0 else { throw .invalid }
     }
 }
 

@@ -19,14 +19,19 @@ extension StateMachine {
     }
 
     /// Appends the encoded view of a lease without creating the view.
-    public func encodeLease(named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]) {
+    public func encodeLease(
+        named name: RawSpan, after claim: ClaimID = ClaimID(0), includesRecordVersion: Bool = false,
+        into bytes: inout [UInt8]
+    ) {
+        let version = includesRecordVersion ? recordVersion(ofLeaseNamed: name) : 0
         guard let slot = claimStore.lease(named: name), isVisible(slot) else {
             bytes.append(shortBytes: name)
             bytes.append(uint32: 1)
             for _ in 0..<3 { bytes.append(uint32: 0) }
+            _ = finishView(holderCount: 0, at: bytes.count - 4, recordVersion: version, in: &bytes)
             return
         }
-        _ = encodeLease(slot, after: claim, into: &bytes)
+        _ = encodeLease(slot, after: claim, recordVersion: version, into: &bytes)
     }
 
     /// The number of claims of a lease, which bounds the cost of reading it.
@@ -82,8 +87,8 @@ extension StateMachine {
         return tenures
     }
 
-    /// Appends the past tenures of a lease: count 4, then each tenure, most recent first. If requested, the principal of
-    /// each holder follows, with a one-byte length.
+    /// Appends the past tenures of a lease: count 4, then each tenure, most recent first. If requested, the principal
+    /// of each holder follows, with a one-byte length.
     public func encodeHistory(
         ofLeaseNamed name: RawSpan, withPrincipals hasPrincipals: Bool = false, into bytes: inout [UInt8]
     ) {
@@ -118,7 +123,7 @@ extension StateMachine {
     /// - Parameter includesPrincipals: Appends the principal of each holder in the page, with a two-byte length.
     public func encodeList(
         prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, includesPrincipals: Bool = false,
-        into bytes: inout [UInt8]
+        includesRecordVersions: Bool = false, into bytes: inout [UInt8]
     ) {
         var principals: [UInt8] = []
         bytes.append(uint64: appliedIndex.rawValue)
@@ -134,7 +139,8 @@ extension StateMachine {
                     principals.append(shortBytes: claimStore.principal(ofClaim: claim))
                 }
             }
-            return encodeLease(slot, into: &bytes) + principals.count - principalsStart
+            let version = includesRecordVersions ? recordVersion(ofLeaseNamed: claimStore.name(ofLease: slot)) : 0
+            return encodeLease(slot, recordVersion: version, into: &bytes) + principals.count - principalsStart
         }
         bytes[start] = hasMore ? 1 : 0
         bytes.overwrite(uint32: count, at: start + 1)
@@ -228,7 +234,9 @@ extension StateMachine {
         return (view, bytes)
     }
 
-    private func encodeLease(_ lease: UInt32, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]) -> Int {
+    private func encodeLease(
+        _ lease: UInt32, after claim: ClaimID = ClaimID(0), recordVersion: UInt64, into bytes: inout [UInt8]
+    ) -> Int {
         bytes.append(shortBytes: claimStore.name(ofLease: lease))
         bytes.append(uint32: claimStore.leases[lease].capacity)
         bytes.append(uint32: liveCount(.waiting, ofLease: lease))
@@ -245,7 +253,19 @@ extension StateMachine {
             bytes.append(shortBytes: claimStore.value(ofClaim: slot))
             count += 1
         }
-        bytes.overwrite(uint32: count, at: countOffset)
-        return viewBytes
+        return viewBytes + finishView(holderCount: count, at: countOffset, recordVersion: recordVersion, in: &bytes)
+    }
+
+    /// Fills in the count of an encoded view, and appends the version of its record. Returns the bytes added.
+    private func finishView(holderCount: UInt32, at offset: Int, recordVersion: UInt64, in bytes: inout [UInt8]) -> Int
+    {
+        bytes.overwrite(uint32: holderCount | (recordVersion > 0 ? LeaseView.recordVersionFlag : 0), at: offset)
+        guard recordVersion > 0 else { return 0 }
+        bytes.append(uint64: recordVersion)
+        return 8
+    }
+
+    private func recordVersion(ofLeaseNamed name: RawSpan) -> UInt64 {
+        recordStore.isEmpty ? 0 : record(named: name)?.version ?? 0
     }
 }

@@ -122,10 +122,12 @@ extension ClientEngine {
         case .writeRecord(let write): return try loop.cores[0].writeRecord(write, timeout: timeout, now: now)
         case .records(let request): return try loop.cores[0].getRecords(request, timeout: timeout, now: now)
         case .get(let name, let isStale, _):
-            return try loop.cores[0].get(name: name, stale: isStale, timeout: timeout, now: now)
+            return try loop.cores[0].get(
+                name: name, stale: isStale, wantsRecordVersion: true, timeout: timeout, now: now)
         case .list(let prefix, let after, let limit, let isStale):
             return try loop.cores[0].list(
-                prefix: prefix, after: after, limit: limit, stale: isStale, timeout: timeout, now: now)
+                prefix: prefix, after: after, limit: limit, stale: isStale, wantsRecordVersions: true, timeout: timeout,
+                now: now)
         case .check(let token, let name): return try loop.cores[0].check(token, of: name, timeout: timeout, now: now)
         case .history(let name): return try loop.cores[0].getHistory(of: name, timeout: timeout, now: now)
         case .queue(let name): return try loop.cores[0].getQueue(of: name, timeout: timeout, now: now)

@@ -36,6 +36,9 @@ public struct LeaseStatus: Hashable, Sendable {
     public let holderCount: Int
     /// The number of claims in the queue.
     public let waiterCount: Int
+    /// The version of the lease's record, or nil if it has none. ``LeaseClient/record(_:consistency:timeout:)`` reads
+    /// the content.
+    public let recordVersion: UInt64?
     /// The state that the read has seen.
     public let readPoint: ReadPoint
 
@@ -47,6 +50,7 @@ public struct LeaseStatus: Hashable, Sendable {
         capacity = Int(view.capacity)
         holderCount = Int(view.holderCount)
         waiterCount = Int(view.waiterCount)
+        recordVersion = view.recordVersion > 0 ? view.recordVersion : nil
         holders = view.holders.map { LeaseHolder($0) }
         self.readPoint = readPoint
     }

@@ -8,22 +8,27 @@ extension ClientCore {
     /// - Parameters:
     ///   - claim: Only holders after this claim are returned.
     ///   - wantsCompletion: Includes the last success of the lease's work.
+    ///   - wantsRecordVersion: Includes the version of the lease's record.
     public mutating func get(
         name: String, stale: Bool = false, after claim: ClaimID = ClaimID(0), wantsCompletion: Bool = false,
-        timeout: Nanoseconds? = nil, now: MonotonicTime
+        wantsRecordVersion: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submitRead(.get, .get, of: name, timeout: timeout, now: now)
         requests[index].allowsStale = stale
         GetRequest.encode(
-            name: name, stale: stale, after: claim, wantsCompletion: wantsCompletion, into: &requests[index].body)
+            name: name, stale: stale, after: claim, wantsCompletion: wantsCompletion,
+            wantsRecordVersion: wantsRecordVersion, into: &requests[index].body)
         return requests.handle(index)
     }
 
     /// Reads a page of leases whose names begin with a prefix, in byte order, after a name.
-    /// - Parameter wantsPrincipals: Includes the principals of the holders, if this client is an administrator.
+    /// - Parameters:
+    ///   - wantsPrincipals: Includes the principals of the holders, if this client is an administrator.
+    ///   - wantsRecordVersions: Includes the versions of the leases' records.
     public mutating func list(
         prefix: String, after: String = "", limit: Int = WireLimits.pageLeases, stale: Bool = false,
-        wantsPrincipals: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
+        wantsPrincipals: Bool = false, wantsRecordVersions: Bool = false, timeout: Nanoseconds? = nil,
+        now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard prefix.utf8.count <= Limits.nameBytes, after.utf8.count <= Limits.nameBytes else {
             throw .invalid(.nameInvalid)
@@ -33,7 +38,7 @@ extension ClientCore {
         requests[index].allowsStale = stale
         ListRequest.encode(
             prefix: prefix, after: after, limit: limit, stale: stale, wantsPrincipals: wantsPrincipals,
-            into: &requests[index].body)
+            wantsRecordVersions: wantsRecordVersions, into: &requests[index].body)
         return requests.handle(index)
     }
 

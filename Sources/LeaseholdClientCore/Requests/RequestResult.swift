@@ -35,7 +35,7 @@ public enum RequestAnswer: Sendable, Equatable {
     case renewed(Range<Int>)
     /// To any other command, and to an acquire that was refused.
     case outcome(Outcome)
-    /// To ``ClientCore/get(name:stale:after:wantsCompletion:timeout:now:)``.
+    /// To ``ClientCore/get(name:stale:after:wantsCompletion:wantsRecordVersion:timeout:now:)``.
     indirect case lease(LeaseResponse)
     /// To ``ClientCore/list(prefix:after:limit:stale:timeout:now:)``.
     indirect case page(LeasePageResponse)

@@ -113,7 +113,6 @@ extension APIRoute {
                 + "staleness_ms heartbeat_ms election_timeout_ms protection certificate_days plaintext_connections disk"
         ),
     ]
-    private static let leaseKeys = "name capacity holders waiter_count index"
     private static let recordKeys = "name version created_version bytes ttl_ms content"
     private static let numbers = [
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",

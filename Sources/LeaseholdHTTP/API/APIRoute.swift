@@ -55,7 +55,7 @@ package struct APIRoute: Sendable {
         APIParameter("value_base64", .text, "the same, for data that is not text"),
     ]
     private static let heldLease = "name claim token holder ttl_ms valid_ms_from_request"
-    private static let leaseView = "name capacity holders waiter_count index"
+    static let leaseKeys = "name capacity holders waiter_count record_version index"
     private static let content = APIParameter("content", .boolean, "include the contents of records")
     private static let recordWrite = [
         APIParameter("Leasehold-Claim", .identifier, "the claim ID that holds the lease; required while it is held"),
@@ -124,7 +124,7 @@ package struct APIRoute: Sendable {
             [
                 stale, APIParameter("details", .boolean, "include the queue; not with stale"),
                 APIParameter("after", .identifier, "continue after this claim, from next"),
-            ], result: leaseView + " last_success next"),
+            ], result: leaseKeys + " last_success next"),
         APIRoute(
             .get, prefix + "services/", .service, "Read the members of a service, the longest registered first",
             [stale, APIParameter("after", .identifier, "continue after this claim, from next")], result: "members next"),

@@ -5,10 +5,10 @@ internal import Raft
 
 /// What a read asks for.
 enum ReadQuery: Sendable {
-    /// One lease, optionally with the last completion of its work.
-    case get(name: [UInt8], after: ClaimID, wantsCompletion: Bool)
+    /// One lease, optionally with the last completion of its work and the version of its record.
+    case get(name: [UInt8], after: ClaimID, wantsCompletion: Bool, wantsRecordVersion: Bool = false)
     /// A page of leases. With a reader, the page also has the principals of the holders, if it is an administrator.
-    case list(prefix: [UInt8], after: [UInt8], limit: Int, principalsFor: [UInt8]?)
+    case list(prefix: [UInt8], after: [UInt8], limit: Int, principalsFor: [UInt8]?, wantsRecordVersions: Bool = false)
     /// The status of a fencing token.
     case token(FencingToken, name: [UInt8])
     /// The past holders of a lease, optionally with their principals.

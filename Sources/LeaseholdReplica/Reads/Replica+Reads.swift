@@ -72,14 +72,17 @@ extension Replica {
         switch operation {
         case .get:
             guard let request = try? GetRequest(decoding: body) else { throw .malformed }
-            let name = try checked(request.name)
-            return (.get(name: name, after: request.after, wantsCompletion: request.wantsCompletion), request.stale)
+            let query = ReadQuery.get(
+                name: try checked(request.name), after: request.after, wantsCompletion: request.wantsCompletion,
+                wantsRecordVersion: request.wantsRecordVersion)
+            return (query, request.stale)
         case .list:
             guard let request = try? ListRequest(decoding: body) else { throw .malformed }
             let prefix = request.prefix.byteCount > 0 ? try checked(request.prefix) : []
             let query = ReadQuery.list(
                 prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
-                principalsFor: request.wantsPrincipals ? principal.copiedBytes : nil)
+                principalsFor: request.wantsPrincipals ? principal.copiedBytes : nil,
+                wantsRecordVersions: request.wantsRecordVersions)
             return (query, request.stale)
         case .token:
             guard let request = try? TokenRequest(decoding: body) else { throw .malformed }
@@ -158,15 +161,16 @@ extension Replica {
         switch query {
         case .members: return respondMembers(to: requester)
         case .denial(let error): return respondToDeniedRequest(requester, with: error)
-        case .get(let name, let after, let wantsCompletion):
+        case .get(let name, let after, let wantsCompletion, let wantsRecordVersion):
             chargeRead(ofLeaseNamed: name)
             frame = responseHeader(for: requester, .lease).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
-            unsafe machine.encodeLease(named: name.span.bytes, after: after, into: &output.bytes)
+            unsafe machine.encodeLease(
+                named: name.span.bytes, after: after, includesRecordVersion: wantsRecordVersion, into: &output.bytes)
             if wantsCompletion, let completion = unsafe machine.completion(ofLeaseNamed: name.span.bytes) {
                 completion.encode(into: &output.bytes)
             }
-        case .list(let prefix, let after, let limit, let reader):
+        case .list(let prefix, let after, let limit, let reader, let wantsRecordVersions):
             frame = responseHeader(for: requester, .page).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             let includesPrincipals =
@@ -175,7 +179,8 @@ extension Replica {
             unsafe machine.encodeList(
                 prefix: prefix.span.bytes, after: after.span.bytes, limit: limit,
                 maxBytes: isForwarded(requester) ? ReplicaLimits.forwardedPageBytes : maxBytes,
-                includesPrincipals: includesPrincipals, into: &output.bytes)
+                includesPrincipals: includesPrincipals, includesRecordVersions: wantsRecordVersions, into: &output.bytes
+            )
         case .token(let token, let name):
             chargeRead(ofLeaseNamed: name)
             frame = responseHeader(for: requester, .token).begin(in: &output.bytes)

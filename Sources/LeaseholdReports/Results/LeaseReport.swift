@@ -27,6 +27,7 @@ package struct LeaseReport: Hashable, Sendable {
         var members: [JSON.Member] = [
             ("name", .string(lease.name)), ("capacity", .number(lease.capacity)),
             ("holders", .array(lease.holders.map { Self.json($0) })), ("waiter_count", .number(lease.waiterCount)),
+            ("record_version", lease.recordVersion > 0 ? .decimalString(lease.recordVersion) : .null),
             ("index", .number(index.rawValue)),
         ]
         if let lastSuccess { members.append(("last_success", .nullable(lastSuccess.map(Self.json)))) }

@@ -133,6 +133,8 @@ public struct GetRequest: ~Escapable {
     /// Whether the response should contain the last success of the lease's work (``LeaseResponse/completion``). Older
     /// clients cannot decode it.
     public let wantsCompletion: Bool
+    /// Whether the response should contain the version of the lease's record. Older clients cannot decode it.
+    public let wantsRecordVersion: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
@@ -143,6 +145,7 @@ public struct GetRequest: ~Escapable {
         var optional = ByteReader(try reader.optionalFields())
         after = optional.remaining > 0 ? ClaimID(try optional.uint64()) : ClaimID(0)
         wantsCompletion = optional.remaining > 0 ? try optional.flag() : false
+        wantsRecordVersion = optional.remaining > 0 ? try optional.flag() : false
         try reader.expectEnd()
         self.stale = stale
         self.name = name
@@ -152,14 +155,15 @@ public struct GetRequest: ~Escapable {
     /// length.
     public static func encode(
         name: String, stale: Bool, after claim: ClaimID = ClaimID(0), wantsCompletion: Bool = false,
-        into bytes: inout [UInt8]
+        wantsRecordVersion: Bool = false, into bytes: inout [UInt8]
     ) {
         bytes.append(flag: stale)
         bytes.append(longText: name, upTo: 65_535)
-        if claim.rawValue > 0 || wantsCompletion {
+        if claim.rawValue > 0 || wantsCompletion || wantsRecordVersion {
             bytes.appendOptionalFields {
                 $0.append(uint64: claim.rawValue)
-                if wantsCompletion { $0.append(flag: true) }
+                if wantsCompletion || wantsRecordVersion { $0.append(flag: wantsCompletion) }
+                if wantsRecordVersion { $0.append(flag: true) }
             }
         } else {
             bytes.appendNoOptionalFields()
@@ -197,6 +201,8 @@ public struct ListRequest: ~Escapable {
     public let limit: Int
     /// Whether the response should contain the principals of the holders. Only administrators get them.
     public let wantsPrincipals: Bool
+    /// Whether the response should contain the versions of the leases' records. Older clients cannot decode them.
+    public let wantsRecordVersions: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
@@ -208,6 +214,7 @@ public struct ListRequest: ~Escapable {
         let limit = Int(try reader.uint32())
         var optional = ByteReader(try reader.optionalFields())
         wantsPrincipals = optional.remaining > 0 ? try optional.flag() : false
+        wantsRecordVersions = optional.remaining > 0 ? try optional.flag() : false
         try reader.expectEnd()
         self.stale = stale
         self.prefix = prefix
@@ -218,14 +225,17 @@ public struct ListRequest: ~Escapable {
     /// Appends the request's body.
     public static func encode(
         prefix: String, after: String, limit: Int, stale: Bool, wantsPrincipals: Bool = false,
-        into bytes: inout [UInt8]
+        wantsRecordVersions: Bool = false, into bytes: inout [UInt8]
     ) {
         bytes.append(flag: stale)
         bytes.append(longText: prefix, upTo: 65_535)
         bytes.append(longText: after, upTo: 65_535)
         bytes.append(uint32: UInt32(clamping: limit))
-        if wantsPrincipals {
-            bytes.appendOptionalFields { $0.append(flag: true) }
+        if wantsPrincipals || wantsRecordVersions {
+            bytes.appendOptionalFields {
+                $0.append(flag: wantsPrincipals)
+                if wantsRecordVersions { $0.append(flag: true) }
+            }
         } else {
             bytes.appendNoOptionalFields()
         }

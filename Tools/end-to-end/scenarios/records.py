@@ -41,10 +41,13 @@ def fenced(line):
     line.value(None, "release", "a", "--claim", first["claim"])
     second = line.value(None, "acquire", "a", "--ttl", "60s")
     expect_equal((second["record"]["content"], second["record"]["version"]), ("é1", version), "record of the next grant")
+    shown = [line.value(None, "get", "a"), *line.value(None, "list")]
+    expect_equal([lease["record_version"] for lease in shown], [version] * 2, "version in get and list")
     line.failure(79, "ended", "record", "put", "a", "--text", "stale", "--claim", first["claim"], keys=["reason"])
     line.value(None, "release", "a", "--claim", second["claim"])
     changed = line.failure(75, "version_mismatch", "record", "delete", "a", "--if-version", "1", keys=["version"])
     expect_equal(changed["version"], version, "current version")
+    expect_equal(line.value(None, "get", "a")["record_version"], version, "version in get, without a holder")
     expect_equal(line.run("record", "get", "a", "--raw")[1], "é1", "raw content")
     expect_equal([(found["name"], found["bytes"]) for found in line.value(None, "record", "list")], [("a", 3)], "list")
     line.failure(64, "record_too_long", "record", "put", "a", "--text", "x" * 16_385, "--if-version", version)

@@ -45,7 +45,8 @@ extension ClientSession {
             let (timeout, last) = (remaining, holders.last?.claimID ?? ClaimID(0))
             let answer = try perform { (core, now) throws(SubmissionError) in
                 try core.get(
-                    name: name, stale: stale, after: last, wantsCompletion: true, timeout: timeout, now: now)
+                    name: name, stale: stale, after: last, wantsCompletion: true, wantsRecordVersion: true,
+                    timeout: timeout, now: now)
             }
             guard case .lease(var lease) = answer else { throw Self.unexpectedAnswerError(answer) }
             let isAll = lease.lease.holders.isEmpty || Int(lease.lease.holderCount) <= lease.lease.holders.count

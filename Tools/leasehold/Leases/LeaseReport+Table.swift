@@ -14,6 +14,7 @@ extension LeaseReport {
             members.append(("capacity", lease.capacity == Limits.unlimited ? "unlimited" : "\(lease.capacity)"))
         }
         if lease.waiterCount > 0 { members.append(("waiting", "\(lease.waiterCount)")) }
+        if lease.recordVersion > 0 { members.append(("record version", "\(lease.recordVersion)")) }
         if let recent = lastSuccess ?? nil {
             let completion = recent.completion
             members.append(
@@ -26,7 +27,7 @@ extension LeaseReport {
         var text = fieldTable(members)
         if !lease.holders.isEmpty {
             var table = Table(Self.columns)
-            for row in rows { table.append(Array(row.dropFirst())) }
+            for holder in lease.holders { table.append(Self.cells(of: holder)) }
             text += "\n" + table.text
         }
         if let queue, !queue.isEmpty {
@@ -43,17 +44,19 @@ extension LeaseReport {
         .text("holder"), .number("token"), .number("claim"), .number("remaining"), .text("value"),
     ]
 
-    /// The columns of a list.
-    package static let listColumns: [Table.Column] = [.text("name")] + columns
+    private static func cells(of holder: LeaseView.Holder) -> [String] {
+        [
+            holder.label, "\(holder.token)", "\(holder.claimID)", formatRemaining(holder.remaining),
+            text(holder.value) ?? "base64:" + base64(holder.value),
+        ]
+    }
+
+    /// The columns of a list. The last one is the version of the record.
+    package static let listColumns: [Table.Column] = [.text("name")] + columns + [.number("record")]
 
     /// The lease's rows in a list, one per holder.
     package var rows: [[String]] {
-        lease.holders.map { holder in
-            [
-                lease.name, holder.label, "\(holder.token)", "\(holder.claimID)",
-                formatRemaining(holder.remaining),
-                Self.text(holder.value) ?? "base64:" + base64(holder.value),
-            ]
-        }
+        let version = lease.recordVersion > 0 ? "\(lease.recordVersion)" : ""
+        return lease.holders.map { [lease.name] + Self.cells(of: $0) + [version] }
     }
 }

@@ -42,7 +42,8 @@ extension ClientSession {
         let timeout = remaining
         let answer = try perform { (core, now) throws(SubmissionError) in
             try core.list(
-                prefix: prefix, after: after, stale: stale, wantsPrincipals: wantsPrincipals, timeout: timeout,
+                prefix: prefix, after: after, stale: stale, wantsPrincipals: wantsPrincipals, wantsRecordVersions: true,
+                timeout: timeout,
                 now: now)
         }
         guard case .page(let page) = answer else { throw Self.unexpectedAnswerError(answer) }

@@ -127,7 +127,7 @@ let everyPureTarget: [Target.Dependency] = [
 
 let simulation: [Target] = [
     .target(
-        name: "Simulator", dependencies: everyPureTarget, path: "Simulation/Simulator",
+        name: "Simulator", dependencies: everyPureTarget + ["LeaseholdHTTP"], path: "Simulation/Simulator",
         swiftSettings: strict + quickDebugBuild),
     .executableTarget(
         name: "simulate", dependencies: ["CommandLineToolkit", "LeaseholdBase", "LeaseholdSystem", "Simulator"],

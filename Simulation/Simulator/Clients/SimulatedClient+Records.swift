@@ -34,7 +34,8 @@ extension SimulatedClient {
 
     func performRecordOperation(_ world: World, _ now: MonotonicTime) {
         let (ttl, key) = (random.duration(in: workload.ttl), Self.keys[random.integer(in: 0...1)])
-        switch random.below(16) {
+        switch random.below(21) {
+        case 16...: serveKeyedAcquire(world, now)
         case 0..<4: writeUnderMainLease(world, now)
         case 4, 5: readRecords(world, now)
         case 6, 7: write(Self.job, randomAction(on: Self.job, ttl: ttl), world, now)

@@ -23,6 +23,7 @@ extension SimulatedClient {
         if case .records(let kind, let asked) = call.purpose {
             handleRecordResult(result, of: kind, asked: asked, world)
         }
+        if case .keyedAcquire(let httpCall) = call.purpose { handleKeyedResult(result, of: handle, httpCall, world) }
         if case .settingsRestore = call.purpose { handleRestoreResult(result, world) }
         tenureManager.handleCompletion(of: handle, result)
         if case .release(let claim, let isAwaited) = call.purpose {

@@ -1,6 +1,7 @@
 import LeaseStateMachine
 public import LeaseholdBase
 public import LeaseholdClientCore
+import LeaseholdHTTP
 import LeaseholdWire
 
 /// A client process: the production client core with a random workload.
@@ -64,6 +65,8 @@ public final class SimulatedClient: SimulatedProcess {
         case release(ClaimID, isAwaited: Bool)
         case transfer(ClaimID)
         case records(RecordCall, asked: UInt64)
+        /// A step of the HTTP interface, for an acquire with a key.
+        indirect case keyedAcquire(APICall)
         case other
     }
 

@@ -1,6 +1,6 @@
 import LeaseholdBase
 
-/// How often clients use records, Lease objects of Kubernetes, and sessions of Consul.
+/// How often clients use records, Lease objects of Kubernetes, sessions of Consul, and HTTP requests with a key.
 public struct RecordPlan: Codable, Hashable, Sendable {
     /// The percentage of operations that concern records.
     public var share = 30

@@ -65,6 +65,8 @@ public final class World {
     var leaseQueries: [LeaseQuery] = []
     /// What clients have learned about records.
     var recordObservations: [RecordObservation] = []
+    /// The latest acquire with a key. Its caller repeats it through any client.
+    var keyedAcquire: KeyedAcquire?
     /// What clients have learned about rights.
     var rightsObservations: [LogReplayChecker.RightsObservation] = []
     var fencedResources = FencedResources()

@@ -340,6 +340,10 @@ extension PlantedBug {
             Trial([12, 35], "swarm", seeds: 500, "the renewal of a session does not extend its keys")
         case .keysOutliveSession:
             Trial([6, 36], "swarm", seeds: 500, "keys stay locked after their session has ended")
+        case .keyedGrantReleased:
+            Trial([11], "swarm", seeds: 500, "a gateway releases a grant with a key when its caller disconnects")
+        case .keyedAcquireCancelled:
+            Trial([11], "swarm", seeds: 1000, "a gateway cancels an acquire with a key when the outcome is unknown")
         case .auditedAtProposal:
             Trial([34], "swarm", seeds: 50, "audit lines are written when a command is proposed")
         }

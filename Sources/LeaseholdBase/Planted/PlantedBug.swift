@@ -158,6 +158,10 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case keysNotRenewedWithSession = "keys-not-renewed-with-session"
     case keysOutliveSession = "keys-outlive-session"
 
+    // Requests with an Idempotency-Key.
+    case keyedGrantReleased = "keyed-grant-released"
+    case keyedAcquireCancelled = "keyed-acquire-cancelled"
+
     // MARK: Audit
     case auditedAtProposal = "audited-at-proposal"
 }

@@ -292,8 +292,18 @@ extension ClientCore {
         context.effects.append(.completed(requests.handle(index), result))
         if requests[index].isManaged { leases.cancelReservation() }
         guard case .unknown = result, !isShutDown, case .acquire(let acquire) = requests[index].command,
-            let sequence = requests[index].sequence, requests[index].key == nil
+            let sequence = requests[index].sequence
         else { return requests.complete(index) }
+        // With a key, the caller may have got the lease through another client.
+        guard requests[index].key == nil else {
+            #if PLANTED_BUGS
+            if planted(.keyedAcquireCancelled), let key = requests[index].key {
+                let target = RequestID(instance: key, sequence: sequence)
+                undo(.cancel(Cancel(target: target, name: acquire.name)), ttl: acquire.ttl)
+            }
+            #endif
+            return requests.complete(index)
+        }
         #if PLANTED_BUGS
         if planted(.waitNeverCancelled), acquire.wait != .none { return requests.remove(index) }
         #endif

@@ -51,6 +51,9 @@ package struct APICall: HTTPCall {
     /// Releases the lease that the response grants, because the caller will never read it. A caller with a key can ask
     /// for it again.
     package func undo(_ core: inout ClientCore, now: MonotonicTime) {
+        #if PLANTED_BUGS
+        if planted(.keyedGrantReleased), let granted { _ = try? core.release(granted, now: now) }
+        #endif
         if let granted, key == nil { _ = try? core.release(granted, now: now) }
     }
 

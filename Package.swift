@@ -23,18 +23,26 @@ let relaxed: [SwiftSetting] = [
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
-/// Most of `swift test` is spent compiling tests and the simulator. As one job without the compiler's self-checks, a target
-/// takes a quarter less. No library or node is built with these flags.
+/// Most of `swift test` is spent compiling tests and the simulator. As one job without the compiler's self-checks, a
+/// target takes half the time. No library or node is built with these flags.
 let quickDebugBuild: [SwiftSetting] = [
     .unsafeFlags(
         [
             "-whole-module-optimization", "-num-threads", "2", "-no-emit-module-separately-wmo",
             "-disable-batch-mode", "-index-ignore-system-modules", "-Xfrontend", "-sil-verify-none", "-Xfrontend",
             "-disable-llvm-verify", "-Xfrontend", "-disable-round-trip-debug-types",
+            "-Xfrontend", "-disable-ast-verifier", "-Xfrontend", "-disable-sil-ownership-verifier",
         ], .when(configuration: .debug))
 ]
 
-let forTests = relaxed + quickDebugBuild
+/// Tests have line numbers for crashes and breakpoints. To inspect their variables in a debugger, remove these flags.
+let lineTablesOnly: [SwiftSetting] = [
+    .unsafeFlags(
+        ["-Xfrontend", "-gline-tables-only", "-Xfrontend", "-emit-macro-expansion-files", "-Xfrontend", "none"],
+        .when(configuration: .debug))
+]
+
+let forTests = relaxed + quickDebugBuild + lineTablesOnly
 
 /// The pure targets, lowest first: each may import those before it and nothing else.
 let pure: [Target] = [

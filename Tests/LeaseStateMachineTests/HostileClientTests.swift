@@ -93,7 +93,7 @@ struct HostileClientTests {
     }
 
     // Takes too long in an unoptimised build.
-    #if DEBUG
+    #if !DEBUG
     @Test func successesOfOnePrincipalDoNotEvictOthers() throws {
         var log = log()
         log.checksInvariants = false

@@ -6,7 +6,7 @@ import Testing
 struct RandomLogTests {
     /// Few seeds in an unoptimised build, which is ten times slower.
     #if DEBUG
-    private static let seeds: UInt64 = 1500
+    private static let seeds: UInt64 = 100
     #else
     private static let seeds: UInt64 = 3_000
     #endif

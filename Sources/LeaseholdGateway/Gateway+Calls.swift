@@ -93,7 +93,7 @@ extension Gateway {
             step = .failure(error)
         }
         loop.scheduleTurn(of: client)
-        // Earlier requests were recorded before, and other requests may have reused their slots.
+        // Record only new requests. Earlier ones are already recorded, and other requests may have reused their slots.
         for request in call.channel.pending where !before.pending.contains(request) {
             clients[client].wait(for: request, on: id)
         }

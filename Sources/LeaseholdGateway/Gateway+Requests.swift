@@ -8,7 +8,7 @@ internal import LeaseholdWire
 
 /// Requests and responses.
 extension Gateway {
-    /// How many requests of one connection a turn handles. Others get their turn before the next ones.
+    /// How many requests of one connection a turn handles. Further ones wait, so that other connections are served.
     private static var requestsPerTurn: Int { 16 }
 
     // MARK: Connections
@@ -52,9 +52,9 @@ extension Gateway {
             now)
     }
 
-    /// Makes room by closing the longest idle connection of a caller that has more than a quarter of all. Connections
-    /// that have never shown a valid identity come first. Otherwise one client could keep all others and the probes
-    /// out. Returns false if there is none, as always without TLS.
+    /// Closes the longest idle connection that has never shown a valid identity. If there is none, closes the longest
+    /// idle connection of a caller that uses more than a quarter of the limit. Otherwise one client could lock out all
+    /// others and the health probes. Returns false if no connection qualifies, and always without TLS.
     /// - Complexity: O(connections)
     private mutating func makeRoom(for new: ConnectionID, _ now: MonotonicTime) -> Bool {
         guard policy.isEncrypted else { return false }
@@ -233,8 +233,8 @@ extension Gateway {
             return isSent
         }
         connections[id.slot].idleSince = now
-        // The next request may have arrived only just now. With a time that is too early, its lease would seem to be
-        // valid for too long.
+        // The next request may have only just arrived. An earlier start time would overstate how long its lease is
+        // valid.
         connections[id.slot].requestBeganAt = loop.loop.input(of: id).byteCount > 0 ? now : nil
         return true
     }

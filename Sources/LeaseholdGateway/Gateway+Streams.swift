@@ -57,7 +57,7 @@ extension Gateway {
         loop.loop.send(output, to: id)
     }
 
-    /// Appends the beginning of a response without an end to the output.
+    /// Appends the header of a streaming response to the output.
     mutating func encodeStreamHead(_ format: HTTPEventStream, for id: ConnectionID) {
         metrics.count(.ok)
         format.encodeHead(

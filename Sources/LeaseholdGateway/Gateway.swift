@@ -141,7 +141,7 @@ package struct Gateway: ~Copyable {
     }
 
     private mutating func runTurn() throws(SystemError) {
-        // What a client has read by now lets its next requests continue.
+        // Flush first: requests that are paused by backpressure can continue once their client has read its responses.
         if !unfinished.isEmpty { loop.flush() }
         let canContinue = unfinished.contains { loop.loop.queuedBytes(for: $0) <= Self.highWatermark }
         let mustCheck = connectionCount > 0 || callers.count > 0 || folder != nil

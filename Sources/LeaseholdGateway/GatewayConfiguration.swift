@@ -42,7 +42,7 @@ package struct GatewayConfiguration: Sendable {
     var maxCallers: Int { max(4, HTTPLimits.callers * maxConnections / HTTPLimits.connections) }
     /// The limit on connections to nodes. Over time, a caller's client can connect to each of five nodes.
     var maxNodeConnections: Int { 64 + 5 * maxCallers }
-    /// How many file descriptors the gateway needs at most: also for refused clients, nodes and its own.
+    /// The most file descriptors that the gateway needs, including those for refused clients, nodes and itself.
     package var neededDescriptors: Int { maxConnections + maxNodeConnections + 72 }
 
     /// Creates a configuration with default values.

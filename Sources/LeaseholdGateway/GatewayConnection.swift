@@ -6,16 +6,16 @@ internal import LeaseholdWire
 /// A connection of an HTTP client. It handles one request at a time. Further requests wait in the kernel or in the
 /// input buffer of the connection.
 struct GatewayConnection {
-    /// A response without an end.
+    /// A streaming response.
     struct Stream {
         let format: HTTPEventStream
         let watch: WatchHandle
         let showsContent: Bool
     }
 
-    /// How the cluster knows a caller, and what a client needs to act for it.
+    /// The identity of a caller, and the credential with which a client acts for it.
     typealias Caller = (identity: CallerIdentity, credential: ClientCredential)
-    /// A valid request: as it has arrived, and what it asks for.
+    /// A valid request, as parsed and as routed.
     typealias Request = (http: HTTPRequest, routed: RoutedRequest)
 
     /// Nil if the slot is free.
@@ -33,7 +33,7 @@ struct GatewayConnection {
     var client = Gateway.ownClient
     /// The request that the cluster has not answered yet.
     var call: (any HTTPCall)?
-    /// Whether the call has begun a response without an end.
+    /// Whether the call has begun a streaming response.
     var isCallStreaming = false
     /// Whether the call collects several pages for one response.
     var isCollecting = false

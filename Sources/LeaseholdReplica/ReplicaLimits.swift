@@ -18,7 +18,7 @@ public enum ReplicaLimits {
     /// File descriptors reserved for other nodes, files, and connections that are being refused.
     public static let reservedDescriptors = 384
 
-    /// How many client connections a process with this many file descriptors accepts, those to be refused included.
+    /// How many client connections a process with this many file descriptors accepts, including those that it refuses.
     public static func clientConnections(descriptors: Int) -> Int {
         min(clientConnections + peerConnections, max(descriptors - reservedDescriptors, 64))
     }
@@ -57,8 +57,8 @@ public enum ReplicaLimits {
 
     /// Reads that wait for a quorum. Further ones are refused with `overloaded`.
     public static let pendingReads = 50_000
-    /// What a read of a lease costs for each of its claims, in bytes of ``readBytesPerTurn``. A short response may need
-    /// a look at all of them.
+    /// What a read of a lease costs for each of its claims, in bytes of ``readBytesPerTurn``. Even a short response may
+    /// require a scan of all claims.
     public static let readBytesPerClaim = 16
     /// How many bytes of responses to reads one turn sends, exceeded by one frame at most.
     ///
@@ -77,8 +77,8 @@ public enum ReplicaLimits {
     ///
     /// The leader counts forwarded requests like its own, by ``pendingCommands`` and ``pendingReads``.
     public static let forwardedRequests = 8_192
-    /// The bytes of forwarded requests and their responses, by the same rule. Consensus uses the same connection and
-    /// must not wait.
+    /// The bytes of forwarded requests and their responses. Half are reserved, as for ``forwardedRequests``. Consensus
+    /// uses the same connection and must not wait.
     public static let forwardedBytes = 2 << 20
     /// The length at which a forwarded page of leases ends, in bytes.
     public static let forwardedPageBytes = 64 << 10

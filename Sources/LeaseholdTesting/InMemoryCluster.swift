@@ -19,9 +19,12 @@ internal import LeaseholdSystem
 /// The time stands still between calls of ``advance(by:)``. A call that waits, for example for a lease that another
 /// client holds, returns only when the test advances the time far enough.
 ///
-/// If a test forgets that, the time advances by itself, so that the test does not hang: after a second if the test only
-/// waits for a client, after three seconds if it polls a lease or the cluster, and after five seconds if it uses neither.
-/// A test whose calls keep changing the cluster has a minute.
+/// If a test forgets to advance the time, the cluster advances it, so that the test does not hang. This happens
+///
+/// - after one second if the test only waits for a client,
+/// - after three seconds if it polls a lease or the cluster,
+/// - after five seconds if it does neither, and
+/// - after one minute if its calls keep changing the cluster.
 public final class InMemoryCluster: Sendable {
     private let state: Monitor<InMemoryClusterState>
     private let startsWatchdog: Bool
@@ -29,7 +32,7 @@ public final class InMemoryCluster: Sendable {
     /// Creates a cluster without leases.
     public convenience init() { self.init(startsWatchdog: true) }
 
-    /// Creates a cluster. Without the watchdog's thread, the caller takes its looks with ``lookForPolling()``.
+    /// Creates a cluster. Without the watchdog's thread, the caller runs the checks with ``lookForPolling()``.
     init(startsWatchdog: Bool) {
         self.startsWatchdog = startsWatchdog
         do { state = Monitor(try InMemoryClusterState()) } catch {
@@ -61,7 +64,7 @@ public final class InMemoryCluster: Sendable {
     /// The time on the cluster's clock.
     var now: Duration { .nanoseconds(state.withLock { $0.now.rawValue }) }
 
-    /// Takes one look of the watchdog, when all clients are idle. Returns whether it would advance the time.
+    /// Runs one check of the watchdog, when all clients are idle. Returns whether it would advance the time.
     func lookForPolling() -> Bool {
         state.wait { state in state.isIdle ? StuckTestWatchdog.lookForPolling(&state) : nil }
     }

@@ -30,8 +30,7 @@ struct InMemoryClusterState: @unchecked Sendable {
     private var generation: UInt32 = 0
     /// Incomplete frames that the replica has not consumed.
     private var unconsumed: [ConnectionID: [UInt8]] = [:]
-    /// Changes whenever the test has done something, or a client has done something for it. While this stands still, the
-    /// test does nothing but wait.
+    /// Changes whenever the test acts, or a client acts for it. While the count does not change, the test only waits.
     private(set) var activityCount = 0
     /// Tasks of the test that wait for a client, or work under its leases.
     private var waitingTaskCount = 0
@@ -105,7 +104,7 @@ struct InMemoryClusterState: @unchecked Sendable {
     /// Records that the test has done something.
     mutating func recordActivity() { activityCount &+= 1 }
 
-    /// Records that tasks of the test begin or end to wait for a client.
+    /// Records that tasks of the test start or stop waiting for a client.
     mutating func addWaitingTasks(_ count: Int) {
         waitingTaskCount += count
         recordActivity()

@@ -1,13 +1,13 @@
 internal import LeaseholdBase
 internal import LeaseholdSystem
 
-/// Advances the time of a cluster if a test waits for something that needs time, and does not advance it.
+/// Advances the time of a cluster when a test waits for time to pass but does not advance it.
 ///
 /// Without this, a test that forgets to call `advance(by:)` would wait forever: for the loss of an isolated client's
 /// lease, for the timeout of a call, or for the end of `stop()`. The test may also poll, for example with
 /// `while lease.isHeld`, or wait for an event.
 enum StuckTestWatchdog {
-    /// How often the thread looks at the cluster.
+    /// How often the thread checks the cluster. Each check is called a *look*.
     private static var interval: Nanoseconds { .milliseconds(50) }
     /// A test that waits for a client is stuck after this number of looks without any activity: after a second.
     private static var patience: Int { 20 }
@@ -21,8 +21,8 @@ enum StuckTestWatchdog {
     static var maxActiveLooks: Int { 1_200 }
     /// If an intervention does not help the test, the next one follows after twice the time, up to this number of looks.
     private static var maxPatience: Int { 1_280 }
-    /// What one intervention advances at most, for each look before it: a minute after the first second. Some tests wait
-    /// for something that never happens.
+    /// The most time that one intervention advances, per look that preceded it: one minute after the first second. The
+    /// limit exists because some tests wait for something that never happens.
     ///
     /// While a test polls, this is the step after each look. It is shorter than the usual timeout of a request, because a
     /// call of the test may be in flight.
@@ -88,7 +88,7 @@ enum StuckTestWatchdog {
         }
     }
 
-    /// A task that shows whether the threads of the pool have time: it runs after all that were ready before.
+    /// A task that detects a busy thread pool: it runs after all tasks that were ready before it.
     private final class Canary: Sendable {
         private let state = Monitor(false)
 

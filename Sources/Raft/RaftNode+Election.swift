@@ -13,7 +13,7 @@ extension RaftNode {
             && !isDiskStalled && term.next > term
     }
 
-    /// Whether the membership has this very data directory under the node's ID, or does not contain the ID (trap 36).
+    /// Whether the membership lists this node with the incarnation of its data directory, or not at all (trap 36).
     var isCurrentIncarnation: Bool {
         guard let member = membership.member(id) else { return true }
         return member.incarnation == configuration.incarnation

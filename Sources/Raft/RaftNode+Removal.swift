@@ -19,7 +19,7 @@ public struct ContactsVersion: Hashable, Sendable {
     let removedPeers: [NodeID]
 }
 
-/// Removed nodes must not disrupt the cluster (thesis §4.2.3; trap 10), not even if somebody else controls them by now.
+/// Removed nodes must not disrupt the cluster (thesis §4.2.3; trap 10), even if they are compromised.
 ///
 /// The leader keeps sending entries to a removed node until the node knows that its removal is committed. After that it
 /// does not campaign. A node that was unreachable during its removal asks for pre-votes when it returns. These change
@@ -35,7 +35,7 @@ extension RaftNode {
     /// Whether this node received a removal notice for an entry that its own log has not reached yet.
     public var wasToldRemoved: Bool { !hasReachedRemoval }
 
-    /// Whether a node was a member, and is none according to the newest committed membership that this node knows.
+    /// Whether a node was a member, and is missing from the newest committed membership that this node knows.
     ///
     /// IDs are never reused, so this cannot change any more. A node with a higher ID is not removed: a lagging node does
     /// not know later members yet (trap 34).
@@ -79,8 +79,8 @@ extension RaftNode {
 
     /// Whether this log is at least as long as the newest removal notice requires. Until then the node does not campaign.
     ///
-    /// That costs the cluster nothing, even if the notice is wrong or old. The entry that it names is committed, so a node
-    /// with an older log cannot win an election anyway.
+    /// This costs the cluster nothing, even if the notice is wrong or stale. The notice names a committed entry, so a
+    /// node with an older log cannot win an election anyway.
     var hasReachedRemoval: Bool { (log.lastTerm, log.lastIndex) >= (removalNotice.term, removalNotice.index) }
 
     /// Tells a node that it is not a member, if the membership is committed and does not contain it.

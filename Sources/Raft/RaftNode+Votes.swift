@@ -1,8 +1,8 @@
 import LeaseholdBase
 
 extension RaftNode {
-    /// Whether a candidate's log is at least as complete as this one: a later last term, or the same and at least as
-    /// great an index (thesis §3.6.1).
+    /// Whether a candidate's log is at least as up to date as this one: its last term is greater, or that term is equal
+    /// and its last index is not lower (thesis §3.6.1).
     func isUpToDate(lastIndex: LogIndex, lastTerm: Term) -> Bool {
         #if PLANTED_BUGS
         if planted(.voteLogCheckMissing) { return true }
@@ -20,12 +20,12 @@ extension RaftNode {
 
     /// Answers a pre-vote request. Neither the term nor the vote changes, whatever the answer (trap 8).
     ///
-    /// A refusal carries this node's own term. A lagging node learns it from there, and next asks for a term that can
-    /// be won.
+    /// A refusal carries this node's own term. A lagging node learns the term from it, and then asks for a term that it
+    /// can win.
     ///
     /// Two nodes that lose their leader at once would split the vote. So a pre-candidate that grants a pre-vote to a
-    /// node with precedence gives up its own round. It grants one to a node without precedence as well, but goes on: if
-    /// it refused, nobody could win while messages get through in one direction only.
+    /// node with precedence gives up its own round. It also grants a pre-vote to a node without precedence, but
+    /// continues its own round. If it refused, no node could win while messages pass in only one direction.
     mutating func handlePreVoteRequest(
         for wanted: Term, lastIndex: LogIndex, lastTerm: Term, from sender: NodeID, into effects: inout [RaftEffect]
     ) {

@@ -48,7 +48,8 @@ package struct Arguments: Sendable {
                 }
                 break
             }
-            // A negative number is an argument, and probably out of range. The command reports it better.
+            // A negative number is a positional argument. It is probably out of range, which the command reports
+            // better.
             guard word.hasPrefix("-"), let second = word.dropFirst().first, !("0"..."9").contains(second) else {
                 positionals.append(word)
                 continue

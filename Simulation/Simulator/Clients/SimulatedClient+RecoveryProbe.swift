@@ -6,8 +6,8 @@ import LeaseholdWire
 /// The requests that every client must complete once a majority is healed (property 22). Each must succeed within its
 /// timeout and have the expected effect. "Unknown" and "not done" count as failures.
 struct RecoveryProbe {
-    /// In order. It starts with a read: the retention of requests may have been very short, and a client that has not
-    /// heard from the cluster for longer would be refused (trap 24).
+    /// The steps, in order. A read comes first, because the retention of requests may have been very short. The cluster
+    /// refuses a client that has not heard from it for longer than the retention (trap 24).
     enum Step: String, CaseIterable {
         case readFirst, acquire, wait, get, list, renew, release
     }
@@ -18,7 +18,7 @@ struct RecoveryProbe {
 
     /// A lease that only this client uses.
     let name: String
-    /// The first one is in flight, or due next.
+    /// The steps that are not complete. The first one is in flight, or due next.
     var remainingSteps: [Step]
     /// True if the first remaining step has to be started.
     var isStepDue = true
@@ -35,7 +35,8 @@ struct RecoveryProbe {
     /// Duration of the slowest request.
     var longestRequest = Nanoseconds.zero
 
-    /// - Parameter isGranted: False if leases are refused because disk space is low. The other steps still work then.
+    /// - Parameter allowsGrants: False if leases are refused because disk space is low. The other steps still work
+    ///   then.
     init(of client: String, allowsGrants: Bool) {
         // The name is sent to the nodes and therefore part of the hash of every seed. No client's name is a prefix of
         // another's.

@@ -52,7 +52,7 @@ extension SimulatedClient {
         lateWrites.removeAll { $0.at <= now }
     }
 
-    /// Renews claims that have just expired. Near the deadline the cluster has to decide once and for all.
+    /// Renews claims that have just expired. Near the deadline, the cluster's decision must be final.
     private func performLateRenewals(_ world: World, _ now: MonotonicTime) {
         let late = lateRenewals.filter { $0.at <= now }
         guard !late.isEmpty else { return }

@@ -39,7 +39,7 @@ public final class SimulatedClient: SimulatedProcess {
         }
     }
 
-    /// A claim that the client renews itself or lets expire, instead of the core.
+    /// A claim that the core does not manage: the client renews it itself, or lets it expire.
     struct ManualClaim {
         var claim: ClaimReference
         var token: FencingToken

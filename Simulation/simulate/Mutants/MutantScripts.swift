@@ -39,7 +39,7 @@ extension PlantedBug {
 
     /// A leader transfers leadership and learns late about its successor. Its disk stalls, and packets from the other
     /// nodes are blocked after it has told another node to campaign. The successor has time to commit between two
-    /// heartbeats. Some clients do not learn about it either and continue to read.
+    /// heartbeats. Some clients also miss the leader change and continue to read.
     private static func lateNews(_ plan: Plan) -> Plan {
         var plan = plain(plan, nodes: 3)
         plan.clients = 9

@@ -54,8 +54,8 @@ extension PlantedBug {
             Trial(
                 [16, 22, 24], "disks", "swarm", seeds: 1000,
                 "leadership is transferred to any voter, and a failed transfer blocks proposals forever")
-        // Staying leader is harmless alone, because a quorum of other disks is enough to commit. This leader therefore
-        // also waits for its own disk.
+        // Remaining the leader is harmless by itself, because a quorum of other disks is enough to commit. This leader
+        // therefore also waits for its own disk.
         case .stalledLeaderStays:
             Trial(
                 [16, 22], "disks", "swarm", seeds: 500,

@@ -171,14 +171,14 @@ package struct TimelineBuilder {
         timeline.faults.append([number, at, timeline.end, textIndex(of: text), groupPlace] + lanes.filter(hasLane))
     }
 
-    /// A client no longer holds a lease: either it was told so, or its time has passed.
+    /// Records that a client no longer holds a lease, because it was notified or the validity has ended.
     private mutating func endHold(_ lane: Int, _ name: Int, at: Int) {
         for holding in open where holding.lane == lane && holding.nameIndex == name { addHold(holding, until: at) }
         open.removeAll { $0.lane == lane && $0.nameIndex == name }
     }
 
     private mutating func addHold(_ holding: Belief, until at: Int) {
-        // If its time is unknown, it holds until it is told otherwise.
+        // If the end of the validity is unknown, the client holds the lease until it is notified.
         let end = holding.to > holding.from ? min(holding.to, at) : at
         timeline.holdings.append([holding.lane, holding.nameIndex, holding.token, holding.from, end])
     }

@@ -18,7 +18,7 @@ extension StateMachine {
         if let lease, claimStore.leases[lease].capacity != command.capacity { return .refused(.capacityMismatch) }
         if let error = completionError(for: command) { return .refused(error) }
         if let member = command.budget?.member, member.rawValue > 0 {
-            // If the budget named a claim that is not a member, it could not tell when its own member has left.
+            // The member that a budget names must belong to the service. Otherwise the budget cannot detect its end.
             guard claimStore.isMember(member, of: claimStore.lease(named: command.service)) else {
                 return .refused(.claimUnknown)
             }
@@ -36,8 +36,7 @@ extension StateMachine {
             return .refused(error)
         }
         let slot = addClaim(for: command, to: lease, isGranted: reason == nil, nameHash: nameHash)
-        // The slot may only have been unavailable because this entry already granted the lease. Then the next entry
-        // grants it.
+        // If the claim waits only because this entry has already granted the lease, the next entry grants it.
         if reason != nil, let lease, claimStore.hasFreeSlot(lease) {
             if hasGrantedWaiter(ofLease: lease) { marks.hit(.grantDeferred) }
             deferredGrants.append(lease)
@@ -50,7 +49,7 @@ extension StateMachine {
     private enum WaitReason {
         /// Every slot is taken, or earlier waiters are about to be granted.
         case held
-        /// This entry has already granted the lease to a waiter, so its index is taken as a token.
+        /// This entry has already granted the lease to a waiter, so its log index is already used as a fencing token.
         case tokenTaken
         /// A slot is free, but a disruption budget blocks the grant: that of the first waiter, or that of this command.
         case budget

@@ -31,7 +31,8 @@ extension StateMachine {
         return unsafe budgetExceededError(forService: service.span.bytes, readBy: principal)
     }
 
-    /// Records the due expirations of a service's members and drains, so that its budgets count only live claims.
+    /// Records the due expirations of a service's members and drains, so that its budgets count only live claims. A
+    /// drain is a claim that was granted under a disruption budget.
     ///
     /// Grants no waiters, because that would check further budgets. The leases concerned are granted at the end of the
     /// entry.
@@ -59,8 +60,8 @@ extension StateMachine {
         }
     }
 
-    /// Checks whether the first waiters can now be granted, or no longer can, on every lease that this entry has
-    /// affected through a disruption budget. Returns whether there was anything to check.
+    /// Rechecks whether the first waiter can be granted, on every lease that this entry has affected through a
+    /// disruption budget. Returns whether there was anything to check.
     /// - Complexity: O(budgets of the services that have changed).
     mutating func updatePendingGrants() -> Bool {
         guard claimStore.budgetStore.hasChangedServices || !freedLeases.isEmpty else { return false }

@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 
-/// Who may execute a command. The leader asks before it proposes a command, and every node again when it applies the
-/// entry. The answer depends only on the state and the entry.
+/// Authorization of commands. The leader checks a command before it proposes it, and every node checks it again when it
+/// applies the entry. The result depends only on the state and the entry.
 extension StateMachine {
     /// Returns the error if the principal of a command may not execute it, or nil.
     ///
@@ -9,7 +9,7 @@ extension StateMachine {
     /// must not end other leases.
     public func authorizationError(for command: borrowing CommandView) -> LeaseError? {
         let principal = command.principal
-        // The cluster's own commands belong to nobody.
+        // The cluster's own commands have no principal.
         if principal.byteCount == 0, command.request.instance.isReserved { return nil }
         switch command.kind {
         case .renew, .release, .complete, .cancel: return nil
@@ -25,13 +25,13 @@ extension StateMachine {
         case .settings, .endQuarantine, .changeBearerTokens:
             return authorizationError(for: principal, .administer, name: RawSpan())
         case .changeRights:
-            // An anonymous caller would lock itself out with the first rule.
+            // Only an administrator may change rights: an anonymous caller would lock itself out with the first rule.
             if Principal.Kind(of: principal) == .administrator, !rights.isBlocked(principal) { return nil }
             return .denied(principal: Text.string(principal), .administer, name: "")
         }
     }
 
-    /// Returns the error if a principal does not have a right to a lease, or to all leases whose names begin like this.
+    /// Returns the error if a principal lacks a right, or nil. `name` is a lease name or a prefix of lease names.
     public func authorizationError(for principal: RawSpan, _ right: Right, name: RawSpan) -> LeaseError? {
         if rights.allows(principal, right, name) { return nil }
         return .denied(principal: Text.string(principal), right, name: Text.string(name))
@@ -45,13 +45,14 @@ extension StateMachine {
             readable: rights.readablePrefixes(of: principal, within: name))
     }
 
-    /// The command may leave the name of the lease empty. An unknown claim has its own error.
+    /// Checks a right to the lease of the command's claim. If the command omits the lease name, the claim provides it.
+    /// An unknown claim has its own error.
     private func authorizationError(forClaimOf command: borrowing CommandView, _ right: Right) -> LeaseError? {
         if command.name.byteCount > 0 { return authorizationError(for: command.principal, right, name: command.name) }
         guard let slot = claimStore.claim(command.claimID) else {
-            // The claim may be in an entry that is not applied yet. At older levels, apply would not check again. They
-            // have no rules, so the name does not matter.
-            // Only an administrator's command finds the ended claims of others, so it needs the right to all leases.
+            // The claim may be in an entry that is not applied yet. Below the rights level, apply does not check again,
+            // so the check happens here. Those levels have no rules, so the name does not matter.
+            // A forced end can find the ended claims of other principals, so it needs the right to all leases.
             let isOfAnyPrincipal = command.kind == .forceEnd && settings.level >= Settings.recordLevel
             guard settings.level < Settings.rightsLevel || isOfAnyPrincipal else { return nil }
             return authorizationError(for: command.principal, right, name: RawSpan())
@@ -59,12 +60,12 @@ extension StateMachine {
         let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
         let error = authorizationError(for: command.principal, right, name: name)
         guard error != nil, !rights.allows(command.principal, .read, name) else { return error }
-        // Claim IDs are easy to guess. Otherwise a client could try them all, and learn the names of all leases.
+        // Omit the name. Claim IDs are easy to guess, so a client could try them all and learn every lease name.
         return .denied(principal: Text.string(command.principal), right, name: "")
     }
 
-    /// How many claims a principal may name in a renewal. One that may hold no lease can still ask about its own
-    /// claims, and about a few that have ended.
+    /// How many claims a principal may name in a renewal. A principal without the right to hold any lease can still
+    /// name its own claims, and a few that have ended.
     public func maxRenewedClaims(of principal: RawSpan) -> Int {
         mayStoreRequests(of: principal) ? .max : claimStore.principalUsage.usage(of: principal).count + 16
     }

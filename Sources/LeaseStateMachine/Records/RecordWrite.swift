@@ -2,8 +2,9 @@ public import LeaseholdBase
 
 /// A change of a record, and optionally of a claim on its lease. If one condition fails, nothing changes.
 ///
-/// While a claim holds the lease, the write must name it. If the lease has a capacity above 1, the write must also name
-/// the version that it replaces. Without a holder, the version is enough. In a ``ReservedNamespace`` it always is.
+/// While a claim holds the lease, the write must name that claim. If the lease has a capacity above 1, the write must
+/// also name the version that it replaces. The version alone is enough if the lease has no holder, or if its name is in
+/// a ``ReservedNamespace``.
 public struct RecordWrite: Hashable, Sendable {
     /// What the write does with a claim.
     public enum ClaimAction: Hashable, Sendable {
@@ -21,7 +22,7 @@ public struct RecordWrite: Hashable, Sendable {
         case acquire(holder: String, ttl: Nanoseconds)
         /// Acquires a key of Consul for a session, unless the session has it already. Renews the session.
         case lock(session: ClaimReference, lockDelay: Nanoseconds, deletesWithSession: Bool)
-        /// Makes a Lease object of Kubernetes name no holder. Its claim keeps the slot until its deadline.
+        /// Clears the holder of a Kubernetes Lease object. Its claim keeps the slot until its deadline.
         case vacate
     }
 

@@ -98,7 +98,7 @@ public struct ClusterRights: Hashable, Sendable {
 
     // MARK: Questions
 
-    /// Whether a principal has a right to a lease, or to all leases whose names begin like this.
+    /// Whether a principal has a right to a lease, or to all leases with `name` as their prefix.
     /// - Complexity: O(log rules) for each length of a pattern, and at most 64 rules are compared. Does not allocate.
     public func allows(_ principal: RawSpan, _ right: Right, _ name: RawSpan) -> Bool {
         allows(principal, right) { $0.isPrefix(of: name) }
@@ -126,8 +126,8 @@ public struct ClusterRights: Hashable, Sendable {
         return false
     }
 
-    /// The prefixes of the names that a principal may read, in byte order: those that begin with `name`, or all if
-    /// there are none. At most ``Limits/rulesPerPrincipal``.
+    /// The prefixes that a principal may read, in byte order. Returns those that begin with `name`, or all of them if
+    /// none does. At most ``Limits/rulesPerPrincipal``.
     func readablePrefixes(of principal: RawSpan, within name: RawSpan) -> [String] {
         var prefixes = Self.pattern(principal, in: exact).map { exact[$0].grants.map(\.prefix) } ?? []
         for length in beginningLengths where length <= principal.byteCount {
@@ -208,7 +208,7 @@ public struct ClusterRights: Hashable, Sendable {
 }
 
 extension RightsRule {
-    /// Whether the rule has a possible pattern, a right that rules can grant, and a possible prefix.
+    /// Whether the pattern and the prefix are valid, and the right is one that rules can grant.
     public var isValid: Bool {
         let (pattern, prefix) = (Array(principal.utf8), Array(prefix.utf8))
         let isPrintable = unsafe pattern.span.bytes.isPrintableText && prefix.span.bytes.isPrintableText

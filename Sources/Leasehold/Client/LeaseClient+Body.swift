@@ -4,11 +4,11 @@ internal import LeaseholdSystem
 
 /// The body of a scoped lease: its task, its cancellation, and the release that follows.
 extension LeaseClient {
-    /// How the body of a lease ended, and the tenure with it.
+    /// How the body of a lease and its tenure ended.
     struct BodyEnd {
         /// What the body threw.
         var error: (any Error)?
-        /// The loss of the lease, or the end by an administrator that cancelled the body.
+        /// Set if the lease was lost, or if an administrator ended it and that cancelled the body.
         var loss: LeaseLostError?
         /// Whether the lease was lost, transferred, or ended by an administrator before the body returned. A leader
         /// then campaigns again (trap 61).
@@ -90,7 +90,7 @@ extension LeaseClient {
         if recordsSuccess, lostReason == nil, end.error == nil, !task.isCancelled {
             tenure.withValidity { validity, _ in validity.recordsSuccess = true }
         }
-        // An administrator's end cancelled the body. If the body returned normally, the end is no loss.
+        // An administrator may have ended the lease. That counts as a loss only if the body threw a cancellation.
         if lostReason == nil, !Task.isCancelled, end.error is CancellationError {
             end.loss = tenure.pendingEndReason.map(tenure.lostError)
         }

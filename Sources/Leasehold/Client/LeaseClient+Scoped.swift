@@ -2,8 +2,8 @@ extension LeaseClient {
     /// Holds a lease while a body runs: acquires it, runs the body, and releases the lease when the body has returned.
     ///
     /// The body runs on the actor of the caller, in a task of its own. It can use the state of the actor and local
-    /// variables, and return any value. A body that computes for long blocks the actor: begin it with
-    /// `{ @concurrent lease in` to run it elsewhere.
+    /// variables, and return any value. A long computation in the body blocks the actor. To run the body elsewhere,
+    /// begin it with `{ @concurrent lease in`.
     ///
     /// If the lease is lost, the task of the body is cancelled. The ``LossPolicy`` defines what happens if the body
     /// does not return. The body is also cancelled when an administrator ends the lease (``Lease/pendingEndReason``),
@@ -55,8 +55,8 @@ extension LeaseClient {
     /// the period have passed since the grant. A whole period would skip the next run on a machine whose clock is
     /// ahead.
     ///
-    /// The success is recorded with the release of the lease. If that fails, or the client dies before, another client
-    /// runs the body again: a second run must do no harm.
+    /// The success is recorded with the release of the lease. If the release fails, or the client dies first, another
+    /// client runs the body again. A second run must therefore be harmless.
     ///
     /// ```swift
     /// let report = try await client.withLease("jobs/report", oncePer: .seconds(3_600), ttl: .seconds(15)) { lease in

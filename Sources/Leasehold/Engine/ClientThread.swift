@@ -26,7 +26,7 @@ final class ClientThread: Sendable {
 
     // MARK: Calls
 
-    /// Makes a call of the program. If the task is cancelled, the call is abandoned and throws `CancellationError`.
+    /// Performs a call for the application. If the task is cancelled, abandons the call and throws `CancellationError`.
     func call(_ request: CallRequest, timeout: Duration?) async throws -> CallAnswer {
         do throws(LeaseholdError) { return try await perform(request, timeout: timeout) } catch {
             throw error.forCaller

@@ -52,9 +52,9 @@ public final class Registration: Sendable {
     /// Identifies the registration. It may change after a loss, and is nil before the first registration.
     public var claimID: Lease.ClaimID? { tenure?.claimID }
 
-    /// Waits until the member was registered for the first time. Without an outage, that takes milliseconds.
-    /// - Throws: `CancellationError` if the waiting task is cancelled, or if the client is drained or stopped before.
-    ///   Also if the cluster refuses the member permanently: then `register` throws the reason.
+    /// Waits until the member is registered for the first time. Without an outage, that takes milliseconds.
+    /// - Throws: `CancellationError` if the waiting task is cancelled, if the client is drained or stopped first, or if
+    ///   the cluster refuses the member permanently. In the last case, `register` throws the reason.
     public func waitUntilRegistered() async throws(CancellationError) {
         guard await firstRegistration.wait() else { throw CancellationError() }
     }
@@ -81,8 +81,8 @@ public final class Registration: Sendable {
 
     private func confirm(_ value: [UInt8]) { state.withLock { state in state.confirmedValue = value } }
 
-    /// Registers the member, and again after every loss, until the task is cancelled or the client is drained. Then it
-    /// ends the registration.
+    /// Registers the member, and registers it again after every loss. Ends the registration when the task is cancelled
+    /// or the client is drained.
     /// - Parameter cancelBody: Called after a permanent ``refusal``.
     func maintain(cancelBody: @Sendable () -> Void) async {
         var pacer = RetryPacer(seed: .random(in: 0...UInt64.max))
@@ -121,8 +121,8 @@ public final class Registration: Sendable {
             } catch {
                 if error.forCaller is CancellationError { throw CancellationError() }
                 if error.isStop { return nil }
-                // A member that was registered keeps working: an operator may undo the cause. An upgrade of the
-                // cluster ends `notSupported`.
+                // Only the first registration can fail permanently. Later ones are retried, because an operator may
+                // undo the cause. `notSupported` is always retried, because an upgrade resolves it.
                 if previous == nil, case .refused(let refusal) = error, !error.isTransient, refusal != .notSupported {
                     state.withLock { state in state.refusal = error }
                     return nil
@@ -132,7 +132,7 @@ public final class Registration: Sendable {
         }
     }
 
-    /// Sends the newest value, if it changed during the registration. A value that is refused for good is skipped.
+    /// Sends the newest value, if it changed during the registration. A permanently refused value is skipped.
     private func synchronizeValue(_ pacer: inout RetryPacer) async throws(CancellationError) {
         while let tenure, case .held = tenure.status {
             let (value, confirmed) = state.withLock { state in (state.options.value, state.confirmedValue) }

@@ -8,9 +8,9 @@ import LeaseholdWire
 /// cluster ID stays with the first cluster that it reached. It moves to another one only when it holds no lease, and
 /// when all endpoints that it reaches have reported the same other cluster for longer than requests last.
 ///
-/// This is slow on purpose. A single node of another cluster, at a wrong address or by a wrong name server, must not
-/// attract clients. If all addresses of a client lead to a wrong cluster for that long, and none to its own, it
-/// competes with the clients there, under valid tokens of that cluster. A configured cluster ID prevents this.
+/// This is slow on purpose. A single node of another cluster, reached through a wrong address or DNS record, must not
+/// attract clients. A client does move if its addresses lead only to a wrong cluster for that long. It then competes
+/// with the clients there, under valid tokens of that cluster. A configured cluster ID prevents this.
 struct ClusterView: Sendable {
     /// Another cluster that endpoints report instead of this one.
     private struct Replacement {

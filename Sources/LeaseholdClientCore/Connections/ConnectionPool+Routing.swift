@@ -30,7 +30,7 @@ extension ConnectionPool {
             && now >= endpoints[index].forwardingPausedUntil && endpoints[index].breaker.wouldAdmit(now: now)
     }
 
-    /// Whether followers forward requests for now. Then no other leader is searched for.
+    /// Whether requests currently go through a follower. The client does not search for another leader meanwhile.
     func isForwarding(now: MonotonicTime) -> Bool { directLeader(now: now) == nil && forwarder(now: now) != nil }
 
     /// Whether the connection to the leader has failed or takes too long, so that requests do not wait for it.
@@ -41,8 +41,8 @@ extension ConnectionPool {
         return !endpoints[index].isIdle
     }
 
-    /// Whether the address may belong to a load balancer, so that the next connection reaches another node: that has
-    /// happened before, or the client has no other address.
+    /// Whether the address may belong to a load balancer, so that the next connection may reach another node. True for
+    /// a configured address that has reached different nodes before, or that is the only one.
     func mayReachAnotherNode(_ index: Int) -> Bool {
         !endpoints[index].isDiscovered && (configuration.endpoints.count == 1 || endpoints[index].hasChangedNodes)
     }

@@ -54,7 +54,7 @@ struct Endpoint: Sendable {
     var expectedNode: NodeID?
     /// The client's principal, as the node has verified it for the current connection.
     var principal = ""
-    /// The node is the leader, by its own word or that of another node.
+    /// The node is the leader, as reported by itself or by another node.
     var isLeader = false
     var breaker = CircuitBreaker()
     /// The path to the node while it is the leader.
@@ -73,7 +73,7 @@ struct Endpoint: Sendable {
     var hasChangedNodes = false
     /// When the client reconnects because the node can neither serve nor forward requests.
     var reconnectAt = MonotonicTime.never
-    /// Such reconnections in a row.
+    /// The number of such reconnections in a row.
     var reconnectCount = 0
 
     var clusterReport = ClusterReport.unknown

@@ -12,10 +12,10 @@ extension ClientCore {
     /// The events that ``WatchUpdate/events(_:)`` refers to.
     public var watchedEvents: [WatchedEvent] { context.watchedEvents }
 
-    /// The cluster: the configured one, or that of the first node that answered. The client may leave one that is not
-    /// configured for another that has replaced it (``ClientEffect/clusterChanged(from:to:)``).
+    /// The ID of the cluster: the configured one, or that of the first node that answered. Without a configured ID, the
+    /// client may move to a cluster that has replaced its own (``ClientEffect/clusterChanged(from:to:)``).
     public var clusterID: ClusterID { cluster.id }
-    /// Why a node has closed the last connection that had an error, and what it has said. Nil if none has said why.
+    /// The code and message of the last connection error that a node sent. Nil if no node has sent one.
     public var connectionError: ConnectionErrorMessage? {
         connections.lastError.map { ConnectionErrorMessage(code: $0, message: connections.lastErrorMessage) }
     }

@@ -4,8 +4,8 @@ import LeaseholdWire
 
 /// Renewals of managed leases and queued claims, many in one request.
 ///
-/// A renewal request has one attempt. What it does not renew, the next one does. After a timeout, the client still
-/// listens for the answer while it could extend a lease.
+/// A renewal request is never retried: the next request covers the leases that it failed to renew. After a timeout, the
+/// client still accepts a late answer as long as that could extend a lease.
 extension ClientCore {
     /// Starts renewals for all claims that are due within a time. So leases with the same TTL are renewed together, and
     /// a lease with a long TTL is not renewed as often as one with a short TTL.
@@ -22,7 +22,7 @@ extension ClientCore {
             }
             renewal = current
             let ttl = leases[index].details.ttl
-            // The expiry of a queued claim is an estimate. Only the answer tells (trap 61).
+            // The expiry of a queued claim is an estimate. Only the cluster's answer confirms it (trap 61).
             let end = leases[index].isWaiting ? now + ttl : leases[index].expiresAt
             requests.addLease(leases.handle(index), ttl: ttl, expiresAt: end, to: current, now: now)
             leases.beginRenewal(index)
@@ -33,7 +33,7 @@ extension ClientCore {
     mutating func handleRenewalTimeout(_ index: Int) {
         if requests[index].phase == .inFlight, let attempt = requests[index].attempts.last {
             handleTimeout(of: attempt)
-            // Even if the leader has sent something since: perhaps only large requests get lost.
+            // This counts even if the leader has sent something since: the path may lose only large requests.
             if !attempt.isForwarded, connections.leader == attempt.endpoint {
                 connections.recordDirectPathFailure(
                     attempt.endpoint, pausingAtLeast: DirectPath.pauseAfterTimeout, at: context.now, &context)
@@ -45,7 +45,7 @@ extension ClientCore {
     /// Schedules another renewal for each lease of a failed one.
     /// - Parameters:
     ///   - delay: The shortest delay, as the node has asked for.
-    ///   - isRisk: Whether leases may be lost. They are not if only the leader has changed.
+    ///   - isRisk: Whether the failure puts the leases at risk. False if only the leader has changed.
     mutating func handleFailedRenewal(
         _ index: Int, after delay: Nanoseconds = .zero, isRisk: Bool = true, at time: MonotonicTime
     ) {

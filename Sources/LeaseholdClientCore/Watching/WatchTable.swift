@@ -186,7 +186,7 @@ struct WatchTable: Sendable {
         }
     }
 
-    /// Leaves a connected node that is of no use.
+    /// Moves the watches away from a node that is connected but does not serve them.
     /// - Returns: The endpoint, if another connection to it may reach another node. The caller closes the connection.
     private mutating func move(_ connections: inout ConnectionPool, _ context: inout ClientContext) -> Int? {
         for slot in watches.indices { cancel(slot, &connections, &context) }
@@ -277,7 +277,7 @@ struct WatchTable: Sendable {
         }
     }
 
-    /// Reports events to each watch of their topic that has seen everything before them, and not all of them.
+    /// Delivers events to each watch of their topic whose position lies within the range that they cover.
     mutating func handleEvents(
         _ events: borrowing WatchedEvents, from endpoint: Int, _ context: inout ClientContext
     ) throws(ByteDecodingError) {
@@ -336,8 +336,8 @@ struct WatchTable: Sendable {
             watches[slot]?.compactedCount += 1
             watches[slot]?.state = .compacted
         } else if let position = watches[slot]?.position, position >= floor {
-            // Events for other watches of the same leases took this one further than the node knows. It is requested
-            // again from its position (trap 54).
+            // Events for other watches of the same leases have advanced this watch further than the node knows. Request
+            // it again from its position (trap 54).
             watches[slot]?.state = .idle(until: .zero)
         } else {
             resync(slot, &marks)
@@ -349,8 +349,8 @@ struct WatchTable: Sendable {
         watches.allSatisfy { $0?.state != .requested } && watches.contains { $0?.state == .compacted }
     }
 
-    /// Whether another node may still have the events. Three nodes are enough to ask. The last one then restarts the
-    /// watches, because it is known to be ahead of them, and other endpoints may no longer be members.
+    /// Whether to ask another node for the discarded events. At most three nodes are asked. The watches restart at the
+    /// last one, because it is known to be ahead of them, and other endpoints may no longer be members.
     private func mustAskNextNode(_ connections: ConnectionPool) -> Bool {
         let asked = watches.reduce(0) { $1?.state == .compacted ? Swift.max($0, $1?.compactedCount ?? 0) : $0 }
         return asked < Swift.min(connections.endpoints.count, 3)

@@ -7,7 +7,7 @@ internal import LeaseholdWire
 /// Performs a request of the JSON API.
 package struct APICall: HTTPCall {
     private let request: APIRequest
-    /// The client instance that follows from `Idempotency-Key`.
+    /// The client instance that is derived from `Idempotency-Key`.
     private let key: ClientInstance?
     /// What the call waits for.
     package var channel: CallChannel
@@ -28,8 +28,8 @@ package struct APICall: HTTPCall {
     /// - Parameter key: The value of `Idempotency-Key`.
     package init(_ request: APIRequest, key: String? = nil, _ context: CallContext) {
         self.request = request
-        // All nodes and all versions must agree on this hash. The cluster keeps the instances of principals apart. Zero
-        // and the highest numbers are not instances.
+        // All nodes and all versions must agree on this hash. The cluster separates instances by principal. The shift
+        // and the low bit avoid zero and the highest numbers, which are reserved.
         self.key = key.map { unsafe ClientInstance(SeededHash(seed: 0)(Array($0.utf8).span.bytes) >> 1 | 1) }
         channel = CallChannel(context)
     }
@@ -164,8 +164,8 @@ package struct APICall: HTTPCall {
             return HTTPResponse(.cancelled(cancel.name, cancellation))
         case (.update(let update), .outcome(.updated)): return HTTPResponse(.updated(update.claim))
         case (.check(let token, let name), .token(let response)):
-            // The validity begins with the node's answer. The caller counts from its request, which is earlier, so it
-            // never expects too much.
+            // The validity counts from the node's answer. The caller counts from its earlier request, so it never
+            // overestimates the validity.
             return HTTPResponse(.checked(token, of: name, response, validityKey: Self.validityKey))
         case (.lease(_, _, let stale, let details), .lease(let found)):
             guard details else { return HTTPResponse(json(found, queue: nil, stale: stale)) }
@@ -211,7 +211,7 @@ package struct APICall: HTTPCall {
 
     private static var validityKey: String { "valid_ms_from_request" }
 
-    /// The keys of a held lease. The caller adds the last one to the time at which it has sent the request.
+    /// The JSON form of a held lease. The caller adds `valid_ms_from_request` to the time at which it sent the request.
     private func json(
         _ name: String, _ claim: ClaimID, _ token: FencingToken, holder: String?, ttl: Nanoseconds,
         record: StoredRecord?? = nil, until: MonotonicTime, now: MonotonicTime
@@ -239,7 +239,7 @@ package struct APICall: HTTPCall {
                     ?? .ended(.expired, words: context.words))
         }
         if key != nil, validFor < acquire.ttl, repeatedGrant == nil {
-            // An earlier attempt has made the claim. The caller expects a whole TTL.
+            // An earlier attempt created the claim. Renew it, because the caller expects a whole TTL.
             repeatedGrant = claim
             try submit(&core) { (core, timeout) throws(SubmissionError) in
                 try core.renew([Renewal(claimID: claim.claim, name: acquire.name)], timeout: timeout, now: now)

@@ -18,8 +18,8 @@ struct ConsulReadCall: HTTPCall {
     private static let maxBytes = 8 << 20
     /// Nodes confirm a watch once a second.
     private static let minSilence = Nanoseconds.seconds(2)
-    /// `consul lock` repeats a failed read three times before it stops its command. With this timeout, it gives up
-    /// before its session and lock-delay can have ended.
+    /// `consul lock` retries a failed read three times before it stops its command. With this timeout, it gives up
+    /// before its session and lock-delay can end.
     private static let maxTimeout = Nanoseconds.seconds(3)
 
     init(_ query: KeyQuery, _ channel: CallChannel) {

@@ -63,7 +63,7 @@ struct KubernetesReadCall: HTTPCall {
             byteCount += 512 + record.byteCount
             let hasMore = response.page.hasMore || position < response.page.records.count - 1
             guard hasMore, objects.count == query.limit || byteCount > Self.maxBytes else { continue }
-            // A client that sets no limit would take a part for the whole list.
+            // A client that sets no limit would mistake a partial list for the whole one.
             guard query.limit != nil else { throw .usage("the list is too long for one response: set 'limit'") }
             return respond(query, continuingAfter: record.name)
         }

@@ -69,7 +69,7 @@ package struct ObjectQuery: Sendable {
     let allowsBookmarks: Bool
 
     init(namespace: String?, name: String?, _ query: HTTPQuery, _ format: ObjectFormat) throws(HTTPError) {
-        // Clients that are refused here list first. If the parameter were ignored, they would wait for minutes.
+        // A client that gets this error falls back to a list. If the parameter were ignored, it would wait for minutes.
         guard !query.isTrue("sendInitialEvents") else {
             throw .invalid("sendInitialEvents is not supported: list, then watch")
         }

@@ -27,7 +27,7 @@ package struct HTTPError: Error, Sendable {
     package static func unauthenticated(_ message: String) -> HTTPError {
         HTTPError(.unauthorized, "unauthenticated", message)
     }
-    /// The cluster has answered another request than the one that was sent.
+    /// The type of the cluster's answer does not match the request.
     static var unexpectedAnswer: HTTPError {
         HTTPError(.internalError, "internal", "the cluster sent an answer of the wrong type")
     }
@@ -67,6 +67,7 @@ extension HTTPStatus {
         self = Self.errorCodes.first { $0.code == errorCode }?.status ?? .internalError
     }
 
-    /// After how many seconds a client may try again. Nil if time does not help, or if it has to look first.
+    /// After how many seconds a client may retry. Nil if waiting does not help, or if the client must first check the
+    /// outcome.
     package var retryDelay: Int? { self == .tooManyRequests || self == .unavailable ? 1 : nil }
 }

@@ -130,7 +130,7 @@ package struct HTTPRequestParser: Sendable {
         return true
     }
 
-    /// Returns the next line without its end, and moves the offset behind it. Nil if it is not complete.
+    /// Returns the next line without its CR LF, and moves the offset past it. Nil if the line is incomplete.
     private mutating func takeLine(
         _ input: RawSpan, _ offset: inout Int, _ limit: Int, _ excess: @autoclosure () -> HTTPError
     ) throws(HTTPError) -> Range<Int>? {
@@ -184,7 +184,8 @@ extension HTTPRequestParser {
         }
     }
 
-    /// Finds the path and query in the target, which a client that takes this server for a proxy begins with the host.
+    /// Finds the path and query in the target. A client that treats this server as a proxy puts the scheme and host
+    /// first.
     private mutating func parseTarget() throws(HTTPError) {
         let slash = UInt8(ascii: "/")
         request.target = 0..<request.bytes.count
@@ -270,7 +271,7 @@ extension HTTPRequestParser {
     private mutating func beginBody() throws(HTTPError) -> Bool {
         try checkHost()
         let connection = request.value(of: "connection").map { lowercaseText($0) } ?? ""
-        // The response to an old client ends with the connection.
+        // The connection of an HTTP/1.0 client is closed after the response.
         request.keepsConnection = request.isVersion11 && !connection.contains("close")
         let (lengths, codings) = (request.count(of: "content-length"), request.count(of: "transfer-encoding"))
         guard lengths + codings <= 1 else { throw .malformed("the body has several lengths") }

@@ -96,8 +96,8 @@ public struct Journal: Sendable {
     var removedSegmentCount = 0
     var logResetSegment = 0
     var segmentRemoval = SegmentRemoval.idle
-    /// The size of all batches that were written, or recovered after the snapshot, and the same when the snapshot was
-    /// started.
+    /// The size of all batches that were written, or recovered after the snapshot. `appendedAtSnapshot` is that size at
+    /// the start of the snapshot.
     var appendedBytes = 0
     var appendedAtSnapshot = 0
     var entryReads: [EntryRead] = []

@@ -37,7 +37,8 @@ extension Replica {
             let reason = "only a node of the cluster can act for others, and \(session.principal) is none"
             return refuseIdentity(session.connection, .authentication, reason)
         }
-        // This node may be joining or lagging. A gateway would take `authentication` for the end of its caller's identity.
+        // This node may be joining or lagging. Refuse with `notReady`: a gateway would treat `authentication` as a
+        // revocation of its caller's identity.
         guard isInitialized, raft.membership.member(node) != nil else {
             return refuseIdentity(session.connection, .notReady, "this node does not know node \(node) as a member")
         }
@@ -135,7 +136,7 @@ extension Replica {
         return true
     }
 
-    /// Accepts or refuses the clients whose tokens were unknown, once this node has applied enough.
+    /// Accepts or refuses the clients whose tokens were unknown, once this node has applied the read index.
     mutating func finishTokenCheck(now: TimeReading) {
         guard !unknownTokens.isEmpty else { return }
         switch unknownTokens.check {
@@ -162,8 +163,8 @@ extension Replica {
 
     // MARK: Callers of gateways
 
-    /// Tells a gateway whether its caller may use the cluster. Only a confirmed leader refuses a caller, because the token
-    /// may be new. Every node answers for the others, so that they can read status and metrics during an outage.
+    /// Tells a gateway whether its caller may use the cluster. Only a confirmed leader refuses a caller, because the
+    /// token may be new. Any node accepts a known caller, so that it can read status and metrics during an outage.
     mutating func handleCallerCheck(_ body: RawSpan, _ requester: Requester, now: TimeReading) {
         guard let caller = try? CallerIdentity(decoding: body) else {
             return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))

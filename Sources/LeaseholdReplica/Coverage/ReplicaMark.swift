@@ -6,9 +6,9 @@ package enum ReplicaMark: UInt8, CoverageMark {
 
     /// A node of the cluster sent the bootstrap entry to a listed node that had missed it.
     case bootstrapEntrySent
-    /// A node of the cluster refused the empty directory of a node that it knows by another one.
+    /// A node of the cluster refused a node with an empty directory, because it knows another incarnation of it.
     case bootstrapRefused
-    /// A node with an emptied directory stopped, because the cluster knows it by another one.
+    /// A node with an emptied directory stopped, because the cluster knows another incarnation of it.
     case emptiedDirectoryStopped
     /// A message for or from another incarnation was dropped.
     case misdirectedMessageDropped
@@ -73,7 +73,7 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case membershipChangeAwaitsVoters
     /// A pulse was proposed because something was due.
     case pulseForDeadline
-    /// A pulse was proposed because there was no other entry for long.
+    /// A pulse was proposed because no other entry was proposed for a long time.
     case pulseAfterInterval
     /// A pulse could not be proposed.
     case pulseRefused
@@ -132,7 +132,7 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case snapshotAwaitedDisk
     /// A snapshot of this node's state was abandoned.
     case snapshotCreationAbandoned
-    /// A snapshot was begun to be sent to a peer.
+    /// This node began to send a snapshot to a peer.
     case snapshotSendStarted
     /// A newer snapshot replaced the one that was being sent.
     case snapshotReplacedWhileSent
@@ -148,7 +148,7 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case snapshotReceiptAbandoned
     /// A snapshot replaced the state.
     case snapshotInstalled
-    /// A client requested a newer snapshot than there was.
+    /// A client requested a snapshot that is newer than the current one.
     case snapshotRequested
     /// A client began to download a snapshot.
     case downloadStarted

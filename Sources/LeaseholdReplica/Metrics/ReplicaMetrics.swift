@@ -11,8 +11,8 @@ struct ReplicaMetrics: Sendable {
     private var grants: UInt64 = 0
     private var renewals: UInt64 = 0
     private var endedTenures = EndReason.allCases.map { (reason: $0, count: UInt64(0)) }
-    /// Has at most one element for each error code. Codes with alerts begin at zero, so that their first increase
-    /// shows.
+    /// At most one element for each error code. Codes with alerts start at zero, so that monitoring detects their first
+    /// increase.
     private var refusals: [(code: String, count: UInt64)] = [("overloaded", 0), ("disk_low", 0), ("quota_exceeded", 0)]
     private var grantWait = DurationHistogram()
     private var renewalMargin = DurationHistogram()
@@ -31,7 +31,7 @@ struct ReplicaMetrics: Sendable {
     mutating func countEntry(
         _ header: EntryHeader, _ output: borrowing ApplyOutput, log: borrowing RaftLog, now: WallTime
     ) {
-        // The log clock stands still during a stall, which is what this metric has to show.
+        // Use wall time: the log clock stops during a stall, and this metric must show stalls.
         commitTime.record(now - header.wallTime)
         if case .refused(let error) = output.outcome { countRefusal(error.code) }
         renewals &+= UInt64(output.renewalMargins.count)

@@ -25,9 +25,9 @@ extension Replica {
     }
 
     /// Whether another node responds and has free space.
-    /// - Parameter ifUnknown: The result for a node that does not report its disk, because its version is older. Its
-    ///   disk counts only for a leader that has free space itself: any other leader could not transfer leadership to
-    ///   it.
+    /// - Parameter ifUnknown: The result for a node of an older version, which does not report its disk. Such a node
+    ///   counts only if the leader has free space itself, because a leader with a low disk cannot transfer leadership
+    ///   to it.
     private func hasSpace(_ node: NodeID, _ progress: [PeerProgress], ifUnknown: Bool) -> Bool {
         guard let lastContact = progress.first(where: { $0.id == node })?.lastContactAt,
             turn.endedAt - lastContact < configuration.electionTimeout, let link = peers[node]

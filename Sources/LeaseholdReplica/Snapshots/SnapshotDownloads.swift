@@ -4,7 +4,7 @@ internal import LeaseholdJournal
 /// Clients that download the current snapshot as a backup: when each was last active, and the pieces that they wait
 /// for.
 ///
-/// Nothing else is kept for them, so a client that disappears holds up nothing.
+/// Nothing else is stored for them, so a client that disappears blocks nothing.
 struct SnapshotDownloads: Sendable {
     /// A piece that a client waits for.
     struct PieceRequest: Sendable {
@@ -44,7 +44,7 @@ struct SnapshotDownloads: Sendable {
         return true
     }
 
-    /// Forgets a client that has everything, or whose connection has ended.
+    /// Removes a client that has finished its download, or whose connection has ended.
     mutating func removeClient(_ connection: ConnectionID) {
         clients.removeAll { $0.connection == connection }
         queue.removeAll { $0.requester.connection == connection }

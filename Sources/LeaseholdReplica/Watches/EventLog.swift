@@ -2,7 +2,7 @@ internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdWire
 
-/// The most recent events that this node has applied, encoded as watchers are sent them, in bounded memory.
+/// The most recent events that this node has applied, in their wire format and in bounded memory.
 ///
 /// Events are numbered for the life of the process. They are kept in two pages. When the newer page is full, the older
 /// one is cleared and takes its place. So between half of the memory and all of it is in use, nothing is moved, and
@@ -71,7 +71,7 @@ struct EventLog: Sendable {
 
     /// Discards everything, because a snapshot has replaced the state. The events that led to it are not known here.
     mutating func reset(after index: LogIndex) {
-        // One number is skipped, so that no watch that still needs an event continues after it.
+        // Skip one number, so that no watch that still needs a discarded event can continue.
         older.clear(startingAt: end + 1)
         newer.clear(startingAt: older.first)
         floor = .end(of: index)

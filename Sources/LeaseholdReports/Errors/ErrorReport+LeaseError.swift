@@ -6,7 +6,7 @@ extension ErrorReport {
     /// Returns the message for an error. The messages are in the Swift library, which this target cannot import.
     package typealias Words = @Sendable (LeaseError) -> String
 
-    /// The cluster declined the request. This adds which command helps.
+    /// The cluster declined the request. The message suggests a command that helps.
     package init(_ error: LeaseError, words: Words) {
         let reason = words(error)
         switch error {

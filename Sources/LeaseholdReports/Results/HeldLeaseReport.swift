@@ -18,7 +18,7 @@ package struct HeldLeaseReport: Hashable, Sendable {
     /// The record of the lease at its grant; nil after a renewal.
     package var record: StoredRecord??
 
-    /// Joins the fields.
+    /// Creates a report from its fields.
     package init(
         name: String, claim: ClaimID, token: FencingToken, holder: String?, ttl: Nanoseconds?, validFor: Nanoseconds
     ) {

@@ -69,7 +69,7 @@ final class AuditFile {
         return isEmpty
     }
 
-    /// Appends lines. Returns how many of the bytes are in the file, and the error if these are not all.
+    /// Appends lines. Returns the number of bytes written, and the error if the write is incomplete.
     func append(_ lines: ArraySlice<UInt8>) -> (count: Int, error: SystemError?) {
         guard let open = file, !lines.isEmpty else { return (0, nil) }
         var start = 0
@@ -84,13 +84,13 @@ final class AuditFile {
             try unsafe open.file.write(lines.span.bytes, at: start)
             return (lines.count, nil)
         } catch {
-            // A full disk may have had room for a part.
+            // A full disk may have accepted some of the bytes.
             let end = (try? open.file.size()) ?? start
             return (min(max(0, end - start), lines.count), error)
         }
     }
 
-    /// Records the result of an attempt. Returns a line for the operator's log if it differs from the one before.
+    /// Records the result of an attempt. Returns a line for the operator's log when writes begin to fail or recover.
     func recordResult(_ error: SystemError?) -> LogLine? {
         guard let error else {
             guard isFailing else { return nil }

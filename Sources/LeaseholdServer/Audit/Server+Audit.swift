@@ -2,9 +2,9 @@ internal import LeaseholdBase
 internal import LeaseholdReplica
 internal import LeaseholdSystem
 
-/// The audit log. The replica makes its lines.
+/// The audit log. The replica formats its lines, and the server writes them.
 extension Server {
-    /// Opens the file of `--audit`. A pipe or a device could block the node.
+    /// Opens the file of `--audit`. It must be a regular file, because a pipe or a device could block the node.
     static func auditFile(_ path: String?) throws(ServerError) -> AuditFile? {
         guard let path else { return nil }
         let reason: String
@@ -43,7 +43,7 @@ extension Server {
     /// Audits that a caller at an address was refused.
     mutating func auditRefusal(from address: String, _ reason: String) {
         guard audit != nil else { return }
-        // Each connection has another port.
+        // Omit the port, which differs for each connection.
         let host = address.lastIndex(of: ":").map { address[..<$0] } ?? address[...]
         replica.auditRefusedConnection(from: String(host), reason: reason)
     }

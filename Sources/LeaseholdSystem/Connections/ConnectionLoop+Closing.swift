@@ -47,7 +47,7 @@ extension ConnectionLoop {
     mutating func beginDraining(_ slot: Int) {
         if let session = table[slot].tls {
             session.close()
-            // If this does not fit into the buffer of the kernel, the other side takes the end for an interruption.
+            // If the close alert does not fit into the kernel's buffer, the other side sees an interrupted connection.
             try? session.send(to: table[slot].descriptor)
         }
         _ = leasehold_shutdown_writing(table[slot].descriptor)

@@ -52,7 +52,7 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     case outputLimitExceeded
     /// A system call failed.
     case failed(SystemError)
-    /// The other side has sent data that it could not have encrypted.
+    /// TLS failed, for example because the received data cannot be decrypted.
     case tls(TLSFailure)
 
     /// A short description for a log line.

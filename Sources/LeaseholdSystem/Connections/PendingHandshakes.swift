@@ -15,7 +15,8 @@ struct PendingHandshakes {
         if let index = connections.firstIndex(where: { $0.id == id }) { connections.remove(at: index) }
     }
 
-    /// The oldest connection of the network that has the most. So a single one cannot keep others from connecting.
+    /// The oldest connection of the network with the most connections. Closing it prevents one network from locking out
+    /// the others.
     /// - Complexity: O(n).
     var oldestOfLargestNetwork: ConnectionID? {
         var counts: [UInt64: Int] = [:]
@@ -27,8 +28,8 @@ struct PendingHandshakes {
 
 /// Handshakes that can continue. Those that have begun come first, in the order in which their data has arrived.
 ///
-/// If all took turns, all would end at the same time. On a busy machine that is after their clients have given up, and
-/// then all would begin again.
+/// With round-robin scheduling, all handshakes would finish at the same time. On a busy machine their clients would
+/// have timed out by then, and all would start again.
 struct HandshakeQueue {
     private struct Lane {
         var begun: [ConnectionID] = []

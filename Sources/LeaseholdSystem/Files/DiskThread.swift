@@ -41,8 +41,8 @@ public struct DiskJobCompletion: Hashable, Sendable {
 
 /// A thread that runs disk jobs in order.
 ///
-/// A driver uses one for syncs when the disk is slow, and another one to prepare segments, so that a sync never waits
-/// for that.
+/// A driver uses one thread for syncs when the disk is slow, and another one to prepare segments. A sync therefore
+/// never waits for the preparation of a segment.
 public final class DiskThread: Sendable {
     private struct State: Sendable {
         var queue: [(number: UInt64, job: DiskJob)] = []

@@ -15,8 +15,8 @@ extension Certificate {
 
     /// Whether this is the certificate of a Leasehold CA: self-signed, with the URI `leasehold:authority`.
     ///
-    /// Only such a CA makes nodes, administrators and clients, and only directly. Otherwise any company CA whose users
-    /// choose their own names could make administrators.
+    /// Only such a CA can issue certificates for nodes, administrators and clients, and it must sign them directly.
+    /// Otherwise any company CA whose users choose their own names could create administrators.
     public var isLeaseholdAuthority: Bool { isSelfIssued && uris.contains { $0.elementsEqual(Self.authorityURI.utf8) } }
 
     /// Returns the principal that a verified chain identifies.

@@ -24,7 +24,7 @@ public import LeaseholdBase
     }
 
     let raw: OpaquePointer
-    /// The session uses its memory.
+    /// Retained, because the session uses the memory of the context.
     private let context: TLSContext
     /// The first byte that the other side has sent.
     private var firstByte: UInt8?
@@ -35,7 +35,8 @@ public import LeaseholdBase
     private static let firstBytes: [UInt8] = [0x16, 0x15]
     /// The alert `insufficient_security`. A node without TLS sends it in response to a TLS handshake.
     static let notSpokenAlert: Int32 = 71
-    /// The results of a verification that has found no trusted CA. With CAs of the same name, the signature seems damaged.
+    /// The OpenSSL verification errors that mean that no trusted CA was found. They include a signature failure, which
+    /// another CA with the same name causes.
     private static let unknownIssuerErrors = [7, 18, 19, 20, 21]
     /// The largest plaintext of a record, in bytes.
     private static var maxRecordBytes: Int { 16 << 10 }

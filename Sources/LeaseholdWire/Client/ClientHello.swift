@@ -6,8 +6,8 @@ public enum AuthenticationMethod: UInt8, Hashable, Sendable {
     case none = 0
     /// The credentials are a bearer token. It takes precedence over a certificate.
     case bearerToken = 1
-    /// The credentials are the name of a principal that a node of the cluster has verified, for which it acts. Needs the
-    /// certificate of that node.
+    /// A node of the cluster acts for a principal that it has verified. The credentials are the name of that principal.
+    /// Requires the certificate of that node.
     case member = 2
 }
 

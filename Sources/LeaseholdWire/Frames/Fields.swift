@@ -1,13 +1,13 @@
 import LeaseholdBase
 
 extension ByteReader {
-    /// Reads UTF-8 text. One byte before it has its length.
+    /// Reads UTF-8 text with a one-byte length prefix.
     @_lifetime(self: copy self)
     mutating func shortText(upTo limit: Int) throws(ByteDecodingError) -> String {
         try text(count: Int(try byte()), upTo: limit)
     }
 
-    /// Reads UTF-8 text. Two bytes before it have its length.
+    /// Reads UTF-8 text with a two-byte length prefix.
     @_lifetime(self: copy self)
     mutating func longText(upTo limit: Int) throws(ByteDecodingError) -> String {
         try text(count: Int(try uint16()), upTo: limit)

@@ -1,6 +1,6 @@
 public import LeaseholdBase
 
-/// The leases whose claims a watch covers, or whose records.
+/// The leases whose claims or records a watch covers.
 @frozen public enum WatchScope: Hashable, Sendable {
     /// The lease with this name.
     case name(String)

@@ -18,15 +18,15 @@ public enum RecoveryError: Error, Hashable, Sendable {
     case commitBeyondLog(LogIndex)
     /// The log starts after this entry, and no snapshot contains it.
     case snapshotMissing(LogPosition)
-    /// The committed log has another entry than this last one of the snapshot.
+    /// The committed entry at the snapshot's last index has a different term than the snapshot.
     case snapshotDiffers(LogPosition)
 }
 
 /// Rebuilds a node's state from its journal. Pass the result to ``RaftNode``.
 ///
 /// Replay the records in the order of the journal, and then call ``finish(with:)`` with the newest snapshot. Recovery
-/// treats a snapshot and a log as a running node does that receives the snapshot. So it makes no difference at which
-/// point between the two a crash happened.
+/// reconciles the snapshot with the log like a running node that receives the snapshot. The result is therefore the
+/// same, whenever a crash interrupted the installation.
 public struct RaftRecovery: Sendable {
     /// The log recovered so far.
     public private(set) var log: RaftLog

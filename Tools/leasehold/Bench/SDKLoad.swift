@@ -187,8 +187,8 @@ final class SDKLoad: Sendable {
         }
     }
 
-    /// Writes the rest of the log. All leases are about to be released, with an unknown outcome as far as the log is
-    /// concerned.
+    /// Writes the rest of the log. The remaining leases are about to be released, and the log records these releases
+    /// with an unknown outcome.
     func flush() throws(SystemError) {
         let (log, unreleased) = shared.withLock { ($0.log, $0.unreleased) }
         guard let log else { return }

@@ -30,8 +30,8 @@ package struct Output: Sendable {
         try write(render(value, table: table), done: done, details: details)
     }
 
-    /// Writes formatted text. A closed pipe is ignored unless the command changed something, because only the result
-    /// reports the change.
+    /// Writes formatted text. A closed pipe is an error only if the command changed something, because the result is
+    /// the only report of that change.
     package func write(
         _ text: String, done: String = "", details: [JSON.Member] = []
     ) throws(CommandError) {

@@ -7,7 +7,7 @@ extension SimulatedDisk {
     ///   - earlier: The same disk before the last call. Images that were already possible then are skipped.
     ///   - limit: Maximum number of images.
     ///   - body: Called with each image. Images may repeat.
-    /// - Returns: The number of images, and whether these were all.
+    /// - Returns: The number of images, and whether the enumeration was complete.
     package func forEachCrashImage(
         _ tearing: TearGranularity, newSince earlier: SimulatedDisk? = nil, limit: Int = .max,
         _ body: (SimulatedDisk) throws -> Void

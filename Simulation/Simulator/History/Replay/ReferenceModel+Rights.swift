@@ -35,7 +35,7 @@ extension ReferenceModel {
         case .update(_, let update): return need(.hold, update.claim)
         case .transfer(_, let transfer): return need(.hold, transfer.claim)
         case .forceEnd(_, let end):
-            // The answer would tell how the claim of any lease has ended.
+            // The answer would reveal how a claim on any lease has ended, so it needs the right to all leases.
             let isUnknown = end.claim.name.isEmpty && !claims.contains { $0.id == end.claim.id }
             return isUnknown && settings.level >= 4 ? need(.manage, "") : need(.manage, end.claim)
         case .writeRecord(_, let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil

@@ -3,12 +3,12 @@ import LeaseholdBase
 
 /// The operations of one lease, prepared for the linearizability search.
 ///
-/// Certain results become calls. Uncertain ones become possibilities: a claim may have ended, a value may have changed,
-/// or an acquire without an answer may have received a token that others saw.
+/// Definite results become calls. Indeterminate ones become possibilities: a claim may have ended, a value may have
+/// changed, or an acquire without an answer may have received a token that others saw.
 ///
-/// A claim that had to wait has a token that differs from its number, so results are ignored until somebody sees it
-/// hold. With queues or lock-delays the search allows more than the real rules. The log checker covers these cases
-/// exactly (properties 17 and 25).
+/// The token of a claim that had to wait differs from its claim ID. Its results are ignored until a client observes it
+/// as the holder. With queues or lock-delays, the search allows more than the real rules. The log checker covers these
+/// cases exactly (properties 17 and 25).
 struct LeaseHistory {
     /// A token that somebody saw.
     private struct Observation {
@@ -127,8 +127,7 @@ struct LeaseHistory {
         switch status {
         case .holding(let told, _):
             extendValidity(token, until: until)
-            // A renewal that reports another token than the claim's number confirms that the claim holds with that
-            // token.
+            // If the renewal reports a token that differs from the claim ID, the claim holds the lease with that token.
             add(operation, number, .renewed(token: told.rawValue))
         case .ended: add(operation, number, .endedBefore(token: token))
         case .unknown: add(operation, number, .notHeld(token: token))
@@ -298,6 +297,6 @@ struct LeaseHistory {
 }
 
 extension ClaimStatus {
-    /// Whether the status is `holding` with this token.
+    /// Whether the status is `holding`.
     fileprivate var isHolding: Bool { if case .holding = self { true } else { false } }
 }

@@ -51,15 +51,16 @@ extension Gateway {
             let message =
                 "\(refusal.report.message); a request in flight may still take effect, until its TTL has passed"
             failCall(of: id, .unauthenticated(message), now)
-        case (.done(.records(let response)), _) where response.page.hasMore && !beginCollecting(for: id):
-            failCall(of: id, Self.tooManyLargeReads, now)
-        case (.done(.page(let response)), _) where response.page.hasMore && !beginCollecting(for: id):
-            failCall(of: id, Self.tooManyLargeReads, now)
+        case (.done(.records(let response)), _) where response.page.hasMore:
+            continueCall(of: id, .result(result), now)
+            // A call that has asked for a further page keeps the earlier ones.
+            guard isCurrent(id), connections[id.slot].call?.channel.pending.isEmpty == false else { return }
+            if !beginCollecting(for: id) { failCall(of: id, Self.tooManyLargeReads, now) }
         default: continueCall(of: id, .result(result), now)
         }
     }
 
-    /// Counts a call that may read further pages. Returns false if there are too many.
+    /// Counts a call that reads further pages. Returns false if there are too many.
     /// - Complexity: O(connections)
     private mutating func beginCollecting(for id: ConnectionID) -> Bool {
         if connections[id.slot].isCollecting { return true }
@@ -103,6 +104,7 @@ extension Gateway {
         }
         nextTimer = min(nextTimer, call.channel.timer)
         connections[id.slot].call = call
+        if call.channel.pending.isEmpty { connections[id.slot].isCollecting = false }
         switch step {
         case .success(.wait): break
         case .success(.respond(let response)):

@@ -322,6 +322,12 @@ def watches(address, other_address):
     expect(version_of(deleted["object"]) > version_of(lease), "a deletion has no version of its own")
     replayed = list(watch(f"resourceVersion={version_of(lease)}&timeoutSeconds=1"))
     expect_equal(replayed, [deleted], "events of a watch that begins in the past")
+    # More watches than reads of several pages may be in progress.
+    caller.create(new_lease("b"))
+    latest = version_of(caller.create(new_lease("c")))
+    informers = [watch(f"resourceVersion={latest}") for _ in range(20)]
+    lease = caller.patch("b", {"metadata": {"labels": {"a": "b"}}})
+    expect_equal([next(events)["object"] for events in informers], [lease] * 20, "events of 20 watches")
 
 
 def varint(number):

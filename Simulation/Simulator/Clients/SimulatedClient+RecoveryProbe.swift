@@ -28,7 +28,7 @@ struct RecoveryProbe {
     var heldClaim: ClaimReference?
     /// The first error.
     var failure: String?
-    /// True if the failure was a refusal because of low disk space.
+    /// True if refusals because of low disk space can explain the failure.
     var wasRefusedForDiskSpace = false
     /// Start of the current step, on the client's clock.
     var startedAt = MonotonicTime.zero
@@ -141,6 +141,8 @@ extension SimulatedClient {
             if case .notDone(.refused(let refusal)) = result {
                 self.probe?.wasRefusedForDiskSpace = refusal.code == .diskLow
             }
+            // If one attempt was lost, later refusals leave the outcome unknown.
+            if step == .acquire, result == .unknown { self.probe?.wasRefusedForDiskSpace = true }
             return
         }
         if step == .acquire, case .done(.acquired(let acquired)) = result {

@@ -344,6 +344,8 @@ extension PlantedBug {
             Trial([11], "swarm", seeds: 500, "a gateway releases a grant with a key when its caller disconnects")
         case .keyedAcquireCancelled:
             Trial([11], "swarm", seeds: 1000, "a gateway cancels an acquire with a key when the outcome is unknown")
+        case .brokenKeyedClaimReleased:
+            Trial([11], "swarm", seeds: 3000, "a waiting gateway releases a claim with a key that is being broken")
         case .auditedAtProposal:
             Trial([34], "swarm", seeds: 50, "audit lines are written when a command is proposed")
         }

@@ -161,6 +161,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     // Requests with an Idempotency-Key.
     case keyedGrantReleased = "keyed-grant-released"
     case keyedAcquireCancelled = "keyed-acquire-cancelled"
+    case brokenKeyedClaimReleased = "broken-keyed-claim-released"
 
     // MARK: Audit
     case auditedAtProposal = "audited-at-proposal"

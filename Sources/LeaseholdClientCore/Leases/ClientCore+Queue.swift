@@ -92,6 +92,9 @@ extension ClientCore {
         case .ending:
             // An administrator ended the claim before the caller could use it. With a key, the caller may have got it
             // through another client.
+            #if PLANTED_BUGS
+            if planted(.brokenKeyedClaimReleased) { release(details.claim, of: details.name, ttl: details.ttl) }
+            #endif
             let isUnused = requests[index].key == nil
             complete(index, with: .done(.acquired(unheldClaim(details.claim, status))))
             if isUnused { release(details.claim, of: details.name, ttl: details.ttl) }

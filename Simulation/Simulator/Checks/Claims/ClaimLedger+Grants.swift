@@ -69,8 +69,11 @@ extension ClaimLedger {
             return nil
         }
         checkRight(toAcquire: acquire, as: head.principal, entry, &findings)
-        // Principals may use the same request IDs.
-        if !servedRequests.insert(.init(request: head.request, principal: head.principal)).inserted {
+        // Principals may use the same request IDs. A key is remembered only for the retention time.
+        let owned = ReferenceModel.OwnedRequest(request: head.request, principal: head.principal)
+        if let servedAt = servedRequests.updateValue(entry.logTime, forKey: owned),
+            head.request.sequence < .keyed || servedAt >= retentionStart
+        {
             findings.add(
                 20, by: entry.label, "\(does) \(name) for request \(head.request)", "that request has a claim already")
         }

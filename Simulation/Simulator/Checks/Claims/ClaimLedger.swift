@@ -57,8 +57,10 @@ final class ClaimLedger {
     var recordVersions: [String: UInt64] = [:]
     /// The keys that each live session has ever locked. Never iterated.
     var keysBySession: [ClaimID: [ClaimID]] = [:]
-    /// Requests that already created a claim.
-    var servedRequests: Set<ReferenceModel.OwnedRequest> = []
+    /// The log time at which each request has created a claim. Never iterated.
+    var servedRequests: [ReferenceModel.OwnedRequest: UInt64] = [:]
+    /// The cluster may have forgotten requests from before this log time.
+    private(set) var retentionStart: UInt64 = 0
     /// Tenures that an administrator ended immediately. Their holders may not know it. Cleared by the caller.
     var revokedNow: [LeaseToken] = []
     /// True time until which some node's clock was wrong. Claims from before that may end at any time.
@@ -129,6 +131,7 @@ final class ClaimLedger {
         let stamp = EntryStamp(index: header.index, logTime: header.logTime, wallTime: header.wallTime)
         let entry = StampedEntry(index: header.index, logTime: header.logTime.rawValue, stampedAt: stampedAt)
         logTime = max(logTime, entry.logTime)
+        retentionStart = max(retentionStart, logTime - min(logTime, machine.settings.retention.rawValue.magnitude))
         guard header.kind == .command else {
             machine.applyEmpty(at: stamp, into: &output)
             return checkOutput(entry, nil, &findings)

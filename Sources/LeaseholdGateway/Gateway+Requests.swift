@@ -210,7 +210,7 @@ extension Gateway {
     /// Sends an error in the format of the request's interface.
     mutating func respond(_ error: HTTPError, to id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
-        if error.status == .unauthorized {
+        if error.status == .unauthorized || error.report.code == "tls_required" {
             configuration.reportRefusal(connections[id.slot].address, error.report.message)
         }
         respond(connections[id.slot].interface.response(for: error), to: id, now)

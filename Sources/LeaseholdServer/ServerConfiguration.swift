@@ -30,7 +30,7 @@ public struct ServerConfiguration: Sendable {
     public var publishMetrics: (@Sendable (MetricsPage) -> Void)?
     /// Returns the callers that other threads have refused since the last call. Called like ``publishMetrics``, and
     /// only if that is set.
-    public var takeRefusedCallers: (@Sendable () -> [RefusedCaller])?
+    public var takeRefusedCallers: (@Sendable () -> RefusedCallers)?
 
     /// Creates an instance from its fields.
     public init(

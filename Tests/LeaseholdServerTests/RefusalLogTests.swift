@@ -1,7 +1,8 @@
 import LeaseholdBase
 import LeaseholdReplica
-import LeaseholdServer
 import Testing
+
+@testable import LeaseholdServer
 
 struct RefusalLogTests {
     @Test func refusalsWithinASecondAreCountedInTheNextLine() {
@@ -10,5 +11,13 @@ struct RefusalLogTests {
             log.line(for: "refused", now: MonotonicTime(1) + .milliseconds($0))?.message
         }
         #expect(messages == ["refused", nil, nil, "refused (2 similar messages suppressed)", "refused"])
+    }
+
+    @Test func oneHostDoesNotHideAnother() {
+        var refused = RefusedCallers()
+        for port in 1...2_000 { refused.add(RefusedCaller(address: "10.0.0.0:\(port)", reason: "flood")) }
+        for host in 1...99 { refused.add(RefusedCaller(address: "10.0.0.\(host):1", reason: "wrong token")) }
+        #expect(refused.callers.map(\.count) == [2_000] + Array(repeating: 1, count: 63) + [36])
+        #expect(refused.callers.last?.address == "others")
     }
 }

@@ -28,7 +28,7 @@ struct AuditedRefusals: Sendable {
     ///   - principal: Who was refused, if that is known.
     ///   - address: Where an unknown caller has connected from, without its port.
     mutating func record(
-        _ action: String, principal: String = "", address: String = "", name: String = "", note: String
+        _ action: String, principal: String = "", address: String = "", name: String = "", note: String, count: Int = 1
     ) {
         var position = callers.firstIndex { $0.principal == principal && $0.address == address }
         if position == nil {
@@ -43,7 +43,7 @@ struct AuditedRefusals: Sendable {
         if callers[caller].count == 0 {
             (callers[caller].action, callers[caller].name, callers[caller].note) = (action, name, note)
         }
-        callers[caller].count += 1
+        callers[caller].count += UInt64(count)
     }
 
     /// Writes the lines that are due.

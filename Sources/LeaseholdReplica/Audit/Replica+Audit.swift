@@ -17,8 +17,8 @@ extension Replica {
 
     /// Reports that the driver has refused a connection.
     /// - Parameter address: The address of the other side, without its port.
-    public mutating func auditRefusedConnection(from address: String, reason: String) {
-        audit?.refusals.record("connect", address: address, note: reason)
+    public mutating func auditRefusedConnection(from address: String, reason: String, count: Int = 1) {
+        audit?.refusals.record("connect", address: address, note: reason, count: count)
     }
 
     /// Audits the entry that was applied last.

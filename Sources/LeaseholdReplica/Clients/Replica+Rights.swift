@@ -5,7 +5,7 @@ internal import Raft
 
 /// What callers may do at this node. The state machine decides; commands are checked again when they are applied.
 extension Replica {
-    /// Returns the error if a principal may not request an operation, or nil. Commands are checked when they are read.
+    /// Returns the error if a principal may not request an operation, or nil. Commands are checked after decoding.
     func authorizationError(
         for principal: RawSpan, _ operation: RequestOperation, _ body: RawSpan
     ) -> LeaseError? {

@@ -37,14 +37,11 @@ extension Server {
 
     /// Audits that a connection was refused.
     mutating func auditRefusal(of connection: ConnectionID, _ reason: String) {
-        if audit != nil { auditRefusal(from: loop.remoteAddress(of: connection), reason) }
+        if audit != nil { auditRefusal(of: RefusedCaller(address: loop.remoteAddress(of: connection), reason: reason)) }
     }
 
-    /// Audits that a caller at an address was refused.
-    mutating func auditRefusal(from address: String, _ reason: String) {
-        guard audit != nil else { return }
-        // Omit the port, which differs for each connection.
-        let host = address.lastIndex(of: ":").map { address[..<$0] } ?? address[...]
-        replica.auditRefusedConnection(from: String(host), reason: reason)
+    /// Audits that a caller was refused.
+    mutating func auditRefusal(of caller: RefusedCaller) {
+        replica.auditRefusedConnection(from: String(caller.host), reason: caller.reason, count: caller.count)
     }
 }

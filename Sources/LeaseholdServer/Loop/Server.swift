@@ -31,7 +31,7 @@ public struct Server: ~Copyable {
     /// Bearer tokens of new clients, which are hashed after all effects were performed.
     var bearerTokens: [(connection: ConnectionID, secret: [UInt8])] = []
     var refusalLog = RefusalLog()
-    let takeRefusedCallers: (@Sendable () -> [RefusedCaller])?
+    let takeRefusedCallers: (@Sendable () -> RefusedCallers)?
     /// The file of the audit log, if there is one.
     let audit: AuditFile?
     private let metricsReceiver: (@Sendable (MetricsPage) -> Void)?

@@ -9,28 +9,56 @@ public struct RefusalLog: Sendable {
     /// Creates a log that allows the next line.
     public init() {}
 
-    /// Returns the line for a refusal, or nil if it is suppressed.
-    public mutating func line(for message: String, now: MonotonicTime) -> LogLine? {
+    /// Returns the line for one or several equal refusals, or nil if it is suppressed.
+    public mutating func line(for message: String, count: Int = 1, now: MonotonicTime) -> LogLine? {
         guard now >= nextLine else {
-            suppressedCount += 1
+            suppressedCount += count
             return nil
         }
         let note = suppressedCount == 0 ? "" : " (\(suppressedCount) similar messages suppressed)"
-        (nextLine, suppressedCount) = (now + .seconds(1), 0)
+        (nextLine, suppressedCount) = (now + .seconds(1), count - 1)
         return LogLine(.warning, "connection_refused", message + note)
     }
 }
 
-/// An HTTP caller without a valid identity, or without any right.
+/// A caller without a valid identity, or without any right.
 public struct RefusedCaller: Sendable, CustomStringConvertible {
     /// Where the caller has connected from.
     public let address: String
     /// Why it was refused.
     public let reason: String
+    /// How often callers at this host were refused.
+    var count = 1
 
     /// Creates a value from its fields.
     public init(address: String, reason: String) { (self.address, self.reason) = (address, reason) }
 
-    /// The message for the log.
+    /// The address without its port, which differs for each connection.
+    var host: Substring { address.lastIndex(of: ":").map { address[..<$0] } ?? address[...] }
+
+    /// The message for the log, about a caller of the HTTP port.
     public var description: String { "refused the HTTP caller \(address): \(reason)" }
+}
+
+/// The first refusal of each host, with a count. So one host cannot hide the refusals of another.
+public struct RefusedCallers: Sendable {
+    private(set) var callers: [RefusedCaller] = []
+
+    /// Further hosts share one entry.
+    private static let maxHosts = 64
+
+    /// Creates an empty list.
+    public init() {}
+
+    /// Counts a refusal.
+    public mutating func add(_ caller: RefusedCaller) {
+        if let known = callers.firstIndex(where: { $0.host == caller.host }) {
+            callers[known].count += 1
+        } else if callers.count > Self.maxHosts {
+            callers[Self.maxHosts].count += 1
+        } else {
+            callers.append(
+                callers.count < Self.maxHosts ? caller : RefusedCaller(address: "others", reason: caller.reason))
+        }
+    }
 }

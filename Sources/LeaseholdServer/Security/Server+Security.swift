@@ -102,9 +102,9 @@ extension Server {
 
     /// Logs and audits the callers that other threads of the process have refused.
     mutating func reportRefusedCallers(_ now: TimeReading) {
-        for caller in takeRefusedCallers?() ?? [] {
-            logRefusal("\(caller)", now)
-            auditRefusal(from: caller.address, caller.reason)
+        for caller in takeRefusedCallers?().callers ?? [] {
+            if let line = refusalLog.line(for: "\(caller)", count: caller.count, now: now.monotonic) { log.write(line) }
+            auditRefusal(of: caller)
         }
     }
 

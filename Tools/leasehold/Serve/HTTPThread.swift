@@ -13,8 +13,6 @@ struct HTTPThread {
 
     /// Older metrics are left out, because a node that is stuck would otherwise look healthy.
     private static var maxMetricsAge: Nanoseconds { .seconds(5) }
-    /// The most refused callers that the node logs and audits in a second. Further ones are not counted.
-    private static var maxRefusedCallers: Int { 1_000 }
 
     /// Opens the port, and starts the thread. HTTP clients get responses from now on, also while the node reads its
     /// data.
@@ -23,13 +21,11 @@ struct HTTPThread {
         http.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
         configuration.reservedDescriptors = http.neededDescriptors
         http.node = Self.observe(&configuration)
-        let refused = Monitor<[RefusedCaller]>([])
+        let refused = Monitor(RefusedCallers())
         http.reportRefusal = { address, reason in
-            refused.withLock {
-                if $0.count < Self.maxRefusedCallers { $0.append(RefusedCaller(address: address, reason: reason)) }
-            }
+            refused.withLock { $0.add(RefusedCaller(address: address, reason: reason)) }
         }
-        configuration.takeRefusedCallers = { refused.withLock { exchange(&$0, with: []) } }
+        configuration.takeRefusedCallers = { refused.withLock { exchange(&$0, with: RefusedCallers()) } }
         // The thread creates the gateway, which cannot move to another thread, and reports whether the port is open.
         let started = Monitor<Result<Void, GatewayError>?>(nil)
         isRunning = Monitor(true)

@@ -39,7 +39,9 @@ struct AuditTests {
     private func takeLines(_ node: inout SingleNode) -> [String] {
         defer { node.replica.auditLinesWritten(node.replica.auditLines.count) }
         return lines(node).map { line in
-            line.firstRange(of: #"Z","#).map { "{" + line[$0.upperBound...] } ?? line
+            // The first entry has no time.
+            let head = line.firstRange(of: #"Z","#) ?? line.firstRange(of: #""index":1,"#)
+            return head.map { "{" + line[$0.upperBound...] } ?? line
         }
     }
 

@@ -51,12 +51,12 @@ extension LeaseReport {
         ]
     }
 
-    /// The columns of a list. The last one is the version of the record.
-    package static let listColumns: [Table.Column] = [.text("name")] + columns + [.number("record")]
+    /// The columns of a list. They add the name and the version of the record.
+    package static let listColumns: [Table.Column] = [.text("name"), .number("record")] + columns
 
     /// The lease's rows in a list, one per holder.
     package var rows: [[String]] {
-        let version = lease.recordVersion > 0 ? "\(lease.recordVersion)" : ""
-        return lease.holders.map { [lease.name] + Self.cells(of: $0) + [version] }
+        let version = lease.recordVersion > 0 ? "\(lease.recordVersion)" : "-"
+        return lease.holders.map { [lease.name, version] + Self.cells(of: $0) }
     }
 }

@@ -109,10 +109,10 @@ extension Gateway {
         if let free = freeClients.popLast() {
             client = free
             loop.replace(client, with: core, as: caller.credential)
-            clients[client] = GatewayClient()
+            clients[client] = WaitingConnections()
         } else {
             client = loop.add(core, as: caller.credential)
-            clients.append(GatewayClient())
+            clients.append(WaitingConnections())
         }
         callers.add(caller.identity, client: client, now: now)
         return client

@@ -26,7 +26,7 @@ extension Gateway {
     mutating func beginCall(_ request: RoutedRequest, _ id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
         var context = CallContext(
             receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: endpoints,
-            timeout: configuration.requestTimeout, words: LeaseholdError.words)
+            timeout: configuration.requestTimeout, describe: LeaseholdError.describe)
         context.wallTime = SystemClocks.wall
         context.holderWrites = connections[id.slot].holderWrites
         if request.needsNonce {

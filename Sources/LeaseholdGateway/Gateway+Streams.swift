@@ -44,7 +44,9 @@ extension Gateway {
             watch = try loop.cores[client].watch(scope, after: position, now: now)
         } catch {
             releaseStream(of: id)
-            if case .invalid(let reason) = error { throw HTTPError(ErrorReport(reason, words: LeaseholdError.words)) }
+            if case .invalid(let reason) = error {
+                throw HTTPError(ErrorReport(reason, describe: LeaseholdError.describe))
+            }
             throw Self.tooManyStreams
         }
         loop.scheduleTurn(of: client)
@@ -78,8 +80,8 @@ extension Gateway {
         let isChunked = connections[id.slot].isChunked
         output.removeAll(keepingCapacity: true)
         switch update {
-        case .begins(let position, let isAnew):
-            if isAnew {
+        case .begins(let position, let isResync):
+            if isResync {
                 let report = EventReport(resyncRequiredAt: position)
                 stream.format.encode([(position.description, report.json)], into: &output, isChunked: isChunked)
             } else {
@@ -90,7 +92,8 @@ extension Gateway {
                 (event.position.description, EventReport(event, showsContent: stream.showsContent).json)
             }
             stream.format.encode(events, into: &output, isChunked: isChunked)
-        case .refused(let error): return endStream(of: id, with: ErrorReport(error, words: LeaseholdError.words), now)
+        case .refused(let error):
+            return endStream(of: id, with: ErrorReport(error, describe: LeaseholdError.describe), now)
         }
         sendToStream(id, now)
     }

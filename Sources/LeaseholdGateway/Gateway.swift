@@ -22,7 +22,7 @@ package struct Gateway: ~Copyable {
     var connectionCount = 0
     var streamCount = 0
     /// Indexed like the cores of the loop.
-    var clients = [GatewayClient()]
+    var clients = [WaitingConnections()]
     var callers: CallerTable
     /// Clients that were shut down in this turn. Their last events arrive in the next one.
     var removedClients: [Int] = []
@@ -49,7 +49,7 @@ package struct Gateway: ~Copyable {
     /// How often timeouts are checked.
     private static var checkInterval: Nanoseconds { .seconds(1) }
     /// After this many checks, event streams get a heartbeat.
-    private static var rareCheckInterval: Int { 10 }
+    private static var checksPerHeartbeat: Int { 10 }
     /// How long a stopping gateway waits until the acquires of its callers are cancelled.
     private static var stopTimeout: Nanoseconds { .seconds(1) }
     /// The output of one connection. The longest response is a list whose values need escape sequences.
@@ -171,7 +171,7 @@ package struct Gateway: ~Copyable {
     private mutating func check(_ now: MonotonicTime) {
         nextCheck = now + Self.checkInterval
         checkCount += 1
-        let isRare = checkCount % Self.rareCheckInterval == 0
+        let isRare = checkCount % Self.checksPerHeartbeat == 0
         reloadCertificate()
         removeIdleClients(now)
         for slot in connections.indices {

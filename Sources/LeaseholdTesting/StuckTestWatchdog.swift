@@ -10,7 +10,7 @@ enum StuckTestWatchdog {
     /// How often the thread checks the cluster. Each check is called a *look*.
     private static var interval: Nanoseconds { .milliseconds(50) }
     /// A test that waits for a client is stuck after this number of looks without any activity: after a second.
-    private static var patience: Int { 20 }
+    private static var requiredLooks: Int { 20 }
     /// A test that does not wait for a client may be busy with something else. It is stuck after this many times the
     /// usual number of looks: after five seconds.
     private static var unawaitedFactor: Int { 5 }
@@ -19,13 +19,14 @@ enum StuckTestWatchdog {
     static var maxPollingLooks: Int { 60 }
     /// A test may also poll with calls that change the cluster. It is stuck after this number of looks: after a minute.
     static var maxActiveLooks: Int { 1_200 }
-    /// If an intervention does not help the test, the next one follows after twice the time, up to this number of looks.
-    private static var maxPatience: Int { 1_280 }
+    /// If an intervention does not help the test, the next one follows after twice the time, up to this number of
+    /// looks.
+    private static var maxRequiredLooks: Int { 1_280 }
     /// The most time that one intervention advances, per look that preceded it: one minute after the first second. The
     /// limit exists because some tests wait for something that never happens.
     ///
-    /// While a test polls, this is the step after each look. It is shorter than the usual timeout of a request, because a
-    /// call of the test may be in flight.
+    /// While a test polls, this is the step after each look. It is shorter than the usual timeout of a request, because
+    /// a call of the test may be in flight.
     private static var maxStepPerLook: Nanoseconds { .seconds(3) }
 
     /// Starts the watchdog of a cluster, which ends with it.
@@ -37,7 +38,7 @@ enum StuckTestWatchdog {
         guard isFirst else { return }
         do throws(SystemError) {
             _ = try SystemThread(name: "lease-watchdog") { [weak state] in
-                var (idleLooks, patience, lastActivity) = (0, Self.patience, 0)
+                var (idleLooks, requiredLooks, lastActivity) = (0, Self.requiredLooks, 0)
                 var canary: Canary?
                 while true {
                     SystemClocks.sleep(interval)
@@ -49,19 +50,19 @@ enum StuckTestWatchdog {
                         advance(state, by: maxStepPerLook) { state in state.isAdvancing }
                         continue
                     }
-                    if activity != lastActivity { patience = Self.patience }
+                    if activity != lastActivity { requiredLooks = Self.requiredLooks }
                     if !isStuck || activity != lastActivity { idleLooks = 0 }
                     lastActivity = activity
                     // While tasks have to wait for a thread, the test may only be slow.
                     guard isStuck, canary?.hasRun != false else { continue }
                     canary = Canary()
                     idleLooks += 1
-                    guard idleLooks >= (isAwaited ? patience : patience * unawaitedFactor) else { continue }
-                    advance(state, by: maxStepPerLook * Int64(patience)) { state in
+                    guard idleLooks >= (isAwaited ? requiredLooks : requiredLooks * unawaitedFactor) else { continue }
+                    advance(state, by: maxStepPerLook * Int64(requiredLooks)) { state in
                         state.activityCount != activity || !state.isStuck
                     }
                     idleLooks = 0
-                    patience = min(patience * 2, maxPatience)
+                    requiredLooks = min(requiredLooks * 2, maxRequiredLooks)
                 }
             }
         } catch { state.withLock { state in state.hasWatchdog = false } }

@@ -33,20 +33,20 @@ extension RaftNode {
     }
 
     /// Whether this node received a removal notice for an entry that its own log has not reached yet.
-    public var wasToldRemoved: Bool { !hasReachedRemoval }
+    public var hasReceivedRemovalNotice: Bool { !hasReachedRemoval }
 
     /// Whether a node was a member, and is missing from the newest committed membership that this node knows.
     ///
-    /// IDs are never reused, so this cannot change any more. A node with a higher ID is not removed: a lagging node does
-    /// not know later members yet (trap 34).
+    /// IDs are never reused, so this cannot change any more. A node with a higher ID is not removed: a lagging node
+    /// does not know later members yet (trap 34).
     public func isRemoved(_ node: NodeID) -> Bool {
         guard membership.member(node) == nil else { return false }
         let committed = committedMembership
         return node <= committed.highestID && committed.member(node) == nil
     }
 
-    /// Handles a message of a removed node. It may acknowledge what it receives and ask for pre-votes, so that it learns
-    /// about its removal. Nothing that it sends changes this node's term, vote or log.
+    /// Handles a message of a removed node. It may acknowledge what it receives and ask for pre-votes, so that it
+    /// learns about its removal. Nothing that it sends changes this node's term, vote or log.
     mutating func handleMessageOfRemovedNode(
         _ message: RaftMessage, from sender: NodeID, into effects: inout [RaftEffect]
     ) {
@@ -77,7 +77,8 @@ extension RaftNode {
             removedPeers: role.leaderState?.removedPeers.map(\.member.id) ?? [])
     }
 
-    /// Whether this log is at least as long as the newest removal notice requires. Until then the node does not campaign.
+    /// Whether this log is at least as long as the newest removal notice requires. Until then the node does not
+    /// campaign.
     ///
     /// This costs the cluster nothing, even if the notice is wrong or stale. The notice names a committed entry, so a
     /// node with an older log cannot win an election anyway.

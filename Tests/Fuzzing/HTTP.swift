@@ -64,7 +64,7 @@ extension FuzzTarget {
         let now = MonotonicTime(1)
         let policy = HTTPOriginPolicy(isEncrypted: true, knownHosts: [], trustedOrigin: nil)
         var call = try RoutedRequest(request, caller: "a", policy: policy)
-            .makeCall(CallContext(receivedAt: now, endpoints: "a:1", timeout: .seconds(1), words: { $0.code }))
+            .makeCall(CallContext(receivedAt: now, endpoints: "a:1", timeout: .seconds(1), describe: { $0.code }))
         var core = ClientCore(
             configuration: ClientConfiguration(endpoints: ["a:1"]), instance: ClientInstance(1), seed: 1, now: now)
         guard case .wait = try call.handle(.begin, &core, now: now), let first = call.channel.pending.first else {
@@ -75,7 +75,7 @@ extension FuzzTarget {
             StoredRecord(name: name, content: Array(leaseObject.utf8), version: 5, createdIndex: 5)
         ])
         call.channel.complete(first)
-        let response = RecordsResponse(preface: ReadMetadata(index: LogIndex(5)), page: page)
+        let response = RecordsResponse(metadata: ReadMetadata(index: LogIndex(5)), page: page)
         _ = try call.handle(.result(.done(.records(response))), &core, now: now)
     }
 

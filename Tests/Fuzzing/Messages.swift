@@ -196,18 +196,18 @@ extension MessageKind {
         } decode: {
             try LeaderHint(decoding: $0.span.bytes)
         },
-        MessageKind(Fixtures.page.leases.map { LeaseResponse(preface: metadata, lease: $0) }) { response in
+        MessageKind(Fixtures.page.leases.map { LeaseResponse(metadata: metadata, lease: $0) }) { response in
             bytes {
-                response.preface.encode(into: &$0)
+                response.metadata.encode(into: &$0)
                 response.lease.encode(into: &$0)
                 response.completion?.encode(into: &$0)
             }
         } decode: {
             try LeaseResponse(decoding: $0.span.bytes)
         },
-        MessageKind([LeasePageResponse(preface: metadata, page: Fixtures.page)]) { response in
+        MessageKind([LeasePageResponse(metadata: metadata, page: Fixtures.page)]) { response in
             bytes {
-                response.preface.encode(into: &$0)
+                response.metadata.encode(into: &$0)
                 response.page.encode(into: &$0)
                 for principal in response.principals {
                     $0.append(uint16: UInt16(principal.utf8.count))

@@ -9,7 +9,7 @@ struct HistoryAndQuotaTests {
         return log.machine.history(ofLeaseNamed: bytes.span.bytes)
     }
 
-    private func standing(_ log: TestLog, _ token: UInt64, _ name: String) -> TokenValidity {
+    private func status(_ log: TestLog, _ token: UInt64, _ name: String) -> TokenValidity {
         let bytes = Array(name.utf8)
         return log.machine.validity(of: FencingToken(token), ofLeaseNamed: bytes.span.bytes)
     }
@@ -81,16 +81,16 @@ struct HistoryAndQuotaTests {
 
     @Test func tokenIsValidWhileItsClaimHolds() {
         var log = TestLog()
-        #expect(standing(log, 1, "a") == .notCurrent(newest: nil))
+        #expect(status(log, 1, "a") == .notCurrent(newest: nil))
         log.acquireWithOptions("a", 1, capacity: 2)
         log.acquireWithOptions("a", 2, capacity: 2, ttl: .seconds(60))
         log.acquireWithOptions("a", 3, capacity: 2, ttl: .seconds(60))
-        #expect(standing(log, 1, "a") == .current(validFor: .seconds(10)))
-        #expect(standing(log, 3, "a") == .notCurrent(newest: FencingToken(2)), "a waiter has no token")
+        #expect(status(log, 1, "a") == .current(validFor: .seconds(10)))
+        #expect(status(log, 3, "a") == .notCurrent(newest: FencingToken(2)), "a waiter has no token")
         log.pulse(after: .seconds(10))
-        #expect(standing(log, 1, "a") == .notCurrent(newest: FencingToken(4)))
-        #expect(standing(log, 4, "a") == .current(validFor: .seconds(50)))
-        #expect(standing(log, 4, "b") == .notCurrent(newest: nil))
+        #expect(status(log, 1, "a") == .notCurrent(newest: FencingToken(4)))
+        #expect(status(log, 4, "a") == .current(validFor: .seconds(50)))
+        #expect(status(log, 4, "b") == .notCurrent(newest: nil))
     }
 
     @Test func trap51_claimsUnderAPrefixAreLimitedByItsQuota() throws {

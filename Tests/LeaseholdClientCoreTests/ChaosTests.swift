@@ -76,9 +76,9 @@ private struct World {
 
     mutating func at(_ time: MonotonicTime, _ event: Event) {
         number += 1
-        var place = queue.count
-        while place > 0, queue[place - 1].time <= time { place -= 1 }
-        queue.insert((time, number, event), at: place)
+        var position = queue.count
+        while position > 0, queue[position - 1].time <= time { position -= 1 }
+        queue.insert((time, number, event), at: position)
     }
 
     var hasHealed: Bool { now >= faultsEndAt }

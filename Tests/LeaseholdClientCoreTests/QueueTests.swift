@@ -16,11 +16,11 @@ struct QueueTests {
     /// Queues an acquire.
     private func waiting(
         _ harness: inout ClientHarness, _ claim: UInt64 = 10, wait: Wait = .forever, ttl: Nanoseconds = .seconds(15),
-        keep: Bool = true, place: UInt32 = 2, timeout: Nanoseconds? = nil
+        keep: Bool = true, index: UInt32 = 2, timeout: Nanoseconds? = nil
     ) throws -> RequestHandle {
         let request = try harness.acquire("jobs/\(claim)", ttl: ttl, keep: keep, wait: wait, timeout: timeout)
         let sent = try #require(harness.takeRequests().last)
-        harness.answer(sent, .acquired(claim: ClaimID(claim), .waiting(position: place)))
+        harness.answer(sent, .acquired(claim: ClaimID(claim), .waiting(position: index)))
         return request
     }
 
@@ -309,9 +309,9 @@ struct QueueTests {
             harness.turn()
             var answers: [UInt8] = []
             var connection = ConnectionID(0)
-            for (place, request) in harness.takeRequests().enumerated() {
+            for (index, request) in harness.takeRequests().enumerated() {
                 var body: [UInt8] = []
-                Outcome.acquired(claim: ClaimID(UInt64(first + place + 1)), .waiting(position: 1))
+                Outcome.acquired(claim: ClaimID(UInt64(first + index + 1)), .waiting(position: 1))
                     .encode(statuses: [ClaimStatus]().span, into: &body)
                 harness.head(request, .outcome).encodeFrame(body: body.span.bytes, into: &answers)
                 connection = request.connection

@@ -22,9 +22,9 @@ struct TransferTests {
     @Test func trap60_leaseIsNotHeldDuringItsTransfer() throws {
         var (harness, lease, request, sent) = try transferring()
         #expect(!harness.core.isHeld(lease, at: harness.now) && harness.losses(of: lease).isEmpty)
-        guard case .transfer(_, let handOver) = sent.command else { throw ByteDecodingError.invalid }
+        guard case .transfer(_, let transfer) = sent.command else { throw ByteDecodingError.invalid }
         #expect(
-            handOver == LeaseTransfer(claim: ClaimReference(id: ClaimID(10), name: "jobs/a"), successor: ClaimID(20)))
+            transfer == LeaseTransfer(claim: ClaimReference(id: ClaimID(10), name: "jobs/a"), successor: ClaimID(20)))
         #expect(try harness.core.transfer(lease, to: ClaimID(21), now: harness.now) == nil)
         harness.answer(sent, .transferred(to: ClaimID(20), token: FencingToken(30)))
         #expect(harness.losses(of: lease) == [.transferred(to: ClaimID(20))])

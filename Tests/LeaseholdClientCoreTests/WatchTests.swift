@@ -98,7 +98,7 @@ struct WatchTests {
         harness.turn()
         let first = try serve(&harness, topic: 4)
         #expect(first.behind == nil)
-        #expect(harness.watchUpdates.map(\.update) == [.begins(behind: .end(of: LogIndex(10)), isAnew: false)])
+        #expect(harness.watchUpdates.map(\.update) == [.begins(after: .end(of: LogIndex(10)), isResync: false)])
         harness.watchUpdates.removeAll()
         let (ten, twelve) = (EventPosition.end(of: LogIndex(10)), EventPosition(index: LogIndex(12), ordinal: 0))
         harness.receive(
@@ -181,7 +181,7 @@ struct WatchTests {
             harness.receive(sent.connection, bytes)
         }
         #expect(harness.watchUpdates.map(\.watch) == watches)
-        #expect(harness.watchUpdates.allSatisfy { $0.update == .begins(behind: .end(of: LogIndex(60)), isAnew: true) })
+        #expect(harness.watchUpdates.allSatisfy { $0.update == .begins(after: .end(of: LogIndex(60)), isResync: true) })
     }
 
     /// Watches of the same leases share frames, but the node tracks the position of each watch.

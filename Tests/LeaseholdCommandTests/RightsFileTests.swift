@@ -48,7 +48,7 @@ struct RightsFileTests {
             return LeaseView(name: name.0, capacity: 1, holders: [holder], waiterCount: 0)
         }
         let page = LeasePageResponse(
-            preface: ReadMetadata(index: LogIndex(9)),
+            metadata: ReadMetadata(index: LogIndex(9)),
             page: LeaseViewPage(leases: leases, hasMore: false, index: LogIndex(9)), principals: names.map(\.1))
         func error(_ text: String) throws -> CommandError? {
             var affected = AffectedHolders(

@@ -76,9 +76,9 @@ import Testing
 
     @Test mutating func leasesAreReadWithTheirQueue() {
         let read = APIRequest.lease(name: "jobs/a", after: ClaimID(0), stale: false, details: true)
-        let found = LeaseResponse(preface: ReadMetadata(index: LogIndex(9)), lease: Self.lease)
+        let found = LeaseResponse(metadata: ReadMetadata(index: LogIndex(9)), lease: Self.lease)
         let queue = QueueResponse(
-            preface: ReadMetadata(index: LogIndex(9)),
+            metadata: ReadMetadata(index: LogIndex(9)),
             waiters: [QueueView.Waiter(claimID: ClaimID(8), label: "w", remaining: .seconds(1))])
         let response = respond(read, [.done(.lease(found)), .done(.queue(queue))])
         #expect(
@@ -92,7 +92,7 @@ import Testing
     /// Without a claim ID, the only holder is meant.
     @Test mutating func revokeFindsTheOnlyHolder() {
         let end = ForcedEnd(claim: ClaimReference(id: ClaimID(0), name: "jobs/a"), mode: .revoked, by: "ana")
-        let found = LeaseResponse(preface: ReadMetadata(index: LogIndex(9)), lease: Self.lease)
+        let found = LeaseResponse(metadata: ReadMetadata(index: LogIndex(9)), lease: Self.lease)
         let ended = Outcome.endForced(claim: ClaimID(5), .ending(.revoked, validFor: .seconds(2)))
         let response = respond(.forceEnd(end), [.done(.lease(found)), .done(.outcome(ended))])
         #expect(response.text == #"{"name": "jobs/a", "claim": "5", "ended": false, "remaining_ms": 2000}"# + "\n")

@@ -8,7 +8,7 @@ import LeaseholdWire
 struct CallDriver {
     static let start = MonotonicTime(1_000_000_000_000)
     static let context = CallContext(
-        receivedAt: start, endpoints: "127.0.0.1:1", timeout: .seconds(10), words: { $0.code })
+        receivedAt: start, endpoints: "127.0.0.1:1", timeout: .seconds(10), describe: { $0.code })
 
     private(set) var core = ClientCore(
         configuration: ClientConfiguration(endpoints: ["127.0.0.1:1"]), instance: ClientInstance(1), seed: 1, now: start
@@ -50,7 +50,7 @@ struct CallDriver {
     /// Answers a read of records.
     mutating func answer(_ records: [StoredRecord], holder: RecordPage.Holder? = nil, after time: Nanoseconds = .zero) {
         let page = RecordPage(records: records, holder: holder)
-        answer(.done(.records(RecordsResponse(preface: ReadMetadata(index: LogIndex(9)), page: page))), after: time)
+        answer(.done(.records(RecordsResponse(metadata: ReadMetadata(index: LogIndex(9)), page: page))), after: time)
     }
 
     /// Passes an event, at this time after the arrival of the request.

@@ -17,7 +17,7 @@ struct StaleReadTests {
         let header = ClientRequestHeader(correlation: CorrelationID(1), timeout: .seconds(1), operation: .get)
         _ = header.encodeFrame(body: body.span.bytes, into: &request)
         guard let response = replica.firstFrame(.response, afterSending: request, now: now) else { return nil }
-        return try LeaseResponse(decoding: ClientResponseView(decoding: response.span.bytes).body).preface.staleness
+        return try LeaseResponse(decoding: ClientResponseView(decoding: response.span.bytes).body).metadata.staleness
     }
 
     private func confirmed(_ replica: Replica) -> UInt64? {

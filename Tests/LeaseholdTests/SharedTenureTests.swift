@@ -85,13 +85,13 @@ struct SharedTenureTests {
 
     @Test func trap52_onlyAStalledTenureReportsStalledWork() {
         let (stalled, now) = (tenure(heldFor: .zero, checkInterval: Nanoseconds(1)), SystemClocks.monotonic)
-        func news(_ tenure: SharedTenure, _ reason: LossReason) -> LeaseTransition {
+        func update(_ tenure: SharedTenure, _ reason: LossReason) -> LeaseTransition {
             tenure.withValidity { validity, _ in validity.apply(.lost(reason), now: now + .seconds(1)) }
         }
-        #expect(news(stalled, .expiredLocally) == .lost(.workStalled))
-        #expect(news(stalled, .restored) == .lost(.restored))
+        #expect(update(stalled, .expiredLocally) == .lost(.workStalled))
+        #expect(update(stalled, .restored) == .lost(.restored))
         let busy = tenure(heldFor: .zero, checkInterval: .seconds(3_600))
-        #expect(news(busy, .expiredLocally) == .lost(.expiredLocally))
+        #expect(update(busy, .expiredLocally) == .lost(.expiredLocally))
     }
 
     @Test func workBegunAfterTheEndIsCancelled() {

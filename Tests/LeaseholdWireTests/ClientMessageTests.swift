@@ -175,18 +175,18 @@ struct ClientMessageTests {
         ], waiterCount: 0)
 
     @Test func readResponsesRoundTrip() throws {
-        let preface = ReadMetadata(index: LogIndex(40), staleness: .milliseconds(3))
+        let metadata = ReadMetadata(index: LogIndex(40), staleness: .milliseconds(3))
         var lease: [UInt8] = []
-        preface.encode(into: &lease)
+        metadata.encode(into: &lease)
         Self.view.encode(into: &lease)
         let leaseAnswer = try LeaseResponse(decoding: lease.span.bytes)
-        #expect(leaseAnswer == LeaseResponse(preface: preface, lease: Self.view))
+        #expect(leaseAnswer == LeaseResponse(metadata: metadata, lease: Self.view))
         var page: [UInt8] = []
-        preface.encode(into: &page)
+        metadata.encode(into: &page)
         let leases = LeaseViewPage(leases: [Self.view, Self.view], hasMore: true, index: LogIndex(40))
         leases.encode(into: &page)
         let pageAnswer = try LeasePageResponse(decoding: page.span.bytes)
-        #expect(pageAnswer == LeasePageResponse(preface: preface, page: leases))
+        #expect(pageAnswer == LeasePageResponse(metadata: metadata, page: leases))
     }
 
     @Test func settingsRoundTripAndUnknownOnesAreSeparate() throws {

@@ -44,20 +44,20 @@ enum Mutation {
             input.append(UInt8(random.below(256)))
             return
         }
-        let place = random.integer(in: 0...input.count - 1)
+        let index = random.integer(in: 0...input.count - 1)
         switch random.below(8) {
-        case 0: input[place] ^= 1 << UInt8(random.below(8))
-        case 1: input[place] = [0, 1, 0x7F, 0x80, 0xFF][random.integer(in: 0...4)]
-        case 2: input[place] = UInt8(random.below(256))
-        case 3: input.removeSubrange(place...)
-        case 4: input.remove(at: place)
-        case 5: input.insert(UInt8(random.below(256)), at: place)
+        case 0: input[index] ^= 1 << UInt8(random.below(8))
+        case 1: input[index] = [0, 1, 0x7F, 0x80, 0xFF][random.integer(in: 0...4)]
+        case 2: input[index] = UInt8(random.below(256))
+        case 3: input.removeSubrange(index...)
+        case 4: input.remove(at: index)
+        case 5: input.insert(UInt8(random.below(256)), at: index)
         case 6:
             let other = corpus[random.integer(in: 0...corpus.count - 1)]
-            input.removeSubrange(place...)
-            input.append(contentsOf: other.dropFirst(place))
+            input.removeSubrange(index...)
+            input.append(contentsOf: other.dropFirst(index))
         default:
-            for offset in place..<min(place + 8, input.count) { input[offset] = 0xFF }
+            for offset in index..<min(index + 8, input.count) { input[offset] = 0xFF }
         }
     }
 

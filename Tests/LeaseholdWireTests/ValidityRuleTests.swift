@@ -32,8 +32,8 @@ struct ValidityRuleTests {
     }
 
     @Test func clientCanOnlyBeStricter() {
-        let told = ValidityRule(driftPartsPerMillion: 10_000, margin: .milliseconds(10))
+        let reported = ValidityRule(driftPartsPerMillion: 10_000, margin: .milliseconds(10))
         let own = ValidityRule(driftPartsPerMillion: 20_000, margin: .milliseconds(1))
-        #expect(told.strictest(with: own) == ValidityRule(driftPartsPerMillion: 20_000, margin: .milliseconds(10)))
+        #expect(reported.strictest(with: own) == ValidityRule(driftPartsPerMillion: 20_000, margin: .milliseconds(10)))
     }
 }

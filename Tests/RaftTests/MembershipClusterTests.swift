@@ -137,7 +137,7 @@ struct MembershipClusterTests {
             cluster.run(5_000)
             #expect((cluster.elections, cluster.leader) == (elections, leader))
             #expect(cluster.raft(leader)?.term == term)
-            #expect(cluster.raft(away)?.wasToldRemoved == true)
+            #expect(cluster.raft(away)?.hasReceivedRemovalNotice == true)
             #expect(cluster.raft(away)?.currentRole == .follower)
             #expect(cluster.failures == [])
         }

@@ -3,8 +3,8 @@ import Testing
 
 /// `Sources/README.md` guides newcomers through the code. These tests keep it true.
 struct ArchitectureTests {
-    /// The files and functions that a page names: rows with a cell such as `Raft/RaftNode.swift`, followed by one such as
-    /// `step()` or `step()`, `endTurn()`.
+    /// The files and functions that a page names: rows with a cell such as `Raft/RaftNode.swift`, followed by one such
+    /// as `step()` or `step()`, `endTurn()`.
     static func references(in page: MarkdownPage) -> [(file: String, function: String)] {
         page.rows.flatMap { cells in
             zip(cells, cells.dropFirst()).flatMap { file, functions -> [(file: String, function: String)] in
@@ -24,7 +24,7 @@ struct ArchitectureTests {
                 continue
             }
             let name = NSRegularExpression.escapedPattern(for: String(function.prefix { $0 != "(" }))
-            let declarations = try code.places(matching: #"\b(func|var|let|case|struct) "# + name + #"\b"#)
+            let declarations = try code.locations(matching: #"\b(func|var|let|case|struct) "# + name + #"\b"#)
             #expect(!declarations.isEmpty, "\(file) does not declare \(function)")
         }
     }

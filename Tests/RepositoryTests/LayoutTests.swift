@@ -22,7 +22,7 @@ struct LayoutTests {
         for file in try Self.files(below: ["Sources", "Simulation", "Tools"]) {
             let code = try Code(path: file)
             for pattern in patterns {
-                let found = try code.places(matching: pattern)
+                let found = try code.locations(matching: pattern)
                 #expect(found.isEmpty, "\(found)")
             }
             let text = try Repository.text(file)
@@ -42,20 +42,20 @@ struct LayoutTests {
     }
 
     @Test func packageHasNoDependencies() throws {
-        #expect(try Code(path: "Package.swift").places(matching: #"\.package\("#) == [])
+        #expect(try Code(path: "Package.swift").locations(matching: #"\.package\("#) == [])
     }
 
     @Test func typeNamesAreSpecific() throws {
         let pattern = #"\b(struct|class|enum|actor|protocol) \w*(Manager|Helper|Util)"#
         for file in try Self.files(below: Self.everything) where !file.hasPrefix("Tests/RepositoryTests") {
-            let found = try Code(path: file).places(matching: pattern)
+            let found = try Code(path: file).locations(matching: pattern)
             #expect(found.isEmpty, "\(found)")
         }
     }
 
     @Test func productionCodeDoesNotImportFoundation() throws {
         for file in try Self.files(below: ["Sources", "Tools/command-line", "Tools/leasehold"]) {
-            let found = try Code(path: file).places(matching: #"\bimport (Foundation|Dispatch)"#)
+            let found = try Code(path: file).locations(matching: #"\bimport (Foundation|Dispatch)"#)
             #expect(found.isEmpty, "\(found)")
         }
     }

@@ -28,11 +28,13 @@ struct PurityTests {
     static func offences(in code: Code) throws -> [String] {
         var found: [String] = []
         for (pattern, reason) in banned {
-            found += try code.places(matching: pattern).map { "\($0)  [\(reason)]" }
+            found += try code.locations(matching: pattern).map { "\($0)  [\(reason)]" }
         }
-        found += try code.places(matching: #"^\s*(\w+(\(\w+\))? )*static var [^{]*$|^\s*(\w+ )*static var [^{]*=.*$"#)
-            .map { "\($0)  [a static that varies]" }
-        found += try code.places(matching: #"^((public|package|internal|private|fileprivate) )?var [^{]*(=.*)?$"#)
+        found += try code.locations(
+            matching: #"^\s*(\w+(\(\w+\))? )*static var [^{]*$|^\s*(\w+ )*static var [^{]*=.*$"#
+        )
+        .map { "\($0)  [a static that varies]" }
+        found += try code.locations(matching: #"^((public|package|internal|private|fileprivate) )?var [^{]*(=.*)?$"#)
             .map { "\($0)  [a global that varies]" }
         let exceptions = Self.exceptions[code.path, default: []]
         return found.filter { offence in !exceptions.contains { offence.hasSuffix("[\($0)]") } }
@@ -53,9 +55,9 @@ struct PurityTests {
         let allowed = Set(Repository.pureTargets.prefix { $0 != target } + ["CChecksum", "CLeaseholdPage"])
         for file in try Repository.files(below: "Sources/\(target)") {
             let code = try Code(path: file)
-            for place in try code.places(matching: #"^\s*(@\w+(\(\w+\))?\s+)*(\w+\s+)?import\s"#) {
-                let imported = place.components(separatedBy: " ").last ?? ""
-                #expect(allowed.contains(imported), "\(place)")
+            for location in try code.locations(matching: #"^\s*(@\w+(\(\w+\))?\s+)*(\w+\s+)?import\s"#) {
+                let imported = location.components(separatedBy: " ").last ?? ""
+                #expect(allowed.contains(imported), "\(location)")
             }
         }
     }
@@ -95,8 +97,8 @@ struct PurityTests {
         let walks =
             "keys|values|map|compactMap|flatMap|filter|forEach|reduce|first|sorted|min|max|allSatisfy|enumerated"
             + "|makeIterator|randomElement|mapValues|popFirst|elements"
-        return try code.places(matching: #"\bin (self\.)?(\w+\.)*(\#(any))(\.(keys|values|sorted\(\)))? (\{|where)"#)
-            + code.places(matching: #"\b(\#(any))\.(\#(walks))\b"#)
+        return try code.locations(matching: #"\bin (self\.)?(\w+\.)*(\#(any))(\.(keys|values|sorted\(\)))? (\{|where)"#)
+            + code.locations(matching: #"\b(\#(any))\.(\#(walks))\b"#)
     }
 
     @Test func searchesFindTheirPatterns() throws {

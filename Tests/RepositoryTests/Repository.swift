@@ -55,7 +55,7 @@ struct Code {
     }
 
     /// Returns `path:line` and the text of every matching line.
-    func places(matching pattern: String) throws -> [String] {
+    func locations(matching pattern: String) throws -> [String] {
         let expression = try NSRegularExpression(pattern: pattern, options: .anchorsMatchLines)
         // Most files have no match. This finds out much faster than a look at each line.
         guard expression.firstMatch(in: text, range: NSRange(text.startIndex..., in: text)) != nil else { return [] }

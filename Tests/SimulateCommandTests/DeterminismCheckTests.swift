@@ -12,13 +12,13 @@ struct DeterminismCheckTests {
 
     @Test func firstDifferenceIsReported() {
         guard
-            case .different(let place, let first, let second) = DeterminismCheck.compare(
+            case .different(let index, let first, let second) = DeterminismCheck.compare(
                 [1, 2, 3, 4], [1, 2, 7, 4], final: [4, 4])
         else {
             Issue.record("taken for the same")
             return
         }
-        #expect(place == 2 && first == 3 && second == 7)
+        #expect(index == 2 && first == 3 && second == 7)
     }
 
     @Test func shorterRunDiffersAtItsEnd() {

@@ -8,9 +8,9 @@ import simulate
 struct FleetSummaryTests {
     func summary(_ outcomes: [Outcome], interrupted: Bool) -> FleetSummary {
         var tally = FleetResults()
-        for (place, outcome) in outcomes.enumerated() {
-            let result = SeedResult(number: place, outcome: outcome)
-            tally.add(Job(seed: UInt64(place), profile: .quiet), .answered(result))
+        for (index, outcome) in outcomes.enumerated() {
+            let result = SeedResult(number: index, outcome: outcome)
+            tally.add(Job(seed: UInt64(index), profile: .quiet), .answered(result))
         }
         return FleetSummary(tally, firstSeed: 0, seedsAsked: 1_200, elapsed: 1, interrupted: interrupted)
     }

@@ -11,7 +11,9 @@ struct ReplayFileTests {
 
     var plan: Plan {
         var plan = Plan(seed: 7)
-        plan.faults = [Fault(number: 3, kind: .split, at: 100, lasts: 50, target: .places([0]), others: [1, 2])]
+        plan.faults = [
+            Fault(number: 3, kind: .split, at: 100, lasts: 50, target: .processIndices([0]), others: [1, 2])
+        ]
         return plan
     }
 
@@ -34,7 +36,7 @@ struct ReplayFileTests {
             ("\"seed\":7,", "", "seed is missing"),
             ("\"split\"", "\"splot\"", "faults[0].kind has an unknown value"),
             ("\"at\":100", "\"at\":\"x\"", "faults[0].at is not a valid integer"),
-            ("\"at\":100,", "", "faults[0].at is missing"), ("\"places\"", "\"spaces\"", "faults[0].target"),
+            ("\"at\":100,", "", "faults[0].at is missing"), ("\"processIndices\"", "\"spaces\"", "faults[0].target"),
             ("\"others\":[1,2]", "\"others\":1", "faults[0].others is not a valid array"),
             ("\"others\":[1,2]", "\"others\":[1,1.5]", "faults[0].others[1] is not an integer that fits"),
         ] {
@@ -51,7 +53,7 @@ struct ReplayFileTests {
         }
         #expect(refused { $0.nodes = 0 } == "a file is invalid: a cluster must have 1, 3 or 5 founders, not 0")
         #expect(refused { $0.clients = -1 }?.contains("clients") == true)
-        #expect(refused { $0.trouble = -1 }?.contains("trouble is -1") == true)
+        #expect(refused { $0.faultDuration = -1 }?.contains("faultDuration is -1") == true)
         #expect(refused { $0.core = [0] }?.contains("not a majority") == true)
         #expect(refused { $0.faults[0].others = [99] }?.contains("fault #3: unknown process") == true)
         #expect(refused { $0.faults[0].at = -1 }?.contains("fault #3: at is -1, but must") == true)

@@ -21,14 +21,15 @@ import simulate
 
     @Test func trapEndsOnlyItsChildProcess() throws {
         let dying = "read line; echo 'Fatal error: index out of range' >&2; kill -ILL $$"
-        guard case .crashed(let status, let lastWords) = try supervisor(dying).run(Job(seed: 1, profile: .smoke)) else {
+        guard case .crashed(let status, let lastErrorLines) = try supervisor(dying).run(Job(seed: 1, profile: .smoke))
+        else {
             Issue.record("not seen as a crash")
             return
         }
         #expect(status == "killed by signal 4 (SIGILL)")
-        #expect(lastWords == ["Fatal error: index out of range"])
+        #expect(lastErrorLines == ["Fatal error: index out of range"])
         var tally = FleetResults()
-        tally.add(Job(seed: 1, profile: .smoke), .crashed(status: status, lastWords: lastWords))
+        tally.add(Job(seed: 1, profile: .smoke), .crashed(status: status, lastErrorLines: lastErrorLines))
         #expect(tally.worst == .crash && tally.worst.exitCode == 14)
         #expect(tally.failures[0].report.contains("    Fatal error: index out of range"))
         #expect(tally.failures[0].command == "simulate run 1 --profile smoke")

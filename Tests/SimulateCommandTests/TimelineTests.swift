@@ -8,7 +8,9 @@ struct TimelineTests {
         var plan = Plan(seed: 5)
         plan.nodes = 3
         plan.clients = 2
-        plan.faults = [Fault(number: 9, kind: .split, at: 100, lasts: 200, target: .places([0, 3]), others: [1])]
+        plan.faults = [
+            Fault(number: 9, kind: .split, at: 100, lasts: 200, target: .processIndices([0, 3]), others: [1])
+        ]
         var report = Report(plan: plan)
         report.violations = violation.map { [$0] } ?? []
         report.statistics.simulatedMilliseconds = milliseconds
@@ -18,10 +20,10 @@ struct TimelineTests {
     }
 
     func event(
-        _ milliseconds: UInt64, _ kind: TraceEvent.Kind, _ place: Int, other: Int = -1, value: UInt64 = 0,
+        _ milliseconds: UInt64, _ kind: TraceEvent.Kind, _ index: Int, other: Int = -1, value: UInt64 = 0,
         _ text: String = ""
     ) -> TraceEvent {
-        TraceEvent(at: milliseconds * 1_000_000, event: 1, kind, process: place, peer: other, value: value, text: text)
+        TraceEvent(at: milliseconds * 1_000_000, event: 1, kind, process: index, peer: other, value: value, text: text)
     }
 
     @Test func rolesAndUptimesBecomeBars() {

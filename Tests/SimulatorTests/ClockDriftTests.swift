@@ -13,9 +13,9 @@ struct ClockDriftTests {
         plan.core = Array(0..<nodes)
         plan.clocks.ratePartsPerMillion = 0
         let world = World(plan)
-        for (place, rate) in rates.enumerated() where rate != 0 {
-            world.nodes[place].clock.setRate(rate, from: 0)
-            world.markClockWrong(of: place)
+        for (index, rate) in rates.enumerated() where rate != 0 {
+            world.nodes[index].clock.setRate(rate, from: 0)
+            world.markClockWrong(of: index)
         }
         world.startAll()
         world.run(for: .seconds(10)) { world.nodes.contains { $0.replica?.isLeader == true } }
@@ -32,17 +32,17 @@ struct ClockDriftTests {
             return
         }
         let wrong = nodes == 3 ? [first] : [first, (first + 1) % nodes]
-        for place in wrong {
-            world.nodes[place].clock.setRate(rate, from: world.now)
-            world.markClockWrong(of: place)
+        for index in wrong {
+            world.nodes[index].clock.setRate(rate, from: world.now)
+            world.markClockWrong(of: index)
         }
         let gone = world.run(for: .seconds(30)) { leader(world).map { !wrong.contains($0) } ?? false }
         #expect(gone)
         world.run(for: .seconds(20))
         #expect(world.violations == [])
         #expect(leader(world).map { !wrong.contains($0) } ?? false)
-        for place in wrong {
-            #expect(world.nodes[place].replica?.clockStatus == (rate > 0 ? .fast : .slow))
+        for index in wrong {
+            #expect(world.nodes[index].replica?.clockStatus == (rate > 0 ? .fast : .slow))
         }
         #expect(world.nodes.filter { $0.replica?.clockStatus == .normal }.count == nodes - wrong.count)
         #expect(world.logLines.contains { $0.contains("clock_wrong this node's clock is") })
@@ -91,7 +91,7 @@ struct ClockDriftTests {
             plan.faults.append(
                 Fault(
                     number: turn + 1, kind: turn % 2 == 0 ? .suspension : .pause, at: 5_000 + 9_000 * turn,
-                    lasts: 300 + 400 * (turn % 5), target: .places([turn % 3])))
+                    lasts: 300 + 400 * (turn % 5), target: .processIndices([turn % 3])))
         }
         let world = World(plan)
         world.startAll()

@@ -62,8 +62,8 @@ struct ClusterLifecycleTests {
 
         // Clients may still cancel and release. Nothing else may end a lease.
         let lost = tenures.compactMap { tenure -> LossReason? in
-            let standing = tenure.withValidity { belief, now in belief.status(now: now) }
-            guard case .ended(let reason) = standing else { return nil }
+            let status = tenure.withValidity { holding, now in holding.status(now: now) }
+            guard case .ended(let reason) = status else { return nil }
             return [.cancelled, .released].contains(reason) ? nil : reason
         }
         #expect(tenures.count > 2)

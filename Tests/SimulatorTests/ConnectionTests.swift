@@ -107,7 +107,7 @@ struct ConnectionTests {
     @Test(arguments: [1, 2]) func splitLosesOrDelaysPackets(number: Int) {
         let (world, _, _) = world(26) { plan in
             plan.faults = [
-                Fault(number: number, kind: .split, at: 4_000, lasts: 400, target: .places([0]), strength: 0)
+                Fault(number: number, kind: .split, at: 4_000, lasts: 400, target: .processIndices([0]), strength: 0)
             ]
         }
         guard world.now < 4_000_000_000 else { return }

@@ -73,7 +73,7 @@ struct FaultAtlasTests {
     @Test(arguments: [DamageKind.rot, .lostWrite, .misdirectedWrite], [false, true])
     func damagedNodeReportsItAndOthersKeepTheirData(kind: DamageKind, sealed: Bool) throws {
         let (whole, expected) = try makeJournal(batches: 60, sealed: sealed)
-        var (told, harmless, refused) = (0, 0, 0)
+        var (reported, harmless, refused) = (0, 0, 0)
         for seed in 0..<100 as Range<UInt64> {
             var disk = SimulatedDisk(choices: SeededChoices(seed: seed), nodeIndex: 1)
             disk.copyContents(of: whole)
@@ -91,12 +91,12 @@ struct FaultAtlasTests {
                 harmless += 1
                 #expect(found == expected && !atlas.isDamaged(1), "seed \(seed): \(atlas.entries)")
             } catch {
-                told += 1
+                reported += 1
                 try #require(atlas.explains(error, of: 1), "seed \(seed): \(error) \(atlas.entries)")
                 try #require(!atlas.explains(error, of: 0))
             }
         }
-        #expect(told > 40 && refused < 10, "\(told) told, \(harmless) harmless, \(refused) refused")
+        #expect(reported > 40 && refused < 10, "\(reported) told, \(harmless) harmless, \(refused) refused")
         #expect((harmless > 8) == (kind == .rot))
     }
 

@@ -11,17 +11,17 @@ struct PlanRangeTests {
 
     /// A random plan with at most one fault of each kind. All faults begin within a moment.
     static func plan(_ profile: Profile) -> Plan {
-        var plan = Plan(profile: profile, seed: 4_711, trouble: 20_000)
-        plan.trouble = 300
+        var plan = Plan(profile: profile, seed: 4_711, faultDuration: 20_000)
+        plan.faultDuration = 300
         plan.rules = []
         var kinds: [FaultKind] = []
         plan.faults.removeAll { fault in
             defer { kinds.append(fault.kind) }
             return kinds.contains(fault.kind)
         }
-        for place in plan.faults.indices {
-            plan.faults[place].at = place * 7 % 100
-            plan.faults[place].lasts = min(plan.faults[place].lasts, 100)
+        for position in plan.faults.indices {
+            plan.faults[position].at = position * 7 % 100
+            plan.faults[position].lasts = min(plan.faults[position].lasts, 100)
         }
         plan.changes = plan.changes.prefix(1).map { change in
             var change = change
@@ -57,8 +57,8 @@ struct PlanRangeTests {
             object[key] = object[key].map { setting(path.dropFirst(), of: $0, to: number) }
             return object
         }
-        if var list = value as? [Any], let place = first as? Int {
-            list[place] = setting(path.dropFirst(), of: list[place], to: number)
+        if var list = value as? [Any], let position = first as? Int {
+            list[position] = setting(path.dropFirst(), of: list[position], to: number)
             return list
         }
         return value
@@ -98,11 +98,12 @@ struct PlanRangeTests {
             var plan = Plan(seed: 3)
             plan.nodes = nodes
             plan.core = Array(0..<nodes)
-            plan.faults = FaultKind.allCases.enumerated().map { place, kind in
+            plan.faults = FaultKind.allCases.enumerated().map { position, kind in
                 let strength = isMost ? kind.strengthRange.upperBound : kind.strengthRange.lowerBound
-                let target = kind.category == "clients" ? nodes : place % nodes
+                let target = kind.category == "clients" ? nodes : position % nodes
                 return Fault(
-                    number: 1_000_000 - place, kind: kind, at: place * 4, lasts: 100, target: .places([target]),
+                    number: 1_000_000 - position, kind: kind, at: position * 4, lasts: 100,
+                    target: .processIndices([target]),
                     strength: strength)
             }
             #expect(plan.validationError == nil)
@@ -115,7 +116,7 @@ struct PlanRangeTests {
         plan.faults = (1...200).map { number in
             let kind = number % 2 == 0 ? FaultKind.wallJump : .steadyJump
             return Fault(
-                number: number, kind: kind, at: number / 2, lasts: 0, target: .places([0, 1, 2, 3]),
+                number: number, kind: kind, at: number / 2, lasts: 0, target: .processIndices([0, 1, 2, 3]),
                 strength: kind.strengthRange.upperBound)
         }
         #expect(plan.validationError == nil)

@@ -12,20 +12,20 @@ struct RunTests {
     }
 
     @Test func clientsShareLeasesWithoutFaults() {
-        let report = Run(Plan(profile: .quiet, seed: 1, trouble: 10_000)).run()
+        let report = Run(Plan(profile: .quiet, seed: 1, faultDuration: 10_000)).run()
         #expect(report.violations == [] && report.livenessFailures == [])
         #expect(
             report.statistics.elections == 1 && report.statistics.tenures > 5 && report.statistics.acceptedWrites > 5)
     }
 
     @Test func faultyRunPasses() {
-        let report = Run(Plan(profile: .smoke, seed: 1, trouble: 4_000)).run()
+        let report = Run(Plan(profile: .smoke, seed: 1, faultDuration: 4_000)).run()
         #expect(report.violations == [] && report.livenessFailures == [])
         #expect(report.statistics.elections > 0)
     }
 
     @Test func runsAreDeterministicAndIndependentOfRecorders() {
-        let plan = Plan(profile: .swarm, seed: 42, trouble: 3_000)
+        let plan = Plan(profile: .swarm, seed: 42, faultDuration: 3_000)
         let recorder = TraceRecorder(keepsHashes: true)
         let (first, second) = (run(plan, until: 4_000), run(plan, until: 4_000, recorder: recorder))
         #expect(first.hash == second.hash && first.statistics == second.statistics)
@@ -34,7 +34,7 @@ struct RunTests {
 
     /// The event that would trap is not reached, and everything before it is reported.
     @Test func abortedRunIsIdenticalUntilItsEnd() throws {
-        let plan = Plan(profile: .swarm, seed: 42, trouble: 5_000)
+        let plan = Plan(profile: .swarm, seed: 42, faultDuration: 5_000)
         let (whole, part) = (TraceRecorder(), TraceRecorder())
         _ = run(plan, until: 1_500, recorder: whole)
         var run = Run(plan)
@@ -52,7 +52,7 @@ struct RunTests {
 
     /// Random choices are keyed, so a removed fault changes nothing before its start.
     @Test func removedFaultChangesNothingBeforeIt() throws {
-        let plan = Plan(profile: .swarm, seed: 9, trouble: 3_000)
+        let plan = Plan(profile: .swarm, seed: 9, faultDuration: 3_000)
         let last = try #require(plan.faults.last)
         var without = plan
         without.faults.removeLast()

@@ -11,7 +11,7 @@ struct SettingsWorkTests {
         var (drawn, retentions) = (0, 0)
         for seed in 1...200 {
             let plan = Plan(profile: .swarm, seed: UInt64(seed))
-            #expect(plan.changes.allSatisfy { $0.isKnown && $0.client < plan.clients && $0.at < plan.trouble })
+            #expect(plan.changes.allSatisfy { $0.isKnown && $0.client < plan.clients && $0.at < plan.faultDuration })
             drawn += plan.changes.isEmpty ? 0 : 1
             retentions += plan.changes.filter { $0.settings.contains { $0.key == SettingKey.retention.rawValue } }.count
             #expect(plan.process.heartbeat * 5 <= plan.process.electionTimeout)
@@ -23,7 +23,7 @@ struct SettingsWorkTests {
 
     @Test func trap24_requestsPastRetentionAreRefusedAndNeverRepeated() {
         var plan = Plan(seed: 3)
-        plan.trouble = 15_000
+        plan.faultDuration = 15_000
         plan.changes = [
             SettingsChange(
                 at: 500, client: 0,
@@ -36,7 +36,7 @@ struct SettingsWorkTests {
         plan.faults = (0..<3).map { number in
             Fault(
                 number: number + 1, kind: .clientPause, at: 3_000 + number * 4_000, lasts: 2_500,
-                target: .places([plan.nodes + number % plan.clients]), strength: 0)
+                target: .processIndices([plan.nodes + number % plan.clients]), strength: 0)
         }
         let report = Run(plan).run()
         #expect(report.violations == [] && report.livenessFailures == [])
@@ -48,7 +48,7 @@ struct SettingsWorkTests {
 
     @Test func claimLimitIsReachedAndRestored() {
         var plan = Plan(seed: 4)
-        plan.trouble = 6_000
+        plan.faultDuration = 6_000
         plan.changes = [
             SettingsChange(at: 500, client: 1, settings: [.init(key: SettingKey.claims.rawValue, value: 1)])
         ]
@@ -60,7 +60,7 @@ struct SettingsWorkTests {
     /// Regression: all requests of ten seconds had forbidden TTLs, and the simulator reported a stalled cluster.
     @Test func progressIgnoresForbiddenTTLs() {
         var plan = Plan(profile: .quiet, seed: 1)
-        plan.trouble = 30_000
+        plan.faultDuration = 30_000
         plan.faults = []
         plan.clients = 1
         // There are few operations in ten seconds, so often all of them are acquires.

@@ -17,7 +17,7 @@ struct ShrinkerTests {
             let kind = FaultKind.allCases[number % FaultKind.allCases.count]
             plan.faults.append(
                 Fault(
-                    number: number, kind: kind, at: 500 * number, lasts: 800, target: .places([number % 5, 6]),
+                    number: number, kind: kind, at: 500 * number, lasts: 800, target: .processIndices([number % 5, 6]),
                     strength: 600))
         }
         return plan
@@ -39,18 +39,20 @@ struct ShrinkerTests {
         #expect(small.faults.map(\.number) == [7, 40])
         #expect(small.faults.map(\.lasts) == [100, 1] && small.faults.map(\.strength) == [1, 300])
         #expect(
-            small.faults.allSatisfy { if case .places(let places) = $0.target { places.count == 1 } else { false } })
+            small.faults.allSatisfy {
+                if case .processIndices(let processIndices) = $0.target { processIndices.count == 1 } else { false }
+            })
         #expect(small.clients <= 2 && small.work.names == 1 && small.nodes == 1)
         #expect(small.network == NetworkPlan() && small.clocks == ClockPlan())
         #expect(small.work.ttlAtMost == WorkPlan().ttlAtMost)
-        #expect(small.trouble > 20_000 && small.trouble < 21_000)
+        #expect(small.faultDuration > 20_000 && small.faultDuration < 21_000)
         #expect(runs < 200)
     }
 
     @Test func independentFailureLosesAllFaults() {
-        let (small, runs) = shrunk { $0.clients >= 3 && $0.nodes >= 3 && $0.trouble >= 1_000 }
+        let (small, runs) = shrunk { $0.clients >= 3 && $0.nodes >= 3 && $0.faultDuration >= 1_000 }
         #expect(small.faults.isEmpty && small.clients == 3 && small.nodes == 3)
-        #expect(small.trouble >= 1_000 && small.trouble <= 1_030)
+        #expect(small.faultDuration >= 1_000 && small.faultDuration <= 1_030)
         #expect(small.core == [0, 1, 2])
         #expect(runs < 60)
     }
@@ -61,15 +63,15 @@ struct ShrinkerTests {
             (0...20).allSatisfy { number in plan.faults.contains { $0.number == number } }
         }
         #expect(small.faults.map(\.number) == Array(0...20))
-        #expect(small.trouble <= 10_251)
+        #expect(small.faultDuration <= 10_251)
     }
 
     @Test func clientFaultsKeepTheirTargets() {
         var plan = plan
         plan.faults = [
-            Fault(number: 1, kind: .clientPause, at: 1, lasts: 5, target: .places([4, 6])),
-            Fault(number: 2, kind: .split, at: 1, lasts: 5, target: .places([3]), others: [4]),
-            Fault(number: 3, kind: .split, at: 1, lasts: 5, target: .places([0]), others: [4, 7]),
+            Fault(number: 1, kind: .clientPause, at: 1, lasts: 5, target: .processIndices([4, 6])),
+            Fault(number: 2, kind: .split, at: 1, lasts: 5, target: .processIndices([3]), others: [4]),
+            Fault(number: 3, kind: .split, at: 1, lasts: 5, target: .processIndices([0]), others: [4, 7]),
         ]
         var shrinker = Shrinker(plan) { $0.clients >= 4 && $0.faults.contains { $0.number == 3 } && $0.nodes >= 3 }
         shrinker.shrink()

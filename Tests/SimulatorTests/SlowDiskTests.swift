@@ -105,8 +105,8 @@ struct SlowDiskTests {
     @Test func endOfOneErrorKeepsTheOthers() {
         let (world, node) = world(35) { plan in
             plan.faults = [
-                Fault(number: 1, kind: .readError, at: 4_000, lasts: 5_000, target: .places([0])),
-                Fault(number: 2, kind: .writeError, at: 4_001, lasts: 1, target: .places([0])),
+                Fault(number: 1, kind: .readError, at: 4_000, lasts: 5_000, target: .processIndices([0])),
+                Fault(number: 2, kind: .writeError, at: 4_001, lasts: 1, target: .processIndices([0])),
             ]
         }
         guard world.now < 4_000_000_000 else { return }

@@ -11,7 +11,7 @@ struct UpgradeTests {
         plan.nodes = levels.count
         plan.core = Array(0..<levels.count)
         let world = World(plan)
-        for (place, level) in levels.enumerated() { world.nodes[place].knownLevel = level }
+        for (index, level) in levels.enumerated() { world.nodes[index].knownLevel = level }
         world.startAll()
         world.addClient()
         world.run(for: .seconds(5))
@@ -21,8 +21,8 @@ struct UpgradeTests {
     private func levels(_ world: World) -> [UInt64?] { world.nodes.map { $0.replica?.machine.settings.level } }
 
     /// An operator stops a node and starts another program in its directory.
-    private func restart(_ place: Int, knowing level: UInt64, _ world: World) {
-        let node = world.nodes[place]
+    private func restart(_ index: Int, knowing level: UInt64, _ world: World) {
+        let node = world.nodes[index]
         world.stopGracefully(node)
         world.run(for: .seconds(10)) { !node.isUp }
         node.knownLevel = level
@@ -32,8 +32,8 @@ struct UpgradeTests {
 
     @Test func rollingUpgradeRaisesTheCommandLevel() {
         let world = cluster([1, 1, 1])
-        for place in 0..<2 {
-            restart(place, knowing: 2, world)
+        for index in 0..<2 {
+            restart(index, knowing: 2, world)
             #expect(levels(world) == [1, 1, 1])
         }
         restart(2, knowing: 2, world)

@@ -96,9 +96,9 @@ final class ClusterChecks {
     func recordWipe(of node: SimulatedNode) { nodeHistories.recordWipe(of: node.processIndex) }
 
     /// A fault affected these processes, or their connections with the others.
-    func recordDisturbance(of places: [Int], from others: [Int]? = nil, at now: UInt64) {
-        health.recordDisturbance(of: places, from: others, at: now)
-        clockDrift.recordDisturbance(of: places, nodeCount: nodeCount)
+    func recordDisturbance(of processIndices: [Int], from others: [Int]? = nil, at now: UInt64) {
+        health.recordDisturbance(of: processIndices, from: others, at: now)
+        clockDrift.recordDisturbance(of: processIndices, nodeCount: nodeCount)
     }
 
     /// Some node's clock was wrong until the given time; `.max` while it still is.

@@ -129,8 +129,8 @@ struct DurabilityCheck {
                 2, by: label, "votes for \(candidate) in term \(term)", "it had voted for \(other) in that term")
         }
         ballots[ballot] = candidate
-        let isKept = diskState.term > term || (diskState.term == term && diskState.votedFor == candidate)
-        guard failure != nil || !isKept else { return }
+        let isPreserved = diskState.term > term || (diskState.term == term && diskState.votedFor == candidate)
+        guard failure != nil || !isPreserved else { return }
         findings.add(
             8, by: label, "votes for \(candidate) in term \(term)",
             failure

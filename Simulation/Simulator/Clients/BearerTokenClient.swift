@@ -39,7 +39,7 @@ final class BearerTokenClient: SimulatedProcess {
     /// The delay of the next command through a revoked token.
     private var lateDelay = firstLateDelay
     /// Whether a token was created or revoked since the last action.
-    private var hasNews = false
+    private var hasEvents = false
     private var hasStopped = false
 
     private static let firstLateDelay = Nanoseconds.milliseconds(1)
@@ -64,7 +64,7 @@ final class BearerTokenClient: SimulatedProcess {
     /// A token was created or revoked.
     func handleTokenChange(_ world: World) {
         guard !hasStopped else { return }
-        (hasNews, nextActionAt, lateDelay) = (true, .zero, Self.firstLateDelay)
+        (hasEvents, nextActionAt, lateDelay) = (true, .zero, Self.firstLateDelay)
         world.scheduleTurn(self)
     }
 
@@ -75,7 +75,7 @@ final class BearerTokenClient: SimulatedProcess {
         let now = reading(at: world.now).monotonic
         guard !hasStopped, now >= nextActionAt else { return }
         // The cluster is healed after the fault phase, and must become idle.
-        guard world.now < UInt64(max(0, world.plan.trouble)) * 1_000_000 else {
+        guard world.now < UInt64(max(0, world.plan.faultDuration)) * 1_000_000 else {
             hasStopped = true
             return disconnect(world)
         }
@@ -83,7 +83,7 @@ final class BearerTokenClient: SimulatedProcess {
         random = choices.randomSource(.work, processIndex << 8 | 0xFE, choiceKey, actionCount)
         nextActionAt = now + .milliseconds(Int64(random.integer(in: 1...1_000)))
         act(world, now)
-        hasNews = false
+        hasEvents = false
     }
 
     private func act(_ world: World, _ now: MonotonicTime) {
@@ -94,7 +94,7 @@ final class BearerTokenClient: SimulatedProcess {
                 lateDelay = lateDelay * 2
                 return sendCommand(session, world)
             }
-            guard hasNews || random.chance(1, in: 3) else {
+            guard hasEvents || random.chance(1, in: 3) else {
                 if session.isOpen { sendCommand(session, world) }
                 return
             }

@@ -36,7 +36,7 @@ final class Intruder: SimulatedProcess {
         let now = reading(at: world.now).monotonic
         guard !hasStopped, now >= nextAttackAt, let interval = world.plan.identities?.attackInterval else { return }
         // The cluster is healed after the fault phase, and must become idle.
-        guard world.now < UInt64(max(0, world.plan.trouble)) * 1_000_000 else {
+        guard world.now < UInt64(max(0, world.plan.faultDuration)) * 1_000_000 else {
             hasStopped = true
             if let connection { world.close(from: processIndex, connection) }
             return

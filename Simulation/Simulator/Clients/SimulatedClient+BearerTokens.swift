@@ -10,7 +10,7 @@ extension SimulatedClient {
     /// Requests the next change if it is due.
     func changeBearerTokens(_ world: World, _ now: MonotonicTime) {
         guard number == 1, let identities = world.plan.identities, let interval = identities.bearerTokenInterval,
-            now >= nextBearerTokenChangeAt, world.now < UInt64(max(0, world.plan.trouble)) * 1_000_000
+            now >= nextBearerTokenChangeAt, world.now < UInt64(max(0, world.plan.faultDuration)) * 1_000_000
         else { return }
         bearerTokenChangesMade += 1
         var random = randomSource(.bearerTokens, bearerTokenChangesMade)

@@ -7,25 +7,26 @@ import LeaseholdClientCore
 extension SimulatedClient {
     /// Adds options for waiting, capacity, lock-delay, period and budget.
     func addContention(to acquire: Acquire, _ world: World) -> Acquire {
-        guard let line = workload.contention else { return acquire }
+        guard let contention = workload.contention else { return acquire }
         var acquire = acquire
         var random = randomSource(.contention, operationCount)
-        let waits = random.below(100) < UInt64(line.waits)
+        let waits = random.below(100) < UInt64(contention.waits)
         let (isPatient, time) = (
-            random.chance(1, in: 2), random.duration(in: .milliseconds(1)...(.milliseconds(Int64(line.waitAtMost))))
+            random.chance(1, in: 2),
+            random.duration(in: .milliseconds(1)...(.milliseconds(Int64(contention.waitAtMost))))
         )
-        let isDelayed = random.below(100) < UInt64(line.lockDelays)
-        let delay = random.duration(in: .zero...(.milliseconds(Int64(line.lockDelayAtMost))))
+        let isDelayed = random.below(100) < UInt64(contention.lockDelays)
+        let delay = random.duration(in: .zero...(.milliseconds(Int64(contention.lockDelayAtMost))))
         // Occasionally the client assumes a wrong capacity. The cluster refuses that unless the lease is free.
         let (isMistaken, other) = (random.chance(1, in: 40), UInt32(1 + random.below(3)))
         acquire.capacity = isMistaken ? other : workload.capacity(of: acquire.name)
         if waits { acquire.wait = isPatient ? .forever : .upTo(time) }
         if isDelayed { acquire.lockDelay = delay }
         var period = randomSource(.period, operationCount)
-        let isScheduled = period.below(100) < UInt64(line.oncePer ?? 0)
+        let isScheduled = period.below(100) < UInt64(contention.oncePer ?? 0)
         let longer = period.duration(in: .seconds(60)...(.seconds(90)))
         if isScheduled, acquire.capacity == 1 { acquire.oncePer = period.chance(1, in: 2) ? longer : .seconds(60) }
-        if random.below(100) < UInt64(line.budgets) { acquire.budget = budget(for: acquire.name, &random, world) }
+        if random.below(100) < UInt64(contention.budgets) { acquire.budget = budget(for: acquire.name, &random, world) }
         return acquire
     }
 
@@ -64,17 +65,17 @@ extension SimulatedClient {
     /// Once the work is done, the client may transfer the lease to a waiter of which it learned elsewhere. Returns
     /// whether it tries to.
     func transferToWaiter(_ tenure: SimulatedTenure, _ world: World, _ now: MonotonicTime) -> Bool {
-        guard let line = workload.contention, !isStopping, !tenure.hasAttemptedTransfer else { return false }
+        guard let contention = workload.contention, !isStopping, !tenure.hasAttemptedTransfer else { return false }
         var random = randomSource(.transfer, tenure.details.claim.rawValue)
-        guard random.below(100) < UInt64(line.handOvers) else { return false }
+        guard random.below(100) < UInt64(contention.transfers) else { return false }
         let waiting = world.checks.claims.waiters(for: tenure.name)
         // Occasionally the client is told of a waiter that does not exist.
         guard !waiting.isEmpty || random.chance(1, in: 8) else { return false }
         let isMistaken = waiting.isEmpty || random.chance(1, in: 16)
         let successor = isMistaken ? tenure.details.claim : waiting[Int(random.below(UInt64(waiting.count)))]
         tenure.hasAttemptedTransfer = true
-        let handOver = LeaseTransfer(claim: tenure.claim, successor: successor)
-        let request = submitRecorded(.handOver(handOver), .transfer(tenure.details.claim), world) {
+        let transfer = LeaseTransfer(claim: tenure.claim, successor: successor)
+        let request = submitRecorded(.transfer(transfer), .transfer(tenure.details.claim), world) {
             core throws(SubmissionError) in
             try tenureManager.transfer(tenure, to: successor, timeout: nil, &core, now: now)
         }
@@ -97,14 +98,16 @@ extension SimulatedClient {
 
     /// Occasionally ends another client's claim or changes a quota. Returns whether it did.
     func performAdministration(_ world: World, _ now: MonotonicTime) -> Bool {
-        guard let line = workload.contention, line.administrations + line.quotas > 0 else { return false }
+        guard let contention = workload.contention, contention.administrations + contention.quotas > 0 else {
+            return false
+        }
         var random = randomSource(.administration, operationCount)
         let draw = random.below(1_000)
-        if draw >= 1_000 - UInt64(line.quotas) {
+        if draw >= 1_000 - UInt64(contention.quotas) {
             changeQuota(&random, now)
             return true
         }
-        guard draw < UInt64(line.administrations) else { return false }
+        guard draw < UInt64(contention.administrations) else { return false }
         // The history does not contain the intruder's leases.
         // The history contains neither the intruder's claims nor those that were made together with a record.
         let alive = world.checks.claims.activeClaims.filter {

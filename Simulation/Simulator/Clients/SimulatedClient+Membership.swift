@@ -13,10 +13,10 @@ extension SimulatedClient {
         while memberChangesMade < own.count, UInt64(max(0, own[memberChangesMade].at)) * 1_000_000 <= world.now {
             let change = own[memberChangesMade]
             memberChangesMade += 1
-            if change.kind == .handOver || change.kind == .remove || change.kind == .replace {
+            if change.kind == .transfer || change.kind == .remove || change.kind == .replace {
                 world.checks.recordRequestedLeaderChange()
             }
-            if change.kind == .handOver {
+            if change.kind == .transfer {
                 transferLeadership(to: change.node, now)
                 continue
             }
@@ -48,7 +48,7 @@ extension World {
     func membershipChange(for change: MemberChange) -> MembershipChange? {
         func id(_ position: Int) -> NodeID { NodeID(UInt64(position + 1)) }
         switch change.kind {
-        case .handOver: return nil
+        case .transfer: return nil
         case .add:
             guard change.node < nodes.count, let replica = nodes[change.node].replica else { return nil }
             let (own, incarnation) = (nodes[change.node].listing, replica.journal.identity.incarnation)

@@ -73,20 +73,20 @@ extension SimulatedClient {
 
     /// Records a change of a lease that the cluster reported.
     func recordNotification(_ state: LeaseState, of tenure: SimulatedTenure, _ world: World, _ now: MonotonicTime) {
-        let news: LeaseNotification.Event
+        let update: LeaseNotification.Event
         switch state {
-        case .held(let until): news = .held(until: validityEnd(until, world, now))
-        case .ending(.revoked, let until): news = .ending(.revoked, until: validityEnd(until, world, now))
-        case .ending(.broken, let until): news = .ending(.broken, until: validityEnd(until, world, now))
-        case .lost(.expired): news = .ended(.expired)
-        case .lost(.claimUnknown): news = .unknown
+        case .held(let until): update = .held(until: validityEnd(until, world, now))
+        case .ending(.revoked, let until): update = .ending(.revoked, until: validityEnd(until, world, now))
+        case .ending(.broken, let until): update = .ending(.broken, until: validityEnd(until, world, now))
+        case .lost(.expired): update = .ended(.expired)
+        case .lost(.claimUnknown): update = .unknown
         default: return
         }
         world.history.record(
             LeaseNotification(
                 client: number, receivedAt: world.now, name: tenure.name, token: tenure.token,
                 claim: tenure.details.claim,
-                event: news))
+                event: update))
     }
 
     private func validityEnd(_ until: MonotonicTime, _ world: World, _ now: MonotonicTime) -> UInt64 {

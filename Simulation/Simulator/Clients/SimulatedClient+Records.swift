@@ -132,7 +132,7 @@ extension SimulatedClient {
             if claim.rawValue > 0 { records.claims[name] = claim }
         case (.read(let request), .records(let response)):
             observe(
-                .read(name: request.name, isPrefix: request.isPrefix, response.page, response.preface.index),
+                .read(name: request.name, isPrefix: request.isPrefix, response.page, response.metadata.index),
                 since: asked, world)
             for record in response.page.records { records.versions[record.name] = record.version }
         default: break

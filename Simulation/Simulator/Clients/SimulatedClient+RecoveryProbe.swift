@@ -54,8 +54,8 @@ struct RecoveryProbe {
 }
 
 extension SimulatedClient {
-    func startProbe(_ errand: RecoveryProbe, _ world: World) {
-        self.probe = errand
+    func startProbe(_ current: RecoveryProbe, _ world: World) {
+        self.probe = current
         world.scheduleTurn(self)
     }
 
@@ -77,14 +77,14 @@ extension SimulatedClient {
         switch step {
         case .acquire:
             let expected = Acquire(name: name, holder: label, ttl: .seconds(60))
-            handle = submitRecorded(.acquire(expected, isKept: false), .acquire(name: name), world) {
+            handle = submitRecorded(.acquire(expected, isManaged: false), .acquire(name: name), world) {
                 core throws(SubmissionError) in
                 try core.acquire(expected, isManaged: false, timeout: RecoveryProbe.requestTimeout, now: now)
             }
         case .wait:
             // The client waits for the lease that it holds itself, and then cancels.
             let expected = Acquire(name: name, holder: label, ttl: .seconds(60), wait: .forever)
-            handle = submitRecorded(.acquire(expected, isKept: false), .acquire(name: name), world) {
+            handle = submitRecorded(.acquire(expected, isManaged: false), .acquire(name: name), world) {
                 core throws(SubmissionError) in
                 try core.acquire(expected, isManaged: false, timeout: RecoveryProbe.requestTimeout, now: now)
             }
@@ -159,7 +159,7 @@ extension SimulatedClient {
     }
 
     /// True if the result is the expected one.
-    private func isExpected(_ step: RecoveryProbe.Step, _ result: RequestResult, _ errand: RecoveryProbe) -> Bool {
+    private func isExpected(_ step: RecoveryProbe.Step, _ result: RequestResult, _ current: RecoveryProbe) -> Bool {
         // The client cancelled while it waited, so the outcome is unknown.
         if step == .wait { return result == .unknown }
         guard case .done(let answer) = result else { return false }
@@ -168,15 +168,15 @@ extension SimulatedClient {
             if case .holding = acquired.status { return true }
             return false
         case (.readFirst, .lease(let answer)), (.get, .lease(let answer)):
-            return answer.lease.holders.map(\.claimID) == (errand.heldClaim.map { [$0.id] } ?? [])
+            return answer.lease.holders.map(\.claimID) == (current.heldClaim.map { [$0.id] } ?? [])
         case (.list, .page(let answer)):
-            return answer.page.leases.map(\.name) == (errand.heldClaim == nil ? [] : [errand.name])
+            return answer.page.leases.map(\.name) == (current.heldClaim == nil ? [] : [current.name])
         case (.renew, .renewed(let range)):
             guard let status = core?.renewedClaims[range].first?.status else { return false }
-            if case .holding = status { return errand.heldClaim != nil }
-            return errand.heldClaim == nil
-        case (.release, .outcome(.released)): return errand.heldClaim != nil
-        case (.release, .outcome(.refused)): return errand.heldClaim == nil
+            if case .holding = status { return current.heldClaim != nil }
+            return current.heldClaim == nil
+        case (.release, .outcome(.released)): return current.heldClaim != nil
+        case (.release, .outcome(.refused)): return current.heldClaim == nil
         default: return false
         }
     }

@@ -53,13 +53,14 @@ extension SimulatedClient {
             world.settingsRead.append(
                 LogReplayChecker.SettingsRead(
                     client: number, invokedAt: asked, completedAt: world.now, settings: answer.settings))
-        case .done(.members(let list)): world.checks.memberships.checkMemberList(list, toldTo: label, &world.findings)
+        case .done(.members(let list)):
+            world.checks.memberships.checkMemberList(list, reportedTo: label, &world.findings)
         case .done(.token(let answer)):
-            recordLeaseQuery(call, answer.preface.index, world) { .tokenStatus(answer.standing, of: $0) }
+            recordLeaseQuery(call, answer.metadata.index, world) { .tokenStatus(answer.validity, of: $0) }
         case .done(.history(let answer)):
-            recordLeaseQuery(call, answer.preface.index, world) { _ in .history(answer.tenures) }
+            recordLeaseQuery(call, answer.metadata.index, world) { _ in .history(answer.tenures) }
         case .done(.queue(let answer)):
-            recordLeaseQuery(call, answer.preface.index, world) { _ in .queue(answer.waiters) }
+            recordLeaseQuery(call, answer.metadata.index, world) { _ in .queue(answer.waiters) }
         case .done: break
         }
     }
@@ -156,10 +157,10 @@ extension SimulatedClient {
     private func checkRead(_ answer: LeaseResponse, _ call: Call, _ world: World) {
         guard case .get(let name, false, let committed, let sent) = call.purpose else { return }
         ReadCheck.checkFreshness(
-            name, readAt: answer.preface.index, committedAtRequest: committed, by: label, &world.findings)
-        let believed = world.exclusion.token(of: name, heldFrom: sent, to: world.now)
+            name, readAt: answer.metadata.index, committedAtRequest: committed, by: label, &world.findings)
+        let current = world.exclusion.token(of: name, heldFrom: sent, to: world.now)
         ReadCheck.checkHolders(
-            name, observed: answer.lease.holders.map(\.token), expected: believed, by: label, &world.findings)
+            name, observed: answer.lease.holders.map(\.token), expected: current, by: label, &world.findings)
     }
 
     /// The first true time at which the client's clock shows the given reading.

@@ -7,7 +7,7 @@ extension SimulatedClient {
     /// Requests the next change if it is due.
     func changeRights(_ world: World, _ now: MonotonicTime) {
         guard number == 1, let identities = world.plan.identities, let interval = identities.rightsInterval,
-            now >= nextRightsChangeAt, world.now < UInt64(max(0, world.plan.trouble)) * 1_000_000
+            now >= nextRightsChangeAt, world.now < UInt64(max(0, world.plan.faultDuration)) * 1_000_000
         else { return }
         rightsChangesMade += 1
         var random = randomSource(.rights, rightsChangesMade)

@@ -58,8 +58,8 @@ extension SimulatedClient {
         if snapshotSave != nil { world.scheduleTurn(self) }
     }
 
-    private func handleDownloadEvents(_ news: [SnapshotDownload.Event], _ world: World) {
-        for item in news {
+    private func handleDownloadEvents(_ update: [SnapshotDownload.Event], _ world: World) {
+        for item in update {
             switch item {
             case .began(let reference, _):
                 snapshotSave?.bytes = []
@@ -96,8 +96,8 @@ extension SimulatedClient {
             }
             world.statistics.detectedDamage += 1
             let now = steadyNow(world)
-            let news = snapshotSave?.download.rejectSnapshot(core, now: now) ?? []
-            handleDownloadEvents(news, world)
+            let update = snapshotSave?.download.rejectSnapshot(core, now: now) ?? []
+            handleDownloadEvents(update, world)
         }
     }
 }

@@ -160,7 +160,7 @@ extension SimulatedClient {
         holdsUntilStopped = true
         let now = steadyNow(world)
         let expected = Acquire(name: "\(label)'s last", holder: label, ttl: .seconds(60))
-        submitRecorded(.acquire(expected, isKept: true), .acquire(name: expected.name), world) {
+        submitRecorded(.acquire(expected, isManaged: true), .acquire(name: expected.name), world) {
             core throws(SubmissionError) in
             try core.acquire(expected, isManaged: true, timeout: RecoveryProbe.requestTimeout, now: now)
         }

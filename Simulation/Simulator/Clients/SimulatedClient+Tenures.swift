@@ -105,8 +105,8 @@ extension SimulatedClient {
             if case .lost = state, case .ended = tenure.validity.status(now: now) { isTakenAway = false }
         }
         let change = core?.mutate { core in tenureManager.handleChange(of: lease, to: state, &core, now: turn.now) }
-        guard let (tenure, news) = change ?? nil else { return }
-        switch news {
+        guard let (tenure, update) = change ?? nil else { return }
+        switch update {
         case .atRisk: break
         case .renewed, .ending:
             tenure.isTransferring = false
@@ -115,7 +115,7 @@ extension SimulatedClient {
                 until: trueTime(of: tenure.validity.heldUntil, world),
                 capacity: world.checks.claims.capacity(of: tenure.name), &world.findings)
             // A grace period is not a renewal.
-            if case .renewed = news { checkWorkLimit(tenure, world) }
+            if case .renewed = update { checkWorkLimit(tenure, world) }
         case .expired:
             if endTenure(tenure, .expiredLocally, isRevoked: false, world) { counters.renewedAfterExpiration += 1 }
         case .lost(let reason):
@@ -189,10 +189,10 @@ extension SimulatedClient {
         if tenure.validity.isScoped, !tenure.validity.isWorking, tenure.validity.beginWork(now: now) {
             cancelWork(tenure, world)
         }
-        let (standing, mustTell) = tenure.validity.recordCheck(now: now)
+        let (status, mustNotify) = tenure.validity.recordCheck(now: now)
         // The work sees that its lease has ended and stops. The core finds out by itself.
-        guard case .held = standing else { return }
-        if mustTell {
+        guard case .held = status else { return }
+        if mustNotify {
             tenuresWithProgress.append(tenure)
             world.scheduleTurn(self)
         }

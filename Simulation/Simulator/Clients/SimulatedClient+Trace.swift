@@ -22,7 +22,7 @@ extension SimulatedClient {
         case .notDone: "no effect"
         case .done(.acquired(let acquired)): Operation.Output.describe(acquired.status)
         case .done(.outcome(let outcome)): Operation.Output.describe(outcome)
-        case .done(.lease(let answer)): Operation.Output.describe(answer.lease) + ", at index \(answer.preface.index)"
+        case .done(.lease(let answer)): Operation.Output.describe(answer.lease) + ", at index \(answer.metadata.index)"
         case .done: "done"
         }
     }

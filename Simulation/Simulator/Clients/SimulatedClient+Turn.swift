@@ -130,7 +130,7 @@ extension SimulatedClient {
                 world.close(from: processIndex, connection)
             case .completed(let handle, let result): handleCompletion(handle, result, world)
             case .leaseChanged(let lease, let state): handleLeaseState(lease, state, world)
-            case .watchUpdated(let watch, let news): handleWatchEvent(news, of: watch, world)
+            case .watchUpdated(let watch, let update): handleWatchEvent(update, of: watch, world)
             case .clusterChanged(let old, let new):
                 world.violate(0, by: label, "switches to cluster \(new)", "\(old) is the only cluster")
             }

@@ -30,12 +30,12 @@ extension SimulatedClient {
         }
     }
 
-    func handleWatchEvent(_ news: WatchUpdate, of handle: WatchHandle, _ world: World) {
+    func handleWatchEvent(_ update: WatchUpdate, of handle: WatchHandle, _ world: World) {
         guard let index = watches.firstIndex(where: { $0.handle == handle }) else { return }
-        switch news {
-        case .begins(let position, let isAnew):
+        switch update {
+        case .begins(let position, let isResync):
             watches[index].check.begin(
-                after: position, isResync: isAnew, world.checks.watchLedger, by: label, &world.findings)
+                after: position, isResync: isResync, world.checks.watchLedger, by: label, &world.findings)
         case .events(let range):
             for event in core?.watchedEvents[range] ?? [] {
                 watches[index].check.checkEvent(event, world.checks.watchLedger, by: label, &world.findings)

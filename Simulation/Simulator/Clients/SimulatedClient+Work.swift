@@ -27,9 +27,9 @@ extension SimulatedClient {
         if randomSource(.save, operationCount).startsSnapshotSave { beginSnapshotSave(world) }
         reseed(.operation, operationCount)
         nextOperationAt = now + random.duration(in: workload.operationInterval)
-        let isAtLeisure =
+        let hasRoom =
             callsInFlight.count < 4 || callsInFlight.count < 12 && callsInFlight.count { !isQueued($0) } < 4
-        if !isAtLeisure {
+        if !hasRoom {
             if random.chance(1, in: 3) { abandonRequest(now) }
         } else if usesRecords(world) {
             performRecordOperation(world, now)
@@ -42,8 +42,8 @@ extension SimulatedClient {
     func writeToResource(_ name: String, _ token: FencingToken, isHeld: Bool, _ world: World) {
         guard world.checks.claims.capacity(of: name) == 1 else { return }
         let tenure = world.checks.claims.tenureNumber(of: token, name)
-        let isBelieved = isHeld && world.exclusion.isReliablyHeld(name, token, by: processIndex)
-        world.fencedResources.write(name, token, tenure: tenure, isHeld: isBelieved, label, &world.findings)
+        let isReliablyHeld = isHeld && world.exclusion.isReliablyHeld(name, token, by: processIndex)
+        world.fencedResources.write(name, token, tenure: tenure, isHeld: isReliablyHeld, label, &world.findings)
     }
 
     /// Simulates a client that was paused between checking its lease and writing: it writes with an old token.
@@ -79,8 +79,8 @@ extension SimulatedClient {
         case 18, 19: releaseEndedClaim(world, now)
         case 20, 21: cancelAcquire(world, now)
         case 22: abandonRequest(now)
-        case 23..<29: acquire(randomName(), isKept: false, world, now)
-        default: acquire(randomName(), isKept: true, world, now)
+        case 23..<29: acquire(randomName(), isManaged: false, world, now)
+        default: acquire(randomName(), isManaged: true, world, now)
         }
     }
 
@@ -120,7 +120,7 @@ extension SimulatedClient {
 
     // MARK: Requests
 
-    private func acquire(_ name: String, isKept: Bool, _ world: World, _ now: MonotonicTime) {
+    private func acquire(_ name: String, isManaged: Bool, _ world: World, _ now: MonotonicTime) {
         guard !heldTenures.contains(where: { $0.name == name }) else { return }
         // Claims with the same label are still different claims (trap 64).
         let holder = random.chance(1, in: 4) ? label : "\(label) #\(valueCount)"
@@ -134,11 +134,11 @@ extension SimulatedClient {
         let timeout = randomTimeout()
         // A member of a service first tries to resume its expired registration.
         let former =
-            isKept && expected.capacity == Limits.unlimited ? lapsedRegistrations.lastIndex { $0.name == name } : nil
+            isManaged && expected.capacity == Limits.unlimited ? lapsedRegistrations.lastIndex { $0.name == name } : nil
         let resumed = former.map { lapsedRegistrations.remove(at: $0) }
-        let request = submitRecorded(.acquire(expected, isKept: isKept), .acquire(name: name), world) {
+        let request = submitRecorded(.acquire(expected, isManaged: isManaged), .acquire(name: name), world) {
             core throws(SubmissionError) in
-            try core.acquire(expected, isManaged: isKept, resuming: resumed, timeout: timeout, now: now)
+            try core.acquire(expected, isManaged: isManaged, resuming: resumed, timeout: timeout, now: now)
         }
         if request != nil, let resumed, let number = callsInFlight.last?.historyIndex {
             world.history.setResumedClaim(of: number, resumed.claim)
@@ -153,10 +153,10 @@ extension SimulatedClient {
         tokens += lateWrites.map { ($0.name, $0.token) }
         let (isOfToken, index) = (random.chance(1, in: 2), random.below(UInt64(max(1, tokens.count))))
         guard isOfToken, !tokens.isEmpty else {
-            let (name, isOfLine) = (randomName(), random.chance(1, in: 2))
+            let (name, isQueueQuery) = (randomName(), random.chance(1, in: 2))
             let purpose = Purpose.leaseQuery(name: name, token: FencingToken(0), asked: world.now)
-            submit(isOfLine ? "queue of \(name)" : "history of \(name)", purpose) { core throws(SubmissionError) in
-                isOfLine
+            submit(isQueueQuery ? "queue of \(name)" : "history of \(name)", purpose) { core throws(SubmissionError) in
+                isQueueQuery
                     ? try core.getQueue(of: name, timeout: timeout, now: now)
                     : try core.getHistory(of: name, timeout: timeout, now: now)
             }
@@ -199,7 +199,7 @@ extension SimulatedClient {
     }
 
     private func update(_ world: World, _ now: MonotonicTime) {
-        guard let claim = randomClaim() else { return acquire(randomName(), isKept: true, world, now) }
+        guard let claim = randomClaim() else { return acquire(randomName(), isManaged: true, world, now) }
         let update = Update(claim: claim, value: uniqueValue())
         let timeout = randomTimeout()
         submitRecorded(.update(update), .other, world) { core throws(SubmissionError) in
@@ -219,7 +219,7 @@ extension SimulatedClient {
             // Higher than any log index. A lower ID might belong to a real claim.
             items.append(Renewal(claimID: ClaimID(1 << 40 + random.below(1_000_000)), name: randomName()))
         }
-        guard !items.isEmpty else { return acquire(randomName(), isKept: false, world, now) }
+        guard !items.isEmpty else { return acquire(randomName(), isManaged: false, world, now) }
         let timeout = randomTimeout()
         submitRecorded(.renew(items), .renew(items.map(\.claimID)), world) { core throws(SubmissionError) in
             try core.renew(items, timeout: timeout, now: now)
@@ -228,7 +228,7 @@ extension SimulatedClient {
 
     /// Releases an ended claim, or uses the wrong name. This must have no effect.
     private func releaseEndedClaim(_ world: World, _ now: MonotonicTime) {
-        guard var claim = endedClaims.last else { return acquire(randomName(), isKept: true, world, now) }
+        guard var claim = endedClaims.last else { return acquire(randomName(), isManaged: true, world, now) }
         if random.chance(1, in: 4) { claim.name = randomName() }
         // A client does not resume a registration that it has released.
         lapsedRegistrations.removeAll { $0.claim == claim.id }
@@ -247,7 +247,7 @@ extension SimulatedClient {
             }
             acquires.append((request, name))
         }
-        guard !acquires.isEmpty else { return acquire(randomName(), isKept: true, world, now) }
+        guard !acquires.isEmpty else { return acquire(randomName(), isManaged: true, world, now) }
         let (request, name) = acquires[Int(random.below(UInt64(acquires.count)))]
         let cancel = Cancel(target: request, name: name)
         if let index = manualClaims.firstIndex(where: { $0.request == request }) { forgetManualClaim(index, world) }
@@ -283,7 +283,7 @@ extension SimulatedClient {
                 name: name, holder: label, ttl: max(.seconds(2), workload.ttl.lowerBound),
                 capacity: workload.capacity(of: name),
                 wait: workload.contention == nil ? .none : .upTo(.seconds(18)))
-            submitRecorded(.acquire(expected, isKept: true), .acquire(name: expected.name), world) {
+            submitRecorded(.acquire(expected, isManaged: true), .acquire(name: expected.name), world) {
                 core throws(SubmissionError) in
                 try core.acquire(expected, isManaged: true, timeout: .seconds(10), now: now)
             }

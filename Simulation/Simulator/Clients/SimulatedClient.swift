@@ -35,7 +35,7 @@ public final class SimulatedClient: SimulatedProcess {
             ttl = range(plan.ttlAtLeast, plan.ttlAtMost)
             hold = range(plan.holdAtLeast, plan.holdAtMost)
             operationInterval = range(plan.restAtLeast, plan.restAtMost)
-            contention = plan.line
+            contention = plan.contention
         }
     }
 
@@ -260,10 +260,10 @@ public final class SimulatedClient: SimulatedProcess {
         case records
     }
 
-    func randomSource(_ strand: RandomStream, _ count: UInt64) -> RandomSource {
-        choices.randomSource(.work, number << 8 | strand.rawValue, choiceKey, count)
+    func randomSource(_ stream: RandomStream, _ count: UInt64) -> RandomSource {
+        choices.randomSource(.work, number << 8 | stream.rawValue, choiceKey, count)
     }
 
     /// Switches to the random source of an operation.
-    func reseed(_ strand: RandomStream, _ count: UInt64) { random = randomSource(strand, count) }
+    func reseed(_ stream: RandomStream, _ count: UInt64) { random = randomSource(stream, count) }
 }

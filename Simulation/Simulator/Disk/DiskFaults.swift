@@ -31,9 +31,9 @@ public struct DiskFaults: Hashable, Sendable {
 
     /// The same speed without errors, stalls or a size limit.
     public var withoutFaults: DiskFaults {
-        var mended = DiskFaults()
-        (mended.writeTime, mended.syncTime) = (writeTime, syncTime)
-        return mended
+        var repaired = DiskFaults()
+        (repaired.writeTime, repaired.syncTime) = (writeTime, syncTime)
+        return repaired
     }
 }
 

@@ -113,7 +113,7 @@ extension SimulatedDisk: Disk {
         }
         guard !crashPoints.isEmpty else { return nil }
         guard let point = crashPoints.first(where: { $0.calls <= 0 }) else {
-            for place in crashPoints.indices { crashPoints[place].calls -= 1 }
+            for index in crashPoints.indices { crashPoints[index].calls -= 1 }
             return nil
         }
         crashPoints = []

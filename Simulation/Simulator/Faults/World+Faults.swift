@@ -11,8 +11,8 @@ extension World {
     func beginFault(_ position: Int) {
         guard !faultEngine.hasStopped else { return }
         let fault = plan.faults[position]
-        let places = processes(for: fault.target).filter { $0 < processes.count }
-        guard !places.isEmpty else {
+        let processIndices = processes(for: fault.target).filter { $0 < processes.count }
+        guard !processIndices.isEmpty else {
             // There is no leader or follower at the moment. Retry for a while, so that the fault hits the next one.
             if now < UInt64(max(0, fault.at)) * 1_000_000 + 2_000_000_000 {
                 eventQueue.schedule(.faultBegins(position), at: now + 50_000_000)
@@ -20,14 +20,14 @@ extension World {
             return
         }
         faultEngine[position].isActive = true
-        faultEngine[position].targets = places
+        faultEngine[position].targets = processIndices
         faultEngine[position].peers =
-            fault.others.isEmpty ? processes.indices.filter { !places.contains($0) } : fault.others
+            fault.others.isEmpty ? processes.indices.filter { !processIndices.contains($0) } : fault.others
         statistics.faults += 1
-        record(.faultBegan, places[0], value: UInt64(fault.number)) { fault.description(nodes: plan.nodes) }
+        record(.faultBegan, processIndices[0], value: UInt64(fault.number)) { fault.description(nodes: plan.nodes) }
         if fault.lasts > 0 { eventQueue.schedule(.faultEnds(position), at: now + UInt64(fault.lasts) * 1_000_000) }
         recordDisturbance(fault, faultEngine[position])
-        if fault.disturbsClock { for index in places { markClockWrong(of: index) } }
+        if fault.disturbsClock { for index in processIndices { markClockWrong(of: index) } }
         apply(fault, at: position)
         if fault.lasts <= 0 { endFaultIfActive(position) }
     }
@@ -48,7 +48,7 @@ extension World {
 
     private func processes(for target: Fault.Target) -> [Int] {
         switch target {
-        case .places(let places): return places
+        case .processIndices(let processIndices): return processIndices
         case .leader: return nodes.filter { $0.running?.replica.isLeader == true }.map(\.processIndex)
         case .follower(let which):
             let others = nodes.filter { $0.isUp && $0.running?.replica.isLeader != true }.map(\.processIndex)
@@ -57,8 +57,8 @@ extension World {
     }
 
     private func apply(_ fault: Fault, at position: Int) {
-        let places = faultEngine[position].targets
-        if fault.stopsProcesses { for index in places { processes[index].lastFault = fault.number } }
+        let processIndices = faultEngine[position].targets
+        if fault.stopsProcesses { for index in processIndices { processes[index].lastFault = fault.number } }
         switch fault.kind {
         case .loss, .duplication, .replay, .reordering, .delay, .corruption, .split, .oneWay, .bridge, .ring:
             updatePaths()
@@ -66,31 +66,31 @@ extension World {
         case .flapping:
             updatePaths()
             eventQueue.schedule(.faultToggles(position), at: now + UInt64(max(1, fault.strength)) * 1_000_000)
-        case .reset: for index in places { resetConnections(of: index) }
-        case .slowness: for index in places { processes[index].slowness += fault.strength * 1_000 }
+        case .reset: for index in processIndices { resetConnections(of: index) }
+        case .slowness: for index in processIndices { processes[index].slowness += fault.strength * 1_000 }
         case .pause, .clientPause:
-            for index in places {
+            for index in processIndices {
                 pause(processes[index], for: duration(of: fault))
                 #if PLANTED_BUGS
                 if planted(.validityIgnoresSuspension), index >= nodes.count { processes[index].clock.suspend(at: now) }
                 #endif
             }
         case .suspension, .clientSuspension:
-            for index in places {
+            for index in processIndices {
                 pause(processes[index], for: duration(of: fault))
                 processes[index].clock.suspend(at: now)
                 processes[index].suspensionCount += 1
                 processes[index].suspendedUntil = max(
                     processes[index].suspendedUntil, now + UInt64(duration(of: fault).rawValue))
             }
-        case .rate, .wallJump, .steadyJump: for index in places { disturbClock(processes[index], fault) }
+        case .rate, .wallJump, .steadyJump: for index in processIndices { disturbClock(processes[index], fault) }
         case .clientCrash:
-            for index in places {
+            for index in processIndices {
                 guard let client = processes[index] as? SimulatedClient else { continue }
                 client.downHoldCount += 1
                 if fault.number % 2 == 0 { crash(client) } else { client.stop(self) }
             }
-        default: for index in places where index < nodes.count { apply(nodes[index], fault) }
+        default: for index in processIndices where index < nodes.count { apply(nodes[index], fault) }
         }
     }
 

@@ -67,10 +67,10 @@ extension World {
     /// Whether the bootstrap is final: an entry was committed, or every node has it on disk.
     var isBootstrapped: Bool { checks.committedIndex > .zero || checks.areFoundersInitialized }
 
-    private static func permanentIsolation(_ index: Int, _ draws: SeededChoices) -> NodeIsolation {
+    private static func permanentIsolation(_ index: Int, _ values: SeededChoices) -> NodeIsolation {
         // A disk is full only for a while, because a cluster cannot recover from it otherwise.
         let all = NodeIsolation.allCases.filter { $0 != .diskFull }
-        return all[Int(draws.below(UInt64(all.count), .plan, index, 77))]
+        return all[Int(values.below(UInt64(all.count), .plan, index, 77))]
     }
 
     /// Isolates a node from the other nodes. Clients still reach it.
@@ -126,8 +126,8 @@ extension World {
 
     /// Reconnects nodes that were isolated for a limited time.
     func reconnect(_ lost: [SimulatedNode]) {
-        let places = lost.map(\.processIndex)
-        manualBlocks.removeAll { places.contains($0.from) || places.contains($0.to) }
+        let processIndices = lost.map(\.processIndex)
+        manualBlocks.removeAll { processIndices.contains($0.from) || processIndices.contains($0.to) }
         updatePaths()
         for node in lost {
             record(.log, node.processIndex) { "\(node.label) is reconnected" }
@@ -136,6 +136,6 @@ extension World {
             node.disk.faults.capacityBytes = nil
             start(node)
         }
-        checks.recordDisturbance(of: places, at: now)
+        checks.recordDisturbance(of: processIndices, at: now)
     }
 }

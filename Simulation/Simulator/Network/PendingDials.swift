@@ -43,8 +43,8 @@ struct PendingDials {
 
     /// The process no longer waits for any attempt, or for those with `tag`.
     mutating func removeAll(of process: Int, tag: UInt64? = nil) {
-        for place in dials.indices where dials[place].process == process {
-            if tag == nil || tag == dials[place].tag { dials[place].isPending = false }
+        for index in dials.indices where dials[index].process == process {
+            if tag == nil || tag == dials[index].tag { dials[index].isPending = false }
         }
     }
 }

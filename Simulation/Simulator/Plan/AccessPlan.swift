@@ -34,7 +34,7 @@ extension Plan {
         guard random.chance(1, in: 2), nodes > 1, clients > 0, profile != .disks else { return [] }
         var faults: [Fault] = []
         var at = random.integer(in: 500...5_000)
-        while at < trouble {
+        while at < faultDuration {
             let lasts = random.integer(in: 200...(random.chance(1, in: 2) ? 3_000 : 20_000))
             let cut = (nodes..<nodes + clients).filter { _ in random.chance(2, in: 3) }
             if !cut.isEmpty {

@@ -16,7 +16,7 @@ public struct ContentionPlan: Codable, Hashable, Sendable {
     /// Maximum lock-delay.
     public var lockDelayAtMost = 2_000
     /// Percentage of finished tenures that are transferred to a waiter, if there is one.
-    public var handOvers = 0
+    public var transfers = 0
     /// Of 1,000 operations, how many are an administrator's break or revocation of a claim.
     public var administrations = 0
     /// Percentage of acquires that ask to drain a member of a service under a budget.
@@ -42,15 +42,17 @@ public struct ContentionPlan: Codable, Hashable, Sendable {
     /// The valid ranges in a replay file.
     var rangeChecks: [RangeCheck] {
         [
-            RangeCheck("work.line.waits", waits, 0...100), RangeCheck("work.line.waitAtMost", waitAtMost, 1...60_000),
-            RangeCheck("work.line.capacities", capacities.count, 1...100),
-            RangeCheck("work.line.lockDelays", lockDelays, 0...100),
-            RangeCheck("work.line.lockDelayAtMost", lockDelayAtMost, 0...15_000),
-            RangeCheck("work.line.handOvers", handOvers, 0...100),
-            RangeCheck("work.line.administrations", administrations, 0...1_000),
-            RangeCheck("work.line.budgets", budgets, 0...100), RangeCheck("work.line.quotas", quotas, 0...1_000),
-            RangeCheck("work.line.oncePer", oncePer ?? 0, 0...100),
-        ] + capacities.map { RangeCheck("work.line.capacities", $0, 0...1_000) }
+            RangeCheck("work.contention.waits", waits, 0...100),
+            RangeCheck("work.contention.waitAtMost", waitAtMost, 1...60_000),
+            RangeCheck("work.contention.capacities", capacities.count, 1...100),
+            RangeCheck("work.contention.lockDelays", lockDelays, 0...100),
+            RangeCheck("work.contention.lockDelayAtMost", lockDelayAtMost, 0...15_000),
+            RangeCheck("work.contention.transfers", transfers, 0...100),
+            RangeCheck("work.contention.administrations", administrations, 0...1_000),
+            RangeCheck("work.contention.budgets", budgets, 0...100),
+            RangeCheck("work.contention.quotas", quotas, 0...1_000),
+            RangeCheck("work.contention.oncePer", oncePer ?? 0, 0...100),
+        ] + capacities.map { RangeCheck("work.contention.capacities", $0, 0...1_000) }
     }
 }
 
@@ -59,24 +61,26 @@ extension Plan {
     mutating func drawContention() {
         var random = choices.randomSource(.plan, 11)
         guard random.chance(3, in: 4) else { return }
-        var line = ContentionPlan()
+        var contention = ContentionPlan()
         // Draw the values even if they are not used, so that later draws stay the same.
         let waits = random.integer(in: 10...90)
         let (isPatient, waitAtMost) = (random.chance(1, in: 3), random.integer(in: 200...30_000))
         let capacities = (0..<3).map { _ in random.chance(1, in: 2) ? 1 : random.integer(in: 0...4) }
         let (lockDelays, lockDelayAtMost) = (random.integer(in: 10...100), random.integer(in: 100...4_000))
-        let (handOvers, administrations) = (random.integer(in: 10...80), random.integer(in: 10...80))
-        if random.chance(5, in: 6) { line.waits = waits }
-        if isPatient { line.waitAtMost = waitAtMost }
-        if random.chance(1, in: 2) { line.capacities = capacities }
-        if random.chance(1, in: 2) { (line.lockDelays, line.lockDelayAtMost) = (lockDelays, lockDelayAtMost) }
-        if random.chance(1, in: 2) { line.handOvers = handOvers }
-        if random.chance(1, in: 2) { line.administrations = administrations }
+        let (transfers, administrations) = (random.integer(in: 10...80), random.integer(in: 10...80))
+        if random.chance(5, in: 6) { contention.waits = waits }
+        if isPatient { contention.waitAtMost = waitAtMost }
+        if random.chance(1, in: 2) { contention.capacities = capacities }
+        if random.chance(1, in: 2) {
+            (contention.lockDelays, contention.lockDelayAtMost) = (lockDelays, lockDelayAtMost)
+        }
+        if random.chance(1, in: 2) { contention.transfers = transfers }
+        if random.chance(1, in: 2) { contention.administrations = administrations }
         let (budgets, quotas) = (random.integer(in: 5...50), random.integer(in: 5...40))
-        if random.chance(1, in: 3) { line.budgets = budgets }
-        if random.chance(1, in: 3) { line.quotas = quotas }
+        if random.chance(1, in: 3) { contention.budgets = budgets }
+        if random.chance(1, in: 3) { contention.quotas = quotas }
         // A separate draw keeps older plans unchanged.
-        if choices.below(2, .plan, 91) == 0 { line.oncePer = 10 + Int(choices.below(70, .plan, 92)) }
-        work.line = line
+        if choices.below(2, .plan, 91) == 0 { contention.oncePer = 10 + Int(choices.below(70, .plan, 92)) }
+        work.contention = contention
     }
 }

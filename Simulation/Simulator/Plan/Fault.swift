@@ -3,7 +3,7 @@ public struct Fault: Codable, Hashable, Sendable {
     /// The affected processes.
     public enum Target: Codable, Hashable, Sendable {
         /// Processes by index: first the nodes, then the clients.
-        case places([Int])
+        case processIndices([Int])
         /// The current leader. The fault is skipped if there is none for two seconds.
         case leader
         /// The n-th follower.
@@ -67,7 +67,7 @@ public struct Fault: Codable, Hashable, Sendable {
     public func description(nodes: Int) -> String {
         let whom =
             switch target {
-            case .places(let places): Self.describe(places, nodes)
+            case .processIndices(let processIndices): Self.describe(processIndices, nodes)
             case .leader: "the leader"
             case .follower: "a follower"
             }
@@ -78,13 +78,13 @@ public struct Fault: Codable, Hashable, Sendable {
     }
 
     /// For example `nodes 1 3, client 2`.
-    private static func describe(_ places: [Int], _ nodes: Int) -> String {
+    private static func describe(_ processIndices: [Int], _ nodes: Int) -> String {
         func group(_ name: String, _ numbers: [Int]) -> [String] {
             if numbers.isEmpty { return [] }
             return [([numbers.count == 1 ? name : name + "s"] + numbers.map(String.init)).joined(separator: " ")]
         }
-        let clients = places.filter { $0 >= nodes }.map { $0 - nodes + 1 }
-        return (group("node", places.filter { $0 < nodes }.map { $0 + 1 }) + group("client", clients))
+        let clients = processIndices.filter { $0 >= nodes }.map { $0 - nodes + 1 }
+        return (group("node", processIndices.filter { $0 < nodes }.map { $0 + 1 }) + group("client", clients))
             .joined(separator: ", ")
     }
 }

@@ -13,7 +13,7 @@ public struct MemberChange: Codable, Hashable, Sendable {
         /// Replaces a voter with a learner.
         case replace
         /// Transfers leadership to a node, or to any other one.
-        case handOver
+        case transfer
     }
 
     /// Time in milliseconds.
@@ -50,12 +50,13 @@ extension Plan {
         var changes: [MemberChange] = []
         func note(_ at: Int, _ kind: MemberChange.Kind, _ node: Int, _ other: Int = 0) {
             let client = random.integer(in: 0...clients - 1)
-            changes.append(MemberChange(at: min(at, trouble), client: client, kind: kind, node: node, other: other))
+            changes.append(
+                MemberChange(at: min(at, faultDuration), client: client, kind: kind, node: node, other: other))
         }
         for spare in founding..<nodes {
-            let at = random.integer(in: 0...trouble * 2 / 3)
+            let at = random.integer(in: 0...faultDuration * 2 / 3)
             note(at, .add, spare)
-            let later = at + random.integer(in: 50...trouble / 4)
+            let later = at + random.integer(in: 50...faultDuration / 4)
             switch random.below(4) {
             case 0: break
             case 1: note(later, .replace, random.integer(in: 0...founding - 1), spare)
@@ -63,12 +64,12 @@ extension Plan {
             }
         }
         for _ in 0..<random.integer(in: 0...6) {
-            let at = random.integer(in: trouble / 8...trouble)
+            let at = random.integer(in: faultDuration / 8...faultDuration)
             let node = random.integer(in: 0...nodes - 1)
             switch random.below(6) {
             case 0: note(at, .promote, node)
-            case 2: note(at, .handOver, node)
-            case 3: note(at, .handOver, -1)
+            case 2: note(at, .transfer, node)
+            case 3: note(at, .transfer, -1)
             case 1: note(at, .replace, node, random.integer(in: 0...nodes - 1))
             default: note(at, .remove, node)
             }

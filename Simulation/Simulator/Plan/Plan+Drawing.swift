@@ -3,8 +3,8 @@ import LeaseholdBase
 extension Plan {
     /// Creates the plan of a seed. All values except the parameters are random.
     ///
-    /// - Parameter trouble: Duration of the fault phase in milliseconds, or nil for a random one.
-    public init(profile: Profile, seed: UInt64, trouble: Int? = nil) {
+    /// - Parameter faultDuration: Duration of the fault phase in milliseconds, or nil for a random one.
+    public init(profile: Profile, seed: UInt64, faultDuration: Int? = nil) {
         self.init(seed: seed)
         self.profile = profile
         var random = choices.randomSource(.plan)
@@ -16,7 +16,7 @@ extension Plan {
             case .quiet: 60_000
             default: random.chance(1, in: 8) ? random.integer(in: 60_000...180_000) : 60_000
             }
-        self.trouble = trouble ?? drawn
+        self.faultDuration = faultDuration ?? drawn
         core = Self.drawCore(nodes, &random)
         if profile == .membership { drawMembers() }
         drawWork(&random)
@@ -45,11 +45,11 @@ extension Plan {
 
     /// A majority, or in half of the runs all nodes.
     private static func drawCore(_ nodes: Int, _ random: inout RandomSource) -> [Int] {
-        var places = Array(0..<nodes)
-        guard random.chance(1, in: 2) else { return places }
+        var processIndices = Array(0..<nodes)
+        guard random.chance(1, in: 2) else { return processIndices }
         let size = nodes / 2 + 1
-        while places.count > size { places.remove(at: Int(random.below(UInt64(places.count)))) }
-        return places
+        while processIndices.count > size { processIndices.remove(at: Int(random.below(UInt64(processIndices.count)))) }
+        return processIndices
     }
 
     private mutating func drawWork(_ random: inout RandomSource) {
@@ -135,7 +135,7 @@ extension Plan {
         var random = choices.randomSource(.schedule, index)
         var faults: [Fault] = []
         var free = 0
-        for second in 0..<trouble / 1_000 {
+        for second in 0..<faultDuration / 1_000 {
             // Use the same number of draws with and without a fault.
             let (strikes, offset) = (random.below(1_000), random.integer(in: 0...999))
             var own = random.fork()
@@ -157,13 +157,13 @@ extension Plan {
     /// detect it.
     private func drawLastingRates() -> [Fault] {
         var random = choices.randomSource(.plan, 3)
-        guard profile == .clocks, nodes >= 3, trouble >= 30_000, random.chance(1, in: 2) else { return [] }
+        guard profile == .clocks, nodes >= 3, faultDuration >= 30_000, random.chance(1, in: 2) else { return [] }
         let strength = random.integer(in: 150_000...600_000)
         var fault = Fault(
-            number: 0, kind: .rate, at: random.integer(in: 3_000...trouble - 20_000),
+            number: 0, kind: .rate, at: random.integer(in: 3_000...faultDuration - 20_000),
             lasts: random.integer(in: 15_000...45_000), target: .leader,
             strength: random.chance(1, in: 2) ? strength : -strength)
-        if random.chance(1, in: 3) { fault.target = .places([random.integer(in: 0...nodes - 1)]) }
+        if random.chance(1, in: 3) { fault.target = .processIndices([random.integer(in: 0...nodes - 1)]) }
         return [fault]
     }
 
@@ -193,10 +193,12 @@ extension Plan {
         let everyone = Array(0..<nodes + clients)
         switch fault.kind.category {
         case "packets":
-            fault.target = .places(random.chance(1, in: 2) ? everyone : [random.integer(in: 0...nodes - 1)])
-            if case .places(let places) = fault.target, places.count == everyone.count { fault.others = everyone }
-        case "clients": fault.target = .places([nodes + random.integer(in: 0...clients - 1)])
-        case "clocks": fault.target = .places([random.integer(in: 0...nodes + clients - 1)])
+            fault.target = .processIndices(random.chance(1, in: 2) ? everyone : [random.integer(in: 0...nodes - 1)])
+            if case .processIndices(let processIndices) = fault.target, processIndices.count == everyone.count {
+                fault.others = everyone
+            }
+        case "clients": fault.target = .processIndices([nodes + random.integer(in: 0...clients - 1)])
+        case "clocks": fault.target = .processIndices([random.integer(in: 0...nodes + clients - 1)])
         default: chooseNodes(for: &fault, &random)
         }
     }
@@ -217,25 +219,25 @@ extension Plan {
                 default: break
                 }
             }
-            fault.target = .places(left)
+            fault.target = .processIndices(left)
             fault.others = right
         case .oneWay:
-            if random.chance(1, in: 2) { fault.target = .places([one]) }
+            if random.chance(1, in: 2) { fault.target = .processIndices([one]) }
             if random.chance(1, in: 2) { fault.others = [(one + 1) % nodes] }
         case .bridge:
-            fault.target = .places([one])
+            fault.target = .processIndices([one])
             fault.others = [(one + 1 + random.integer(in: 0...nodes - 2)) % nodes]
-        case .ring: fault.target = .places([0])
+        case .ring: fault.target = .processIndices([0])
         // Every second time all nodes move, like a site that returns with new addresses.
-        case .relocation: fault.target = .places(random.chance(1, in: 2) ? Array(0..<nodes) : [one])
+        case .relocation: fault.target = .processIndices(random.chance(1, in: 2) ? Array(0..<nodes) : [one])
         case .wipe, .rot, .misdirectedWrite, .lostWrite, .deletedDirectory:
             let lost = (0..<nodes).filter { !core.contains($0) }
-            fault.target = .places([lost.isEmpty ? one : lost[one % lost.count]])
+            fault.target = .processIndices([lost.isEmpty ? one : lost[one % lost.count]])
         default:
             switch random.below(5) {
             case 0, 1: fault.target = .leader
             case 2: fault.target = .follower(one)
-            default: fault.target = .places([one])
+            default: fault.target = .processIndices([one])
             }
         }
     }

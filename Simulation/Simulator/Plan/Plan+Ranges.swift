@@ -34,7 +34,7 @@ extension Plan {
     private var rangeChecks: [RangeCheck] {
         [
             RangeCheck("format", format, 1...Plan.format), RangeCheck("clients", clients, 0...64),
-            RangeCheck("trouble", trouble, 0...Plan.maxTime),
+            RangeCheck("faultDuration", faultDuration, 0...Plan.maxTime),
             RangeCheck("network.tailPerTenThousand", network.tailPerTenThousand, 0...10_000),
             RangeCheck("network.tail", network.tail, 0...10_000_000),
             RangeCheck("network.fragmentsPerTenThousand", network.fragmentsPerTenThousand, 0...10_000),
@@ -52,7 +52,7 @@ extension Plan {
             RangeCheck("process.heartbeat", process.heartbeat, 1...max(1, process.electionTimeout)),
             RangeCheck("process.uncommittedBytes", process.uncommittedBytes, 1...1 << 40),
             RangeCheck("work.names", work.names, 1...1_000), RangeCheck("upgrade", upgrade ?? 1, 1...1_000),
-        ] + snapshotRangeChecks + (work.line?.rangeChecks ?? []) + (watching?.rangeChecks ?? [])
+        ] + snapshotRangeChecks + (work.contention?.rangeChecks ?? []) + (watching?.rangeChecks ?? [])
             + (access?.rangeChecks ?? []) + (identities?.rangeChecks ?? []) + (records?.rangeChecks ?? [])
     }
 
@@ -96,7 +96,7 @@ extension Plan {
         }
         // Node indices. A leadership transfer may have −1 for any node.
         return [
-            RangeCheck("node", change.node, (change.kind == .handOver ? -1 : 0)...nodes - 1),
+            RangeCheck("node", change.node, (change.kind == .transfer ? -1 : 0)...nodes - 1),
             RangeCheck("other", change.other, 0...nodes - 1), RangeCheck("at", change.at, 0...Plan.maxTime),
         ].firstError
     }
@@ -109,7 +109,7 @@ extension Plan {
         ]
         var concerned = fault.others
         switch fault.target {
-        case .places(let places): concerned += places
+        case .processIndices(let processIndices): concerned += processIndices
         case .follower(let which): checks.append(RangeCheck("follower", which, 0...6))
         case .leader: break
         }

@@ -22,7 +22,7 @@ public struct Plan: Codable, Hashable, Sendable {
     /// Number of clients.
     public var clients = 4
     /// Duration of the fault phase in milliseconds of true time.
-    public var trouble = 60_000
+    public var faultDuration = 60_000
     /// The network without faults.
     public var network = NetworkPlan()
     /// The disks without faults.
@@ -191,7 +191,7 @@ public struct WorkPlan: Codable, Hashable, Sendable {
     /// Maximum time between two operations.
     public var restAtMost = 400
     /// Queues, capacities and administrators. Nil means none.
-    public var line: ContentionPlan?
+    public var contention: ContentionPlan?
 
     /// Creates the default workload.
     public init() {}

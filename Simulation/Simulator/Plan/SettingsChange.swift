@@ -41,7 +41,7 @@ extension Plan {
     mutating func drawChanges(_ random: inout RandomSource) {
         guard clients > 0, random.chance(1, in: 2) else { return }
         for _ in 0..<random.integer(in: 1...4) {
-            let (at, client) = (random.integer(in: 0...trouble * 3 / 4), random.integer(in: 0...clients - 1))
+            let (at, client) = (random.integer(in: 0...faultDuration * 3 / 4), random.integer(in: 0...clients - 1))
             var own = random.fork()
             let settings = drawSettings(&own)
             if !settings.isEmpty { changes.append(SettingsChange(at: at, client: client, settings: settings)) }

@@ -11,12 +11,12 @@ extension RunStatistics {
         var missingItems: [String] = []
         if elections == 0 { missingItems.append("elections") }
         if plan.clients > 0, tenures == 0 { missingItems.append("tenures") }
-        guard plan.trouble >= 60_000, plan.clients > 1 else { return missingItems }
+        guard plan.faultDuration >= 60_000, plan.clients > 1 else { return missingItems }
         if tenures >= 100 {
             // In some plans, hardly any client fails.
             if expirations == 0, tenures >= 500 { missingItems.append("expirations") }
             // A resource with several writers has no highest token.
-            let isExclusive = plan.work.line?.capacities.allSatisfy { $0 == 1 } ?? true
+            let isExclusive = plan.work.contention?.capacities.allSatisfy { $0 == 1 } ?? true
             if rejectedStaleWrites == 0, isExclusive { missingItems.append("rejected stale writes") }
         }
         func planned(_ isCounted: (FaultKind) -> Bool) -> Int { plan.faults.count { isCounted($0.kind) } }
@@ -29,7 +29,7 @@ extension RunStatistics {
             (planned { [.crash, .powerLoss, .gracefulStop].contains($0) } >= 10, comparedStarts, "compared restarts"),
             (planned { [.writeError, .syncError].contains($0) } >= 20, diskFailures, "disk errors"),
             (planned(\.violatesClockAssumptions) >= 10, wrongClocks, "wrong clocks"),
-            (plan.profile == .quiet, termWatchTime / UInt64(plan.trouble / 2), "time with checked terms"),
+            (plan.profile == .quiet, termWatchTime / UInt64(plan.faultDuration / 2), "time with checked terms"),
             (plan.profile == .quiet && expirations >= 10, checkedExpirations, "checked expirations"),
             (plan.profile == .quiet && tenures >= 50, expirationWatchTime, "time with checked expirations"),
         ]

@@ -3,7 +3,7 @@ import LeaseholdBase
 import LeaseholdReplica
 import Raft
 
-/// The phase in which a healthy majority serves busy clients while the other nodes cause trouble.
+/// The phase in which a healthy majority serves busy clients while the other nodes are faulty.
 ///
 /// The others are down, isolated in one or both directions, or come and go. If all nodes were healed, a minority is
 /// isolated for this phase. They must not disturb the majority or keep leading. The checks with deadlines apply here:
@@ -17,7 +17,7 @@ struct DegradedPhase {
     /// The duration. It is shorter in short runs.
     static func duration(for plan: Plan) -> Nanoseconds {
         let drawn = 20_000 + Int64(plan.choices.below(10_001, .plan, 0, 80))
-        return .milliseconds(plan.trouble < 30_000 ? Int64(max(0, plan.trouble / 3)) : drawn)
+        return .milliseconds(plan.faultDuration < 30_000 ? Int64(max(0, plan.faultDuration / 3)) : drawn)
     }
 
     /// The last part of the phase, in which clients must make progress.

@@ -44,7 +44,7 @@ public struct Run {
         for _ in 0..<plan.clients { world.addClient() }
         world.addIntruder()
         world.addBearerTokenClient()
-        world.run(for: .milliseconds(Int64(plan.trouble)))
+        world.run(for: .milliseconds(Int64(plan.faultDuration)))
         let backup = world.violations.isEmpty ? BackupCheck(world) : nil
         var healing = RecoveryPhase(world: world, stepTimeout: stepTimeout)
         if world.violations.isEmpty { healing.run() }

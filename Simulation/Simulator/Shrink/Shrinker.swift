@@ -103,10 +103,12 @@ public struct Shrinker {
             while smallest.faults[index].lasts > 1, step("shorter faults", { $0.faults[index].lasts /= 2 }) {}
             while abs(smallest.faults[index].strength) > 1, step("weaker faults", { $0.faults[index].strength /= 2 }) {}
             var position = 0
-            while case .places(let places) = smallest.faults[index].target, places.count > 1, position < places.count {
-                var fewer = places
+            while case .processIndices(let processIndices) = smallest.faults[index].target, processIndices.count > 1,
+                position < processIndices.count
+            {
+                var fewer = processIndices
                 fewer.remove(at: position)
-                if !step("fewer targets", { $0.faults[index].target = .places(fewer) }) { position += 1 }
+                if !step("fewer targets", { $0.faults[index].target = .processIndices(fewer) }) { position += 1 }
             }
         }
     }
@@ -147,29 +149,29 @@ public struct Shrinker {
             plan.process.heartbeat = quiet.process.heartbeat
             plan.process.uncommittedBytes = quiet.process.uncommittedBytes
         }
-        step("no contention") { $0.work.line = nil }
-        step("no waiting") { $0.work.line?.waits = 0 }
-        step("exclusive leases") { $0.work.line?.capacities = [1] }
-        step("no lock-delays") { $0.work.line?.lockDelays = 0 }
-        step("no transfers") { $0.work.line?.handOvers = 0 }
-        step("no administrators") { $0.work.line?.administrations = 0 }
-        step("no periodic work") { $0.work.line?.oncePer = nil }
+        step("no contention") { $0.work.contention = nil }
+        step("no waiting") { $0.work.contention?.waits = 0 }
+        step("exclusive leases") { $0.work.contention?.capacities = [1] }
+        step("no lock-delays") { $0.work.contention?.lockDelays = 0 }
+        step("no transfers") { $0.work.contention?.transfers = 0 }
+        step("no administrators") { $0.work.contention?.administrations = 0 }
+        step("no periodic work") { $0.work.contention?.oncePer = nil }
         step("no records") { $0.records = nil }
         step("no bearer tokens") { $0.identities?.bearerTokenInterval = nil }
         step("no changes of rights") { $0.identities?.rightsInterval = nil }
         step("no identities") { $0.identities = nil }
         step("default workload") { plan in
-            let (names, line) = (plan.work.names, plan.work.line)
+            let (names, contention) = (plan.work.names, plan.work.contention)
             plan.work = quiet.work
             plan.work.names = names
-            plan.work.line = line
+            plan.work.contention = contention
         }
     }
 
     /// Finds the shortest fault phase by bisection.
     private mutating func reduceTime() {
         if step("no fault phase", { $0.truncate(to: 0) }) { return }
-        var (shortest, longest) = (0, smallest.trouble)
+        var (shortest, longest) = (0, smallest.faultDuration)
         while longest - shortest > max(1, longest / 50), !shouldStop() {
             let middle = (shortest + longest) / 2
             if step("shorter fault phase", { $0.truncate(to: middle) }) { longest = middle } else { shortest = middle }
@@ -180,8 +182,8 @@ public struct Shrinker {
 extension Plan {
     /// Ends the fault phase earlier and removes later faults.
     mutating func truncate(to milliseconds: Int) {
-        guard milliseconds < trouble else { return }
-        trouble = max(0, milliseconds)
+        guard milliseconds < faultDuration else { return }
+        faultDuration = max(0, milliseconds)
         faults.removeAll { $0.at >= milliseconds }
         changes.removeAll { $0.at >= milliseconds }
         members?.removeAll { $0.at >= milliseconds }
@@ -210,10 +212,10 @@ extension Plan {
     private mutating func remapProcesses(_ position: (Int) -> Int?) {
         var kept: [Fault] = []
         for var fault in faults {
-            if case .places(let places) = fault.target {
-                let left = places.compactMap(position)
+            if case .processIndices(let processIndices) = fault.target {
+                let left = processIndices.compactMap(position)
                 if left.isEmpty { continue }
-                fault.target = .places(left)
+                fault.target = .processIndices(left)
             }
             if !fault.others.isEmpty {
                 fault.others = fault.others.compactMap(position)

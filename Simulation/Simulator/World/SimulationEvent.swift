@@ -57,15 +57,15 @@ enum SimulationEvent {
     /// The event's contribution to the hash of the run: its kind and the process.
     var hashWord: UInt64 {
         switch self {
-        case .turn(let place, let startCount, _): 1 | UInt64(place) << 8 | UInt64(startCount) << 32
-        case .wake(let place, let startCount): 2 | UInt64(place) << 8 | UInt64(startCount) << 32
+        case .turn(let index, let startCount, _): 1 | UInt64(index) << 8 | UInt64(startCount) << 32
+        case .wake(let index, let startCount): 2 | UInt64(index) << 8 | UInt64(startCount) << 32
         case .arrival(let link, let toward, let bytes):
             3 | UInt64(toward) << 8 | (UInt64(link) << 16 ^ Self.checksum(bytes) << 32)
         case .dial(let number, let attempt): 4 | UInt64(attempt) << 8 | UInt64(number) << 32
         case .dialAnswer(let link, let number): 5 | UInt64(link) << 8 | UInt64(number) << 32
         case .dialTimeout(let number): 6 | UInt64(number) << 8
         case .ended(let link, let toward): 7 | UInt64(toward) << 8 | UInt64(link) << 32
-        case .disk(let place, _, let effect): 8 | UInt64(place) << 8 | effect.number.rawValue << 32
+        case .disk(let index, _, let effect): 8 | UInt64(index) << 8 | effect.number.rawValue << 32
         case .faultBegins(let number): 9 | UInt64(number) << 8
         case .faultEnds(let number): 10 | UInt64(number) << 8
         case .faultToggles(let number): 11 | UInt64(number) << 8

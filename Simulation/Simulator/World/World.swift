@@ -104,7 +104,7 @@ public final class World {
             network.listeners.append(.init(address: all[position].clientAddress, process: position, kind: .client))
         }
         if UInt64(max(0, plan.clocks.ratePartsPerMillion)) > ClaimLedger.maxDriftPPM {
-            for place in 0..<plan.nodes + plan.clients { markClockWrong(of: place) }
+            for index in 0..<plan.nodes + plan.clients { markClockWrong(of: index) }
         }
         for (position, fault) in plan.faults.enumerated() {
             eventQueue.schedule(.faultBegins(position), at: UInt64(max(0, fault.at)) * 1_000_000)
@@ -131,8 +131,8 @@ public final class World {
         scheduleTurn(process)
     }
 
-    func clock(of place: Int) -> SimulatedClock {
-        var random = choices.randomSource(.clock, place)
+    func clock(of index: Int) -> SimulatedClock {
+        var random = choices.randomSource(.clock, index)
         let most = plan.clocks.ratePartsPerMillion
         return SimulatedClock(rate: Int64(random.integer(in: -most...most)), initialReading: random.below(1 << 50))
     }
@@ -142,10 +142,10 @@ public final class World {
     /// Adds and starts a client.
     @discardableResult
     public func addClient(_ workload: SimulatedClient.Workload? = nil) -> SimulatedClient {
-        let place = processes.count
+        let index = processes.count
         let client = SimulatedClient(
-            processIndex: place, number: clients.count + 1, workload: workload ?? .init(plan.work),
-            choices: choices, clock: clock(of: place))
+            processIndex: index, number: clients.count + 1, workload: workload ?? .init(plan.work),
+            choices: choices, clock: clock(of: index))
         clients.append(client)
         add(client)
         start(client)
@@ -308,26 +308,26 @@ public final class World {
 
     private func run(until end: UInt64, _ condition: () -> Bool) {
         while findings.isEmpty, let next = eventQueue.nextTime, next <= end, !condition() {
-            guard let (time, happening) = eventQueue.next() else { return }
+            guard let (time, dueEvent) = eventQueue.next() else { return }
             now = max(now, time)
             eventCount += 1
             if let abort, eventCount >= abort.event { return findings.abort(abort.reason) }
             recorder?.beforeEvent?(eventCount)
-            mixIntoHash(happening.hashWord ^ now)
-            handle(happening)
+            mixIntoHash(dueEvent.hashWord ^ now)
+            handle(dueEvent)
             recorder?.recordHash(traceHash)
         }
         if violations.isEmpty, !condition() { now = max(now, end) }
     }
 
-    private func handle(_ happening: SimulationEvent) {
-        switch happening {
-        case .turn(let place, let startCount, let number):
-            let process = processes[place]
+    private func handle(_ dueEvent: SimulationEvent) {
+        switch dueEvent {
+        case .turn(let index, let startCount, let number):
+            let process = processes[index]
             guard process.isUp, process.startCount == startCount, process.turnNumber == number else { return }
             runTurn(process)
-        case .wake(let place, let startCount):
-            let process = processes[place]
+        case .wake(let index, let startCount):
+            let process = processes[index]
             guard process.isUp, process.startCount == startCount, process.wakeAt <= now else { return }
             process.wakeAt = .max
             scheduleTurn(process)
@@ -337,9 +337,9 @@ public final class World {
         case .dialTimeout(let number): handleDialFailure(number)
         case .writable(let link, let side): handleWritable(link, side)
         case .ended(let link, let toward): handleClose(link, toward: toward)
-        case .disk(let place, let startCount, let effect):
-            guard nodes[place].isUp, nodes[place].startCount == startCount else { return }
-            nodes[place].handleThreadCompletion(effect, self)
+        case .disk(let index, let startCount, let effect):
+            guard nodes[index].isUp, nodes[index].startCount == startCount else { return }
+            nodes[index].handleThreadCompletion(effect, self)
         case .faultBegins(let position): beginFault(position)
         case .faultEnds(let position): endFaultIfActive(position)
         case .faultToggles(let position): toggleFault(position)
@@ -439,15 +439,15 @@ public final class World {
     func mixIntoHash(_ word: UInt64) { traceHash = mix64(traceHash ^ word) }
 
     func record(
-        _ kind: TraceEvent.Kind, _ place: Int, _ other: Int = -1, _ value: UInt64 = 0,
+        _ kind: TraceEvent.Kind, _ index: Int, _ other: Int = -1, _ value: UInt64 = 0,
         _ text: () -> String = { "" }
     ) {
         guard let recorder else { return }
         recorder.record(
-            TraceEvent(at: now, event: eventCount, kind, process: place, peer: other, value: value, text: text()))
+            TraceEvent(at: now, event: eventCount, kind, process: index, peer: other, value: value, text: text()))
     }
 
-    func record(_ kind: TraceEvent.Kind, _ place: Int, value: UInt64, _ text: () -> String = { "" }) {
-        record(kind, place, -1, value, text)
+    func record(_ kind: TraceEvent.Kind, _ index: Int, value: UInt64, _ text: () -> String = { "" }) {
+        record(kind, index, -1, value, text)
     }
 }

@@ -36,7 +36,7 @@ extension Subcommand {
             first: range?.lowerBound ?? fresh, last: range?.upperBound, duration: duration, profiles: profiles,
             jobs: try arguments.integer("jobs", in: 1...256) ?? ProcessInfo.processInfo.activeProcessorCount,
             timeout: try arguments.time("timeout") ?? 120_000)
-        fleet.trouble = try arguments.faultDuration()
+        fleet.faultDuration = try arguments.faultDuration()
         fleet.verificationInterval = try arguments.integer("verify", in: 0...1_000_000_000) ?? 0
         if let directory = arguments.text("failures") {
             try TextFile.makeDirectory(directory)

@@ -58,7 +58,8 @@ extension Job {
     init(_ arguments: Arguments) throws(CommandError) {
         let profile: Profile = if let text = arguments.text("profile") { try simulate.profile(text) } else { .swarm }
         self.init(
-            seed: try simulate.seed(arguments.positionals[0]), profile: profile, trouble: try arguments.faultDuration())
+            seed: try simulate.seed(arguments.positionals[0]), profile: profile,
+            faultDuration: try arguments.faultDuration())
     }
 }
 

@@ -132,7 +132,7 @@ struct ShrinkRun {
         [
             formatCount(plan.faults.count, "fault"), formatCount(plan.nodes, "node"),
             formatCount(plan.clients, "client"),
-            formatCount(plan.work.names, "name"), "\(plan.trouble) ms",
+            formatCount(plan.work.names, "name"), "\(plan.faultDuration) ms",
         ].joined(separator: ", ")
     }
 }

@@ -107,7 +107,7 @@ final class ChildRunner {
     }
 
     /// Ends the process if necessary. Returns its status and its last error output.
-    func terminate(killing: Bool = true) -> (status: String, lastWords: [String]) {
+    func terminate(killing: Bool = true) -> (status: String, lastErrorLines: [String]) {
         if killing { try? process.send(.kill) }
         close(input)
         let status = (try? process.wait()).map { "\(Self.describe($0))" } ?? "gone"

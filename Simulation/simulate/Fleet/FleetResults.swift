@@ -83,9 +83,9 @@ package struct FleetResults: Sendable {
             statistics.add(result.statistics)
             coverage.add(result.coverage)
             cpuMicros += result.cpuMicros
-        case .crashed(let status, let lastWords):
+        case .crashed(let status, let lastErrorLines):
             failure.headline = "the process ended: \(status)"
-            failure.report = Self.report(job, .crash, failure.headline, lastWords)
+            failure.report = Self.report(job, .crash, failure.headline, lastErrorLines)
         case .timedOut(let limit):
             failure.outcome = .timeout
             failure.headline = "no result within \(limit / 1_000) s of real time"
@@ -111,9 +111,11 @@ package struct FleetResults: Sendable {
     }
 
     /// A report for a process that ended without one.
-    package static func report(_ job: Job, _ outcome: Outcome, _ headline: String, _ lastWords: [String]) -> [String] {
+    package static func report(_ job: Job, _ outcome: Outcome, _ headline: String, _ lastErrorLines: [String])
+        -> [String]
+    {
         ["\(job.title) FAILED: \(outcome.rawValue)", truncated("  " + headline)]
-            + (lastWords.isEmpty ? [] : ["  its last output:"]) + lastWords.map { truncated("    " + $0) }
+            + (lastErrorLines.isEmpty ? [] : ["  its last output:"]) + lastErrorLines.map { truncated("    " + $0) }
             + ["  run again: \(job.command)"]
     }
 }

@@ -17,7 +17,7 @@ package struct FleetRun {
     /// Real time limit of a seed in milliseconds.
     var timeout: Int
     /// Duration of the fault phase in milliseconds, or nil for a random one.
-    var trouble: Int?
+    var faultDuration: Int?
     /// One in this many seeds is run twice and compared. Zero disables this.
     var verificationInterval = 0
     /// Directory for the replay files of failures.
@@ -48,7 +48,7 @@ package struct FleetRun {
         var again: [Job] = []
         var hashes: [Int: UInt64] = [:]
         var number = 0
-        var told = 0
+        var reported = 0
         var results = FleetResults()
         try supervisor.run(
             next: {
@@ -57,8 +57,9 @@ package struct FleetRun {
                 if let duration, began.duration(to: .now) >= .milliseconds(duration) { return nil }
                 seed = current == last ?? .max ? nil : current + 1
                 number += 1
-                var job = Job(number: number, seed: current, profile: profile(of: current), trouble: trouble)
-                job.wantsReport = told < Self.maxReports
+                var job = Job(
+                    number: number, seed: current, profile: profile(of: current), faultDuration: faultDuration)
+                job.wantsReport = reported < Self.maxReports
                 return job
             },
             done: { job, ending, child in
@@ -79,7 +80,7 @@ package struct FleetRun {
                         again.append(second)
                     }
                 } else {
-                    told += 1
+                    reported += 1
                     path = writeReplayFile(for: job, ending)
                     Terminal.clearProgress()
                     let again = path.map { "simulate replay \(shellQuoted($0))" } ?? job.command

@@ -7,7 +7,7 @@ package enum JobResult: Sendable {
     /// The child process returned a result.
     case answered(SeedResult)
     /// The child process ended.
-    case crashed(status: String, lastWords: [String])
+    case crashed(status: String, lastErrorLines: [String])
     /// The job exceeded its time limit, and the process was killed.
     case timedOut(afterMilliseconds: Int)
 }
@@ -69,7 +69,7 @@ package final class Supervisor {
                 if !child.send(job) {
                     children[slot] = nil
                     let last = child.terminate()
-                    done(job, .crashed(status: last.status, lastWords: last.lastWords), child.number)
+                    done(job, .crashed(status: last.status, lastErrorLines: last.lastErrorLines), child.number)
                 }
             }
             guard children.contains(where: { $0?.job != nil }) else { break }
@@ -105,7 +105,7 @@ package final class Supervisor {
             children[slot] = nil
             let last = child.terminate(killing: false)
             if results.isEmpty {
-                done(job, .crashed(status: last.status, lastWords: last.lastWords), child.number)
+                done(job, .crashed(status: last.status, lastErrorLines: last.lastErrorLines), child.number)
             }
         } else if results.isEmpty, began.duration(to: .now) > .milliseconds(timeout) {
             children[slot] = nil

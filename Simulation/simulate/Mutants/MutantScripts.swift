@@ -7,12 +7,12 @@ extension PlantedBug {
     func script(_ plan: Plan) -> Plan? {
         switch self {
         case .wipedQuorumBootstrapsAgain: Self.wipedQuorum(plan)
-        case .readIDReused: Self.lateNews(plan)
+        case .readIDReused: Self.delayedResponses(plan)
         case .tiesByInsertion: Self.equalDeadlines(plan)
-        case .transferNeverEnds: Self.lostHandOver(plan)
+        case .transferNeverEnds: Self.lostTransfer(plan)
         case .deviatingClockKeepsLeading: Self.oddClock(plan)
         case .backupTakesUncommitted: Self.deposedLeader(plan)
-        case .transferForgetsQueue: Self.drainsInLine(plan)
+        case .transferForgetsQueue: Self.queuedDrains(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
         case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays:
             Self.changingRights(plan)
@@ -31,37 +31,38 @@ extension PlantedBug {
         var plan = plan
         plan.faults = plan.faults.filter { $0.at < 10_000 }
         for index in 0..<plan.nodes - 1 {
-            plan.faults.append(fault(plan, .wipe, at: 11_000, lasts: 500, .places([index])))
+            plan.faults.append(fault(plan, .wipe, at: 11_000, lasts: 500, .processIndices([index])))
         }
-        plan.faults.append(fault(plan, .crash, at: 10_000, lasts: 40_000, .places([plan.nodes - 1])))
+        plan.faults.append(fault(plan, .crash, at: 10_000, lasts: 40_000, .processIndices([plan.nodes - 1])))
         return plan
     }
 
     /// A leader transfers leadership and learns late about its successor. Its disk stalls, and packets from the other
     /// nodes are blocked after it has told another node to campaign. The successor has time to commit between two
     /// heartbeats. Some clients also miss the leader change and continue to read.
-    private static func lateNews(_ plan: Plan) -> Plan {
+    private static func delayedResponses(_ plan: Plan) -> Plan {
         var plan = plain(plan, nodes: 3)
         plan.clients = 9
         plan.network.latencyAtLeast = 8_000
         plan.network.latencyAtMost = 16_000
         plan.process.electionTimeout = 1_000
         plan.process.heartbeat = 400
-        for cycle in 0..<plan.trouble / 5_000 {
+        for cycle in 0..<plan.faultDuration / 5_000 {
             // The leader is not known in advance, so every node is affected in turn.
             let (index, at) = (cycle % plan.nodes, 3_000 + 5_000 * cycle)
             let others = (0..<plan.nodes).filter { $0 != index }
             let offset = 4 + (cycle * 7 + Int(plan.seed % 24)) % 24
-            plan.faults.append(fault(plan, .slowDisk, at: at - 1_500, lasts: 1_400, strength: 200, .places([index])))
-            plan.faults.append(fault(plan, .stalledDisk, at: at, lasts: 900, .places([index]), isOdd: false))
+            plan.faults.append(
+                fault(plan, .slowDisk, at: at - 1_500, lasts: 1_400, strength: 200, .processIndices([index])))
+            plan.faults.append(fault(plan, .stalledDisk, at: at, lasts: 900, .processIndices([index]), isOdd: false))
             plan.faults.append(
                 fault(
                     plan, .oneWay, at: at + plan.process.electionTimeout / 2 + offset, lasts: 400,
-                    .places(others), from: [index], isOdd: true))
+                    .processIndices(others), from: [index], isOdd: true))
             plan.faults.append(
                 fault(
                     plan, .split, at: at + plan.process.electionTimeout / 2 - 50, lasts: 450,
-                    .places(Array(plan.nodes + 2..<plan.nodes + plan.clients)), from: others, isOdd: true))
+                    .processIndices(Array(plan.nodes + 2..<plan.nodes + plan.clients)), from: others, isOdd: true))
         }
         return plan
     }
@@ -94,7 +95,7 @@ extension PlantedBug {
     /// seconds before, its log ends with entries that were replaced on the other nodes.
     private static func deposedLeader(_ plan: Plan) -> Plan {
         var plan = plain(plan, nodes: 3)
-        plan.trouble = 20_000
+        plan.faultDuration = 20_000
         plan.faults.append(
             fault(plan, .split, at: 17_000, lasts: 5_000, .leader, from: Array(0..<plan.nodes), isOdd: false))
         return plan
@@ -102,12 +103,12 @@ extension PlantedBug {
 
     /// A leadership transfer fails, and nothing else happens. The leader's disk stalls, and the chosen node is paused
     /// from before the transfer until the end.
-    private static func lostHandOver(_ plan: Plan) -> Plan {
+    private static func lostTransfer(_ plan: Plan) -> Plan {
         var plan = plain(plan, nodes: 3)
         plan.core = [1, 2]
         plan.network.latencyAtLeast = 8_000
         plan.network.latencyAtMost = 16_000
-        plan.trouble = 20_000
+        plan.faultDuration = 20_000
         plan.faults.append(fault(plan, .slowDisk, at: 13_000, lasts: 4_000, strength: 100, .leader))
         plan.faults.append(fault(plan, .stalledDisk, at: 15_000, lasts: 450, .leader, isOdd: false))
         let at = 15_000 + plan.process.electionTimeout / 2 + Int(plan.seed % 40)
@@ -117,18 +118,18 @@ extension PlantedBug {
 
     /// A lease has a free slot, but the first waiter's drain budget is exhausted. A holder then transfers its slot to
     /// that waiter, and the next one may take the free slot.
-    private static func drainsInLine(_ plan: Plan) -> Plan {
+    private static func queuedDrains(_ plan: Plan) -> Plan {
         var plan = plain(plan, nodes: 3)
         plan.clients = 10
         plan.work.names = 2
         plan.work.restAtMost = 100
         plan.work.holdAtMost = 1_000
-        var line = ContentionPlan()
-        line.waits = 90
-        line.capacities = [3, 2]
-        line.budgets = 40
-        line.handOvers = 90
-        plan.work.line = line
+        var contention = ContentionPlan()
+        contention.waits = 90
+        contention.capacities = [3, 2]
+        contention.budgets = 40
+        contention.transfers = 90
+        plan.work.contention = contention
         return plan
     }
 
@@ -144,7 +145,7 @@ extension PlantedBug {
         plan.access = access
         plan.faults.append(
             fault(
-                plan, .delay, at: 1_000, lasts: 58_000, strength: 400, .places(Array(3..<3 + plan.clients)),
+                plan, .delay, at: 1_000, lasts: 58_000, strength: 400, .processIndices(Array(3..<3 + plan.clients)),
                 from: [0, 1, 2]))
         return plan
     }

@@ -89,14 +89,14 @@ package struct FailureReport {
     package var involvedProcesses: [Int] {
         guard let first = report.violations.first else { return [] }
         let text = "\(first.process) \(first.fact) \(first.conflictingFact) "
-        var places: [Int] = []
+        var processIndices: [Int] = []
         for position in 0..<(report.plan.nodes + report.plan.clients) {
             let label = Self.label(position, nodes: report.plan.nodes)
             if text.contains(label + " ") || text.contains(label + ",") || text.contains(label + ":") {
-                places.append(position)
+                processIndices.append(position)
             }
         }
-        return places
+        return processIndices
     }
 
     /// The name of a process.

@@ -9,7 +9,7 @@ package struct Job: Codable, Sendable {
     /// The profile, used if there is no plan.
     package var profile: Profile
     /// Duration of the fault phase in milliseconds, or nil for a random one.
-    package var trouble: Int?
+    package var faultDuration: Int?
     /// The plan, or nil to create it from the seed.
     package var plan: Plan?
     /// Whether a failed run is repeated with a recorder to show its last events.
@@ -32,11 +32,11 @@ package struct Job: Codable, Sendable {
     package var bug: String?
     #endif
     /// Creates a job for a seed.
-    package init(number: Int = 0, seed: UInt64, profile: Profile, trouble: Int? = nil) {
+    package init(number: Int = 0, seed: UInt64, profile: Profile, faultDuration: Int? = nil) {
         self.number = number
         self.seed = seed
         self.profile = profile
-        self.trouble = trouble
+        self.faultDuration = faultDuration
     }
 
     /// Creates a job for a plan.
@@ -46,7 +46,9 @@ package struct Job: Codable, Sendable {
     }
 
     /// The plan to run.
-    package var resolvedPlan: Plan { plan ?? Simulation.plan(profile: profile, seed: seed, trouble: trouble) }
+    package var resolvedPlan: Plan {
+        plan ?? Simulation.plan(profile: profile, seed: seed, faultDuration: faultDuration)
+    }
 
     /// The job in messages.
     package var title: String { "seed \(seed) profile \(profile.rawValue)" }
@@ -54,7 +56,7 @@ package struct Job: Codable, Sendable {
     /// The command that repeats the run.
     package var command: String {
         if let replayCommand { return replayCommand + plantedBugArguments }
-        let time = trouble.map { " --time \($0 % 1_000 == 0 ? "\($0 / 1_000)s" : "\($0)ms")" } ?? ""
+        let time = faultDuration.map { " --time \($0 % 1_000 == 0 ? "\($0 / 1_000)s" : "\($0)ms")" } ?? ""
         return "simulate run \(seed)" + (profile == .swarm ? "" : " --profile \(profile.rawValue)") + time
             + plantedBugArguments
     }

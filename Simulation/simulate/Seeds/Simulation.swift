@@ -3,8 +3,8 @@ package import Simulator
 /// Creates and runs plans.
 package enum Simulation {
     /// Creates the plan of a seed, optionally with a given duration of the fault phase.
-    package static func plan(profile: Profile, seed: UInt64, trouble: Int? = nil) -> Plan {
-        Plan(profile: profile, seed: seed, trouble: trouble)
+    package static func plan(profile: Profile, seed: UInt64, faultDuration: Int? = nil) -> Plan {
+        Plan(profile: profile, seed: seed, faultDuration: faultDuration)
     }
 
     /// Runs a plan.

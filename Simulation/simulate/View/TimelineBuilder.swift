@@ -7,11 +7,11 @@ package struct TimelineBuilder {
     private let plan: Plan
     private var upSince: [Int?]
     private var roleSince: [(at: Int, role: Int, term: Int)?]
-    private var open: [Belief] = []
+    private var open: [Holding] = []
     private var textIndices: [String: Int] = [:]
     private var faultIndices: [Int: Int] = [:]
 
-    private struct Belief {
+    private struct Holding {
         var lane: Int
         var nameIndex: Int
         var token: Int
@@ -104,7 +104,7 @@ package struct TimelineBuilder {
         case .client: timeline.notes.append([lane, at, textIndex(of: event.text), 0])
         case .holds:
             endHold(lane, nameIndex(of: event.text), at: at)
-            open.append(Belief(lane: lane, nameIndex: nameIndex(of: event.text), token: value, from: at, to: at))
+            open.append(Holding(lane: lane, nameIndex: nameIndex(of: event.text), token: value, from: at, to: at))
         case .extendsHold:
             for index in open.indices where open[index].lane == lane && isNamed(open[index].nameIndex, event.text) {
                 open[index].to = value / 1_000
@@ -157,7 +157,7 @@ package struct TimelineBuilder {
         var lanes = [lane]
         var group = "faults"
         if let fault = plan.faults.first(where: { $0.number == number }) {
-            if case .places(let places) = fault.target { lanes = places }
+            if case .processIndices(let processIndices) = fault.target { lanes = processIndices }
             group = fault.kind.category
         }
         let groupPlace: Int
@@ -177,7 +177,7 @@ package struct TimelineBuilder {
         open.removeAll { $0.lane == lane && $0.nameIndex == name }
     }
 
-    private mutating func addHold(_ holding: Belief, until at: Int) {
+    private mutating func addHold(_ holding: Holding, until at: Int) {
         // If the end of the validity is unknown, the client holds the lease until it is notified.
         let end = holding.to > holding.from ? min(holding.to, at) : at
         timeline.holdings.append([holding.lane, holding.nameIndex, holding.token, holding.from, end])

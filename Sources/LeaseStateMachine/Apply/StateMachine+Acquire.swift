@@ -28,7 +28,8 @@ extension StateMachine {
         if var error = limitError(for: command, on: lease, isGranted: reason == nil) {
             if recordExpirationsToMakeRoom(into: &output) { return acquire(command, into: &output) }
             // More expirations may be due than one entry records, so a retry may find room.
-            if case .quotaExceeded = error, expirationsRecorded >= settings.expirationsPerEntry || hasReachedAccessLimit
+            if case .quotaExceeded = error,
+                expirationsRecorded >= settings.expirationsPerEntry || hasReachedExpirationLimit
             {
                 error = .overloaded
             }

@@ -66,7 +66,7 @@ extension StateMachine {
     private mutating func reserveExpirationWork(forRenewalOf slot: UInt32) -> Bool {
         guard settings.level >= Settings.rightsLevel else { return true }
         claimsOfRenewedLeases += UInt64(claimStore.claimCount(ofLease: claimStore.claims[slot].lease))
-        return claimsOfRenewedLeases <= settings.expirationsPerEntry && !hasReachedAccessLimit
+        return claimsOfRenewedLeases <= settings.expirationsPerEntry && !hasReachedExpirationLimit
     }
 
     /// Renews a claim that has not expired.

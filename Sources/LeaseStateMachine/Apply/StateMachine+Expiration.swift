@@ -106,13 +106,13 @@ extension StateMachine {
             }
             grantWaiters(ofLease: claim.lease, into: &output)
             // A grant under a disruption budget records the expirations of a whole service.
-            if hasReachedAccessLimit { break }
+            if hasReachedExpirationLimit { break }
         }
         return expirationsRecorded > before
     }
 
     /// Whether this entry must leave the expirations of further leases to later entries.
-    var hasReachedAccessLimit: Bool {
+    var hasReachedExpirationLimit: Bool {
         expirationsOnAccess >= Limits.expirationsOnAccessPerEntry && settings.level >= Settings.rightsLevel
     }
 

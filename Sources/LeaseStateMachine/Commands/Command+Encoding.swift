@@ -88,11 +88,11 @@ extension Command {
         case .forceEnd(let head, let administration):
             head.encode(into: &bytes)
             administration.encode(into: &bytes)
-        case .transfer(let head, let handOver):
+        case .transfer(let head, let transfer):
             head.encode(into: &bytes)
-            bytes.append(uint64: handOver.claim.id.rawValue)
-            bytes.append(uint64: handOver.successor.rawValue)
-            bytes.append(shortText: handOver.claim.name)
+            bytes.append(uint64: transfer.claim.id.rawValue)
+            bytes.append(uint64: transfer.successor.rawValue)
+            bytes.append(shortText: transfer.claim.name)
         case .quota(let head, let quota):
             head.encode(into: &bytes)
             bytes.append(uint64: quota.maxClaims.map(UInt64.init) ?? .max)

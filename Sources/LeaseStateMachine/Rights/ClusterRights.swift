@@ -28,7 +28,7 @@ public struct ClusterRights: Hashable, Sendable {
     /// The rules by principal, in byte order. Derived from ``rules``.
     private var exact: [Pattern] = []
     /// The patterns that end with `*`, without it, in byte order; and the lengths that occur.
-    private var beginnings: [Pattern] = []
+    private var prefixPatterns: [Pattern] = []
     private var beginningLengths: [Int] = []
     /// The hash of all rules and blocks. Zero if there have never been any. Stored, because each status contains it.
     private(set) var digest: UInt128 = 0
@@ -49,19 +49,19 @@ public struct ClusterRights: Hashable, Sendable {
             new.reduce(0, { $0 + $1.principal.utf8.count + $1.prefix.utf8.count }) <= Limits.ruleBytes
         else { return false }
         var changed = self
-        (changed.rules, changed.version, changed.exact, changed.beginnings) = (new, version, [], [])
+        (changed.rules, changed.version, changed.exact, changed.prefixPatterns) = (new, version, [], [])
         for rule in new {
             let isBeginning = rule.principal.utf8.last == UInt8(ascii: "*")
             let text = Array(isBeginning ? rule.principal.utf8.dropLast() : rule.principal.utf8[...])
             let grant = Grant(right: rule.right, prefix: Array(rule.prefix.utf8))
             if isBeginning {
-                Self.add(grant, to: text, in: &changed.beginnings)
+                Self.add(grant, to: text, in: &changed.prefixPatterns)
             } else {
                 Self.add(grant, to: text, in: &changed.exact)
             }
         }
-        changed.beginningLengths = Array(Set(changed.beginnings.map(\.text.count))).sorted()
-        for pattern in changed.exact + changed.beginnings {
+        changed.beginningLengths = Array(Set(changed.prefixPatterns.map(\.text.count))).sorted()
+        for pattern in changed.exact + changed.prefixPatterns {
             guard unsafe changed.ruleCount(matching: pattern.text.span.bytes) <= Limits.rulesPerPrincipal else {
                 return false
             }
@@ -120,8 +120,8 @@ public struct ClusterRights: Hashable, Sendable {
         guard right < .administer else { return false }
         if let pattern = Self.pattern(principal, in: exact), hasGrant(exact[pattern], right, matches) { return true }
         for length in beginningLengths where length <= principal.byteCount {
-            guard let pattern = Self.pattern(principal.extracting(0..<length), in: beginnings) else { continue }
-            if hasGrant(beginnings[pattern], right, matches) { return true }
+            guard let pattern = Self.pattern(principal.extracting(0..<length), in: prefixPatterns) else { continue }
+            if hasGrant(prefixPatterns[pattern], right, matches) { return true }
         }
         return false
     }
@@ -131,8 +131,8 @@ public struct ClusterRights: Hashable, Sendable {
     func readablePrefixes(of principal: RawSpan, within name: RawSpan) -> [String] {
         var prefixes = Self.pattern(principal, in: exact).map { exact[$0].grants.map(\.prefix) } ?? []
         for length in beginningLengths where length <= principal.byteCount {
-            guard let pattern = Self.pattern(principal.extracting(0..<length), in: beginnings) else { continue }
-            prefixes += beginnings[pattern].grants.map(\.prefix)
+            guard let pattern = Self.pattern(principal.extracting(0..<length), in: prefixPatterns) else { continue }
+            prefixes += prefixPatterns[pattern].grants.map(\.prefix)
         }
         // Nodes and blocked principals have no rights, even if a rule matches them.
         prefixes.removeAll { unsafe !allows(principal, .read, $0.span.bytes) }
@@ -162,8 +162,8 @@ public struct ClusterRights: Hashable, Sendable {
     private func ruleCount(matching principal: RawSpan) -> Int {
         var count = Self.pattern(principal, in: exact).map { exact[$0].grants.count } ?? 0
         for length in beginningLengths where length <= principal.byteCount {
-            if let pattern = Self.pattern(principal.extracting(0..<length), in: beginnings) {
-                count += beginnings[pattern].grants.count
+            if let pattern = Self.pattern(principal.extracting(0..<length), in: prefixPatterns) {
+                count += prefixPatterns[pattern].grants.count
             }
         }
         return count

@@ -119,7 +119,7 @@ public final class LeaseClient: Sendable {
     ) async throws -> LeaseStatus {
         let answer = try await thread.call(.get(name: name, isStale: consistency == .stale), timeout: timeout)
         guard case .lease(let lease) = answer else { throw LeaseholdError.refused(.malformed) }
-        return LeaseStatus(lease.lease, ReadPoint(lease.preface))
+        return LeaseStatus(lease.lease, ReadPoint(lease.metadata))
     }
 
     /// Reads a page of the leases that are held and whose names begin with a prefix, in the byte order of names.

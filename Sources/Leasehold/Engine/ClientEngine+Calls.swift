@@ -237,7 +237,7 @@ extension ClientEngine {
         case .acquired(let acquired): handleGrant(call, acquired)
         case .lease(let lease): .success(.lease(lease))
         case .page(let page): .success(.page(page))
-        case .token(let token): .success(.checked(token.standing))
+        case .token(let token): .success(.checked(token.validity))
         case .history(let history): .success(.history(history.tenures))
         case .queue(let queue): .success(.queue(queue.waiters))
         case .settings(let settings): .success(.quotas(settings.quotas))

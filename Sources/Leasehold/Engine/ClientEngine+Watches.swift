@@ -66,7 +66,7 @@ extension ClientEngine {
         guard let index = watches.firstIndex(where: { $0.handle == handle }) else { return }
         let subscription = watches[index].subscription
         switch update {
-        case .begins(let position, let isAnew): subscription.start(after: position, isResync: isAnew)
+        case .begins(let position, let isResync): subscription.start(after: position, isResync: isResync)
         case .refused(let error):
             watches.remove(at: index)
             subscription.finish(LeaseholdError(error))

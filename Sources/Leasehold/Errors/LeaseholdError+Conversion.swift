@@ -41,7 +41,7 @@ extension LeaseholdError {
     }
 
     /// Returns the phrase for a refusal. The command line and the HTTP interface use it too.
-    @Sendable package static func words(for error: LeaseError) -> String { LeaseholdError(error).reason }
+    @Sendable package static func describe(_ error: LeaseError) -> String { LeaseholdError(error).reason }
 
     /// Prefixes beyond this number are only counted.
     private static let maxListedPrefixes = 8

@@ -18,9 +18,9 @@ public struct ReadPoint: Hashable, Sendable {
     /// read.
     public let staleness: Duration
 
-    init(_ preface: ReadMetadata) {
-        index = preface.index.rawValue
-        staleness = Duration(preface.staleness)
+    init(_ metadata: ReadMetadata) {
+        index = metadata.index.rawValue
+        staleness = Duration(metadata.staleness)
     }
 }
 
@@ -66,7 +66,7 @@ public struct LeasePage: Hashable, Sendable {
     public let readPoint: ReadPoint
 
     init(_ answer: LeasePageResponse) {
-        let readPoint = ReadPoint(answer.preface)
+        let readPoint = ReadPoint(answer.metadata)
         leases = answer.page.leases.map { LeaseStatus($0, readPoint) }
         hasMore = answer.page.hasMore
         self.readPoint = readPoint

@@ -50,7 +50,7 @@ extension SnapshotDownload {
         var events: [Event] = []
         switch (stage, result) {
         case (.index, .done(.page(let page))):
-            minimumIndex = page.preface.index
+            minimumIndex = page.metadata.index
             advance(to: .members, now: now)
         case (.members, .done(.members(let list))):
             chooseServers(from: list, leader: core.knownLeader)

@@ -33,7 +33,7 @@ public struct ObservedHolders: Hashable, Sendable {
 
     /// Starts with the result of a read.
     public init(_ answer: LeaseResponse) {
-        position = .end(of: answer.preface.index)
+        position = .end(of: answer.metadata.index)
         hasOmittedHolders = answer.lease.holderCount > answer.lease.holders.count
         holders = answer.lease.holders.map {
             Holder(claim: $0.claimID, token: $0.token, label: $0.label, value: $0.value)

@@ -14,9 +14,9 @@ public enum WatchUpdate: Hashable, Sendable {
     /// All events after this position follow. To learn the current state, read it now: the answer includes at least
     /// everything up to this position.
     ///
-    /// This is the first update of a watch without a position. It comes again, with `isAnew`, if all nodes have
+    /// This is the first update of a watch without a position. It comes again, with `isResync`, if all nodes have
     /// discarded events that the watch needs. Then the state has to be read again.
-    case begins(behind: EventPosition, isAnew: Bool)
+    case begins(after: EventPosition, isResync: Bool)
     /// Events in order, as a range of ``ClientCore/watchedEvents``.
     case events(Range<Int>)
     /// The watch has ended, because no lease can have such a name.

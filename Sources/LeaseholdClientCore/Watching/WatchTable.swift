@@ -255,7 +255,7 @@ struct WatchTable: Sendable {
             guard let watch = watches[slot], watch.position == nil else { return }
             watches[slot]?.position = served.position
             context.effects.append(
-                .watchUpdated(watch.handle, .begins(behind: served.position, isAnew: watch.needsResync)))
+                .watchUpdated(watch.handle, .begins(after: served.position, isResync: watch.needsResync)))
         case .refused:
             let refusal = try Refusal(decoding: answer.body)
             context.marks.hit(.watchRefused)

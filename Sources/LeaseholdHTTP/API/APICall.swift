@@ -178,10 +178,10 @@ package struct APICall: HTTPCall {
             guard let lease else { break }
             return HTTPResponse(json(lease, queue: queue.waiters, stale: stale))
         case (.service(_, _, let stale), .lease(let found)):
-            let members = LeaseReport(found.lease, found.preface, stale: stale).memberJSON
+            let members = LeaseReport(found.lease, found.metadata, stale: stale).memberJSON
             return HTTPResponse(.object([("members", members), ("next", next(after: found.lease))]))
         case (.leases(_, _, _, let stale), .page(let page)):
-            let leases = page.page.leases.map { LeaseReport($0, page.preface, stale: stale).json }
+            let leases = page.page.leases.map { LeaseReport($0, page.metadata, stale: stale).json }
             let last = page.page.hasMore ? page.page.leases.last?.name : nil
             return HTTPResponse(.object([("leases", .array(leases)), ("next", .nullable(last.map(JSON.string)))]))
         case (.history, .history(let history)):
@@ -235,8 +235,8 @@ package struct APICall: HTTPCall {
         }
         guard case .holding(let token, let validFor) = claim.status else {
             throw HTTPError(
-                ErrorReport(notExtended: claim.status, claim.claim, of: acquire.name, words: context.words)
-                    ?? .ended(.expired, words: context.words))
+                ErrorReport(notExtended: claim.status, claim.claim, of: acquire.name, describe: context.describe)
+                    ?? .ended(.expired, describe: context.describe))
         }
         if key != nil, validFor < acquire.ttl, repeatedGrant == nil {
             // An earlier attempt created the claim. Renew it, because the caller expects a whole TTL.
@@ -254,7 +254,7 @@ package struct APICall: HTTPCall {
                 )
             }
             _ = try? core.release(reference, now: now)
-            throw HTTPError(ErrorReport.ended(.expired, words: context.words))
+            throw HTTPError(ErrorReport.ended(.expired, describe: context.describe))
         }
         granted = reference
         return HTTPResponse(
@@ -268,15 +268,15 @@ package struct APICall: HTTPCall {
         guard case .holding(let token, let ttl) = renewed.status, renewed.heldUntil > now else {
             return .failure(
                 HTTPError(
-                    ErrorReport(notExtended: renewed.status, claim.claimID, of: claim.name, words: context.words)
-                        ?? .ended(.expired, words: context.words)))
+                    ErrorReport(notExtended: renewed.status, claim.claimID, of: claim.name, describe: context.describe)
+                        ?? .ended(.expired, describe: context.describe)))
         }
         return .success(
             json(claim.name, claim.claimID, token, holder: nil, ttl: ttl, until: renewed.heldUntil, now: now))
     }
 
     private func json(_ found: LeaseResponse, queue: [QueueView.Waiter]?, stale: Bool) -> JSON {
-        var report = LeaseReport(found.lease, found.preface, stale: stale)
+        var report = LeaseReport(found.lease, found.metadata, stale: stale)
         report.lastSuccess = .some(found.completion)
         report.queue = queue
         guard case .object(let members) = report.json else { return .null }

@@ -56,7 +56,7 @@ package struct CallContext: Sendable {
     /// How long the cluster may take to answer.
     package var timeout: Nanoseconds
     /// The phrases for errors of the cluster.
-    package var words: ErrorReport.Words
+    package var describe: ErrorReport.MessageFormatter
     /// The wall clock when the call began, for people.
     package var wallTime = WallTime.zero
     /// A random number, for the ID of a session.
@@ -65,12 +65,14 @@ package struct CallContext: Sendable {
     package var holderWrites = HolderWrites()
 
     /// Creates a context.
-    package init(receivedAt: MonotonicTime, endpoints: String, timeout: Nanoseconds, words: @escaping ErrorReport.Words)
-    {
+    package init(
+        receivedAt: MonotonicTime, endpoints: String, timeout: Nanoseconds,
+        describe: @escaping ErrorReport.MessageFormatter
+    ) {
         self.receivedAt = receivedAt
         self.endpoints = endpoints
         self.timeout = timeout
-        self.words = words
+        self.describe = describe
     }
 }
 
@@ -138,7 +140,7 @@ package struct CallChannel: Sendable {
     }
 
     /// The error for a refusal by the cluster.
-    func httpError(_ error: LeaseError) -> HTTPError { HTTPError(ErrorReport(error, words: context.words)) }
+    func httpError(_ error: LeaseError) -> HTTPError { HTTPError(ErrorReport(error, describe: context.describe)) }
 
     /// Returns the answer of the cluster, or throws the reason why there is none.
     /// - Parameter check: The request that shows the effect of a write with an unknown outcome.
@@ -148,7 +150,7 @@ package struct CallChannel: Sendable {
         case .done(let answer): return answer
         case .notDone(let reason):
             throw HTTPError(
-                ErrorReport(reason, asking: context.endpoints, within: context.timeout, words: context.words))
+                ErrorReport(reason, asking: context.endpoints, within: context.timeout, describe: context.describe))
         case .unknown: throw HTTPError(ErrorReport.unknownOutcome(within: context.timeout, shownBy: check))
         }
     }

@@ -33,7 +33,7 @@ struct ConsulReadCall: HTTPCall {
         case .begin: try read(after: "", &core, now)
         case .result(let result): return try add(try channel.records(in: result), &core, now)
         case .watch(.refused(let error)): throw channel.httpError(error)
-        case .watch(.begins(_, isAnew: false)): break
+        case .watch(.begins(_, isResync: false)): break
         case .watch: try endBlocking(&core, now)
         case .timer: try checkBlocking(&core, now)
         }
@@ -52,7 +52,7 @@ struct ConsulReadCall: HTTPCall {
     private mutating func add(
         _ response: RecordsResponse, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> CallStep {
-        let metadata = metadata ?? response.preface
+        let metadata = metadata ?? response.metadata
         self.metadata = metadata
         records += response.page.records
         if response.page.hasMore, let last = records.last {

@@ -75,7 +75,7 @@ struct ConsulSessionCall: HTTPCall {
         case (.destroy, .outcome(.released)): return HTTPResponse(.bool(true))
         case (.list, .page(let response)):
             for lease in response.page.leases { add(lease) }
-            metadata = metadata ?? response.preface
+            metadata = metadata ?? response.metadata
             guard response.page.hasMore, let last = response.page.leases.last else { return sessionsResponse }
             guard sessions.count < Self.maxListed else {
                 throw .usage("there are too many sessions for one response: use leasehold list consul-session/")
@@ -90,7 +90,7 @@ struct ConsulSessionCall: HTTPCall {
         _ response: LeaseResponse, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> HTTPResponse? {
         let name = response.lease.name
-        metadata = response.preface
+        metadata = response.metadata
         switch (action, add(response.lease)) {
         case (.renew(let id), nil): throw Self.notFound(id)
         case (.renew, let claim?):

@@ -49,12 +49,12 @@ struct KubernetesReadCall: HTTPCall {
         _ response: RecordsResponse, _ query: ObjectQuery, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> CallStep {
         // The read is linearizable, so waiting would not help: the version belongs to another cluster.
-        guard query.version <= response.preface.index.rawValue else {
+        guard query.version <= response.metadata.index.rawValue else {
             throw HTTPError(
                 .gatewayTimeout, KubernetesStatus.versionTooLarge,
-                "Too large resource version: \(query.version), current: \(response.preface.index)")
+                "Too large resource version: \(query.version), current: \(response.metadata.index)")
         }
-        version = version ?? response.preface.index.rawValue
+        version = version ?? response.metadata.index.rawValue
         for (position, record) in response.page.records.enumerated() {
             guard let object = LeaseObject(record, cluster: core.clusterID), query.selector.matchesFields(of: object),
                 query.selector.matchesLabels(of: object)

@@ -57,7 +57,7 @@ struct KubernetesWatchCall: HTTPCall {
         var lines = ""
         if query.version == 0 {
             // A later page may show a change that the watch repeats.
-            if version == 0 { version = response.preface.index.rawValue }
+            if version == 0 { version = response.metadata.index.rawValue }
             for record in response.page.records { lines += line(for: .created, record, core, now) }
         } else if query.selector.hasLabels {
             // The former labels of newer objects are unknown. The client may know these objects, so they count as

@@ -4,14 +4,14 @@ package import LeaseholdBase
 /// Errors for requests that the cluster declined.
 extension ErrorReport {
     /// Returns the message for an error. The messages are in the Swift library, which this target cannot import.
-    package typealias Words = @Sendable (LeaseError) -> String
+    package typealias MessageFormatter = @Sendable (LeaseError) -> String
 
     /// The cluster declined the request. The message suggests a command that helps.
-    package init(_ error: LeaseError, words: Words) {
-        let reason = words(error)
+    package init(_ error: LeaseError, describe: MessageFormatter) {
+        let reason = describe(error)
         switch error {
         case .held(let held): self.init(held)
-        case .ended(let reason): self = .ended(reason, words: words)
+        case .ended(let reason): self = .ended(reason, describe: describe)
         case .overloaded: self = .overloaded
         case .capacityMismatch: self.init("capacity_mismatch", "\(reason); leasehold get shows it")
         case .claimUnknown: self.init("claim_unknown", "\(reason); leasehold get shows the current ones")
@@ -67,16 +67,17 @@ extension ErrorReport {
     }
 
     /// The claim has ended.
-    package static func ended(_ reason: EndReason, words: Words) -> ErrorReport {
+    package static func ended(_ reason: EndReason, describe: MessageFormatter) -> ErrorReport {
         ErrorReport(
-            "ended", "\(words(.ended(reason))); acquire the lease again", details: [("reason", .string(reason.code))])
+            "ended", "\(describe(.ended(reason))); acquire the lease again", details: [("reason", .string(reason.code))]
+        )
     }
 
     /// Why a renewal has not extended a claim. Nil if it holds the lease.
-    package init?(notExtended status: ClaimStatus, _ claim: ClaimID, of name: String, words: Words) {
+    package init?(notExtended status: ClaimStatus, _ claim: ClaimID, of name: String, describe: MessageFormatter) {
         switch status {
         case .holding: return nil
-        case .ended(let reason, _): self = .ended(reason, words: words)
+        case .ended(let reason, _): self = .ended(reason, describe: describe)
         case .ending(let reason, let validFor, _):
             self.init(
                 "ended",
@@ -85,7 +86,7 @@ extension ErrorReport {
                 details: [
                     ("reason", .string(reason.code)), ("remaining_ms", .number(max(0, validFor.milliseconds))),
                 ])
-        case .unknown: self.init(.claimUnknown, words: words)
+        case .unknown: self.init(.claimUnknown, describe: describe)
         case .waiting(let position):
             self.init(
                 "held",

@@ -5,9 +5,9 @@ package import LeaseholdWire
 /// Errors for requests without an answer.
 extension ErrorReport {
     /// The request was not done.
-    package init(_ reason: NotDone, asking list: String, within timeout: Nanoseconds, words: Words) {
+    package init(_ reason: NotDone, asking list: String, within timeout: Nanoseconds, describe: MessageFormatter) {
         switch reason {
-        case .declined(let error): self.init(error, words: words)
+        case .declined(let error): self.init(error, describe: describe)
         case .refused(let refusal): self.init(refusal, asking: list, within: timeout)
         case .unreachable(let code?): self.init(code, asking: list)
         case .unreachable(nil), .abandoned: self = .noLeader(list, timeout)
@@ -16,37 +16,38 @@ extension ErrorReport {
     }
 
     private init(_ refusal: Refusal, asking list: String, within timeout: Nanoseconds) {
-        let words = refusal.message.isEmpty ? "" : ": \(refusal.message)"
+        let describe = refusal.message.isEmpty ? "" : ": \(refusal.message)"
         switch refusal.code {
         case .overloaded: self = .overloaded
         case .diskLow:
             self.init(
                 "disk_low",
-                "nothing was done: the disk space reserved for the journal is nearly used up\(words); "
+                "nothing was done: the disk space reserved for the journal is nearly used up\(describe); "
                     + "renewals and releases still work")
         case .notReady, .shuttingDown, .deadlinePassed: self = .noLeader(list, timeout)
         case .memberUnknown:
-            self.init("member_unknown", "nothing was done\(words); leasehold member list shows the members")
+            self.init("member_unknown", "nothing was done\(describe); leasehold member list shows the members")
         case .transferFailed:
             self.init(
                 "transfer_failed",
-                "the old leader is still leading\(words); the transfer may still complete, and leasehold status shows "
+                "the old leader is still leading\(describe); the transfer may still complete, and leasehold status shows "
                     + "who leads")
-        case .memberRefused: self.init("member_refused", "nothing was done\(words)")
-        case .levelUnsupported: self.init("level_unsupported", "nothing was done\(words)")
+        case .memberRefused: self.init("member_refused", "nothing was done\(describe)")
+        case .levelUnsupported: self.init("level_unsupported", "nothing was done\(describe)")
         case .losesQuorum:
             self.init(
                 "loses_quorum",
-                "nothing was done\(words); --force does it anyway, and the cluster then stops until a majority is back")
-        case .tooManyWatches: self.init("overloaded", "nothing was done\(words)")
-        case .notCaughtUp: self.init("not_caught_up", "nothing was done\(words); try again later")
-        case .changeInProgress: self.init("change_in_progress", "nothing was done\(words); try again later")
-        case .snapshotGone: self.init("snapshot_gone", "nothing was saved\(words); try again")
-        case .snapshotInProgress: self.init("snapshot_in_progress", "nothing was saved\(words); try again later")
-        case .denied: self.init("denied", "the cluster does not allow this\(words)")
-        case .unauthenticated: self.init("unauthenticated", "the cluster does not know who you are\(words)")
-        case .notSupported: self.init("not_supported", "the cluster does not support this yet\(words)")
-        case .malformed, .internalError: self.init("internal", "the node refused the request\(words)")
+                "nothing was done\(describe); --force does it anyway, and the cluster then stops until a majority is back"
+            )
+        case .tooManyWatches: self.init("overloaded", "nothing was done\(describe)")
+        case .notCaughtUp: self.init("not_caught_up", "nothing was done\(describe); try again later")
+        case .changeInProgress: self.init("change_in_progress", "nothing was done\(describe); try again later")
+        case .snapshotGone: self.init("snapshot_gone", "nothing was saved\(describe); try again")
+        case .snapshotInProgress: self.init("snapshot_in_progress", "nothing was saved\(describe); try again later")
+        case .denied: self.init("denied", "the cluster does not allow this\(describe)")
+        case .unauthenticated: self.init("unauthenticated", "the cluster does not know who you are\(describe)")
+        case .notSupported: self.init("not_supported", "the cluster does not support this yet\(describe)")
+        case .malformed, .internalError: self.init("internal", "the node refused the request\(describe)")
         }
     }
 
@@ -105,9 +106,9 @@ extension ErrorReport {
     }
 
     /// The client rejected the request before sending it.
-    package init(_ error: SubmissionError, words: Words) {
+    package init(_ error: SubmissionError, describe: MessageFormatter) {
         switch error {
-        case .invalid(let error): self.init(error, words: words)
+        case .invalid(let error): self.init(error, describe: describe)
         case .tooManyRequests, .tooManyLeases, .shutDown:
             self.init("internal", "the client has too many requests in flight")
         }

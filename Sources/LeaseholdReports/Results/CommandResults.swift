@@ -46,7 +46,7 @@ extension JSON {
         _ token: FencingToken, of name: String, _ response: TokenResponse, validityKey: String = "valid_for_ms"
     ) -> JSON {
         let (validFor, newest): (Nanoseconds?, FencingToken?) =
-            switch response.standing {
+            switch response.validity {
             case .current(let time): (time, token)
             case .notCurrent(let newest): (nil, newest)
             }
@@ -54,7 +54,7 @@ extension JSON {
             ("name", .string(name)), ("token", .decimalString(token.rawValue)), ("current", .bool(validFor != nil)),
             (validityKey, .nullable(validFor.map { .number($0.milliseconds) })),
             ("newest", .nullable(newest.map { .decimalString($0.rawValue) })),
-            ("index", .number(response.preface.index.rawValue)),
+            ("index", .number(response.metadata.index.rawValue)),
         ])
     }
 }

@@ -16,10 +16,10 @@ package struct LeaseReport: Hashable, Sendable {
     package var lastSuccess: RecentCompletion??
 
     /// Creates a report from the answer to a read.
-    package init(_ lease: LeaseView, _ preface: ReadMetadata, stale: Bool) {
+    package init(_ lease: LeaseView, _ metadata: ReadMetadata, stale: Bool) {
         self.lease = lease
-        index = preface.index
-        staleness = stale ? preface.staleness : nil
+        index = metadata.index
+        staleness = stale ? metadata.staleness : nil
     }
 
     /// The form for scripts.

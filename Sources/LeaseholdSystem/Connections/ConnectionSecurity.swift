@@ -58,7 +58,7 @@ public enum UnexpectedProtocol: Hashable, Sendable {
     /// The answer to ``tls``: a record with the fatal alert `insufficient_security`.
     public static var tlsNotSpokenAlert: [UInt8] { [0x15, 3, 3, 0, 2, 2, 71] }
 
-    private static let httpBeginnings = [
+    private static let httpPrefixes = [
         "GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI ",
     ]
     .map { Array($0.utf8) }
@@ -73,7 +73,7 @@ public enum UnexpectedProtocol: Hashable, Sendable {
     init?(firstBytes bytes: RawSpan) {
         if bytes[0] == 0x16, bytes[1] == 3, (1...4).contains(bytes[2]) {
             self = .tls
-        } else if Self.httpBeginnings.contains(where: { beginning in (0..<4).allSatisfy { beginning[$0] == bytes[$0] } }
+        } else if Self.httpPrefixes.contains(where: { beginning in (0..<4).allSatisfy { beginning[$0] == bytes[$0] } }
         ) {
             self = .http
         } else {

@@ -37,14 +37,14 @@ public import LeaseholdBase
 /// The response to a ``BearerTokensRequest``.
 public struct BearerTokensResponse: Hashable, Sendable {
     /// The state that was read.
-    public var preface: ReadMetadata
+    public var metadata: ReadMetadata
     /// The tokens.
     public var page: BearerTokenPage
 
     /// Decodes a response's body.
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        preface = try ReadMetadata(decoding: &reader)
+        metadata = try ReadMetadata(decoding: &reader)
         page = try BearerTokenPage(decoding: &reader)
         try reader.expectEnd()
     }
@@ -53,15 +53,15 @@ public struct BearerTokensResponse: Hashable, Sendable {
 /// The response to a ``GetRequest``.
 public struct LeaseResponse: Hashable, Sendable {
     /// The state that was read.
-    public var preface: ReadMetadata
+    public var metadata: ReadMetadata
     /// The lease.
     public var lease: LeaseView
     /// The last success of the lease's work, if it was requested and still counts.
     public var completion: RecentCompletion?
 
     /// Memberwise initializer.
-    public init(preface: ReadMetadata, lease: LeaseView, completion: RecentCompletion? = nil) {
-        self.preface = preface
+    public init(metadata: ReadMetadata, lease: LeaseView, completion: RecentCompletion? = nil) {
+        self.metadata = metadata
         self.lease = lease
         self.completion = completion
     }
@@ -69,7 +69,7 @@ public struct LeaseResponse: Hashable, Sendable {
     /// Decodes a response's body.
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        preface = try ReadMetadata(decoding: &reader)
+        metadata = try ReadMetadata(decoding: &reader)
         lease = try LeaseView(decoding: &reader)
         if reader.remaining > 0 { completion = try RecentCompletion(decoding: &reader) }
         try reader.expectEnd()
@@ -79,15 +79,15 @@ public struct LeaseResponse: Hashable, Sendable {
 /// The response to a ``ListRequest``.
 public struct LeasePageResponse: Hashable, Sendable {
     /// The state that was read.
-    public var preface: ReadMetadata
+    public var metadata: ReadMetadata
     /// The leases.
     public var page: LeaseViewPage
     /// The principal of each holder in the page, lease by lease. Empty unless an administrator has requested them.
     public var principals: [String]
 
     /// Memberwise initializer.
-    public init(preface: ReadMetadata, page: LeaseViewPage, principals: [String] = []) {
-        self.preface = preface
+    public init(metadata: ReadMetadata, page: LeaseViewPage, principals: [String] = []) {
+        self.metadata = metadata
         self.page = page
         self.principals = principals
     }
@@ -95,7 +95,7 @@ public struct LeasePageResponse: Hashable, Sendable {
     /// Decodes a response's body.
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        preface = try ReadMetadata(decoding: &reader)
+        metadata = try ReadMetadata(decoding: &reader)
         page = try LeaseViewPage(decoding: &reader)
         principals = []
         while reader.remaining > 0 { principals.append(try reader.longText(upTo: Principal.maxBytes)) }

@@ -48,20 +48,20 @@ public struct RecordsRequest: Hashable, Sendable {
 /// The response to a ``RecordsRequest``.
 public struct RecordsResponse: Hashable, Sendable {
     /// The state that was read.
-    public var preface: ReadMetadata
+    public var metadata: ReadMetadata
     /// The records.
     public var page: RecordPage
 
     /// Memberwise initializer.
-    public init(preface: ReadMetadata, page: RecordPage) {
-        self.preface = preface
+    public init(metadata: ReadMetadata, page: RecordPage) {
+        self.metadata = metadata
         self.page = page
     }
 
     /// Decodes a response's body.
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        preface = try ReadMetadata(decoding: &reader)
+        metadata = try ReadMetadata(decoding: &reader)
         page = try RecordPage(decoding: &reader)
         try reader.expectEnd()
     }

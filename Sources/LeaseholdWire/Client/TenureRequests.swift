@@ -34,21 +34,21 @@ public struct TokenRequest: ~Escapable {
 /// The response to a ``TokenRequest``.
 public struct TokenResponse: Hashable, Sendable {
     /// The state that was read.
-    public var preface: ReadMetadata
+    public var metadata: ReadMetadata
     /// Whether the token is valid.
-    public var standing: TokenValidity
+    public var validity: TokenValidity
 
     /// Memberwise initializer.
-    public init(preface: ReadMetadata, standing: TokenValidity) {
-        self.preface = preface
-        self.standing = standing
+    public init(metadata: ReadMetadata, validity: TokenValidity) {
+        self.metadata = metadata
+        self.validity = validity
     }
 
     /// Decodes a response's body.
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        preface = try ReadMetadata(decoding: &reader)
-        standing = try TokenValidity(decoding: &reader)
+        metadata = try ReadMetadata(decoding: &reader)
+        validity = try TokenValidity(decoding: &reader)
         try reader.expectEnd()
     }
 }
@@ -83,20 +83,20 @@ public struct HistoryRequest: ~Escapable {
 /// The response to a ``HistoryRequest``.
 public struct HistoryResponse: Hashable, Sendable {
     /// The state that was read.
-    public var preface: ReadMetadata
+    public var metadata: ReadMetadata
     /// The last tenures, newest first.
     public var tenures: [TenureView]
 
     /// Memberwise initializer.
-    public init(preface: ReadMetadata, tenures: [TenureView]) {
-        self.preface = preface
+    public init(metadata: ReadMetadata, tenures: [TenureView]) {
+        self.metadata = metadata
         self.tenures = tenures
     }
 
     /// Decodes a response's body: the metadata, a 4-byte count, the tenures and, if requested, their principals.
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        preface = try ReadMetadata(decoding: &reader)
+        metadata = try ReadMetadata(decoding: &reader)
         tenures = []
         for _ in 0..<(try reader.uint32()) { tenures.append(try TenureView(decoding: &reader)) }
         if reader.remaining > 0 {
@@ -111,20 +111,20 @@ public struct HistoryResponse: Hashable, Sendable {
 /// The claims that wait for a lease.
 public struct QueueResponse: Hashable, Sendable {
     /// The state that was read.
-    public var preface: ReadMetadata
+    public var metadata: ReadMetadata
     /// The first thousand claims, in the order in which they will be granted.
     public var waiters: [QueueView.Waiter]
 
     /// Memberwise initializer.
-    public init(preface: ReadMetadata, waiters: [QueueView.Waiter]) {
-        self.preface = preface
+    public init(metadata: ReadMetadata, waiters: [QueueView.Waiter]) {
+        self.metadata = metadata
         self.waiters = waiters
     }
 
     /// Decodes a response's body: the metadata and an encoded `QueueView`.
     public init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        preface = try ReadMetadata(decoding: &reader)
+        metadata = try ReadMetadata(decoding: &reader)
         waiters = try QueueView(decoding: &reader).waiters
         try reader.expectEnd()
     }

@@ -80,14 +80,14 @@ struct ClockComparisonTests {
         let second: UInt64 = 1_000_000_000
         comparison.recordExchange(
             sentAt: MonotonicTime(second), reading: MonotonicTime(0), receivedAt: MonotonicTime(second + 5))
-        for place in 1...3 as ClosedRange<UInt64> {
-            let sent = second + place * 2 * second
+        for index in 1...3 as ClosedRange<UInt64> {
+            let sent = second + index * 2 * second
             comparison.recordExchange(
-                sentAt: MonotonicTime(sent), reading: MonotonicTime(place * second), receivedAt: MonotonicTime(sent + 5)
+                sentAt: MonotonicTime(sent), reading: MonotonicTime(index * second), receivedAt: MonotonicTime(sent + 5)
             )
             #expect(comparison.evidence?.verdict == .behind)
             #expect(comparison.evidence?.to == MonotonicTime(sent))
-            #expect(comparison.verdict == (place < 3 ? .unknown : .behind))
+            #expect(comparison.verdict == (index < 3 ? .unknown : .behind))
         }
         // A single agreement clears the verdict.
         comparison.recordExchange(

@@ -7,7 +7,7 @@ struct ClockStatusTests {
     typealias Verdict = ClockComparison.Verdict
 
     /// The status of node 1, given the verdicts of its comparisons with the other nodes.
-    private func standing(_ verdicts: [Verdict], in membership: Membership? = nil) -> ClockStatus {
+    private func status(_ verdicts: [Verdict], in membership: Membership? = nil) -> ClockStatus {
         let ids = (1...UInt64(verdicts.count + 1)).map { $0 }
         let members = membership ?? RaftTests.membership(ids)
         return members.clockStatus(of: NodeID(1)) { verdicts[Int($0.rawValue) - 2] }
@@ -27,18 +27,18 @@ struct ClockStatusTests {
     ]
 
     @Test(arguments: table) func quorumOfOtherClocksMakesANodeTheOutlier(verdicts: [Verdict], expected: ClockStatus) {
-        #expect(standing(verdicts) == expected)
+        #expect(status(verdicts) == expected)
     }
 
     @Test func jointMembershipNeedsBothMajorities() {
         let joint = membership([1, 2, 3], outgoing: [1, 4, 5])
-        #expect(standing([.ahead, .ahead, .agrees, .agrees], in: joint) == .unknown)
-        #expect(standing([.ahead, .ahead, .ahead, .ahead], in: joint) == .slow)
+        #expect(status([.ahead, .ahead, .agrees, .agrees], in: joint) == .unknown)
+        #expect(status([.ahead, .ahead, .ahead, .ahead], in: joint) == .slow)
     }
 
     @Test func learnersDoNotCount() {
         let members = membership([1, 2, 3], learners: [4, 5])
-        #expect(standing([.ahead, .agrees, .ahead, .ahead], in: members) == .normal)
+        #expect(status([.ahead, .agrees, .ahead, .ahead], in: members) == .normal)
     }
 
     /// Whatever the clock rates are, at least one node may lead.

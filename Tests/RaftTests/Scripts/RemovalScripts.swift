@@ -114,7 +114,7 @@ struct RemovalScripts {
                     node.forgetEffects()
                     node.receive(body, term: term, from: 3)
                     #expect((node.raft.term, node.raft.votedFor, node.raft.leader, node.raft.lastIndex) == before)
-                    #expect(node.sent(to: 3).isEmpty && !node.raft.wasToldRemoved)
+                    #expect(node.sent(to: 3).isEmpty && !node.raft.hasReceivedRemovalNotice)
                 }
             }
         }
@@ -160,7 +160,7 @@ struct RemovalScripts {
         #expect(node.raft.currentRole == .preCandidate)
         node.receive(.removalNotice(index: LogIndex(5), indexTerm: Term(2)), term: 2, from: 1)
         #expect(node.raft.currentRole == .follower)
-        #expect(node.raft.wasToldRemoved)
+        #expect(node.raft.hasReceivedRemovalNotice)
         node.forgetEffects()
         for _ in 0..<4 { node.tick() }
         #expect(node.sends.isEmpty)
@@ -168,7 +168,7 @@ struct RemovalScripts {
         node.receive(.removalNotice(index: LogIndex(2), indexTerm: Term(1)), term: 2, from: 1)
         // The node is added again, hears from a leader, and may campaign.
         node.append(after: 3, 1, terms: [2, 2, 2], term: 2, from: 1)
-        #expect(!node.raft.wasToldRemoved)
+        #expect(!node.raft.hasReceivedRemovalNotice)
         #expect(node.raft.removalNotice == (LogIndex(5), Term(2)))
         node.persistAll()
         node.tick()

@@ -91,7 +91,7 @@ extension SimulatedCluster {
             return "\(id) \(raft.currentRole) term \(raft.term) log \(raft.log.lastTerm)/\(raft.lastIndex)"
                 + " commit \(raft.commitIndex) voters \(membership.voters) outgoing \(membership.outgoing)"
                 + " learners \(membership.learners) change \(raft.membershipChangeInProgress.map(\.description) ?? "-")"
-                + " \(raft.membershipRole) removed \(raft.wasToldRemoved) dropped \(raft.droppedMessages)"
+                + " \(raft.membershipRole) removed \(raft.hasReceivedRemovalNotice) dropped \(raft.droppedMessages)"
         }.joined(separator: "\n")
     }
 }

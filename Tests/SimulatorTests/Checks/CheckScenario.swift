@@ -133,7 +133,7 @@ struct ClaimFixture {
         return .forceEnd(head(99), ForcedEnd(claim: reference, mode: end, by: "op"))
     }
 
-    static func handOver(_ claim: UInt64, to successor: UInt64) -> Command {
+    static func transfer(_ claim: UInt64, to successor: UInt64) -> Command {
         let reference = ClaimReference(id: ClaimID(claim), name: "a")
         return .transfer(head(99), LeaseTransfer(claim: reference, successor: ClaimID(successor)))
     }

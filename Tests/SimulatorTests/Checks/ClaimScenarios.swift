@@ -6,7 +6,7 @@ import Raft
 
 /// Grants, holds, reads, writes and limits.
 enum ClaimScenarios {
-    static let scenarios: [CheckScenario] = claims + beliefs + resources + bounds + statuses
+    static let scenarios: [CheckScenario] = claims + exclusion + resources + bounds + statuses
 
     static let claims: [CheckScenario] = [
         .init(12, "a lease is granted while another claim holds") {
@@ -148,93 +148,93 @@ enum ClaimScenarios {
         },
     ]
 
-    static let beliefs: [CheckScenario] = [
+    static let exclusion: [CheckScenario] = [
         .init(11, "two clients hold a lease") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             $0.now = 99
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
         },
         .init(11, "one client holds two claims of a lease") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             $0.now = 99
-            beliefs.recordGrant("a", FencingToken(6), of: 3, "client 1", until: 200, &$0)
+            exclusion.recordGrant("a", FencingToken(6), of: 3, "client 1", until: 200, &$0)
         },
         .init(11, "a client keeps its lease after another client got it") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             $0.now = 100
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
             $0.now = 150
-            beliefs.recordExtension("a", FencingToken(5), of: 3, "client 1", until: 180, &$0)
+            exclusion.recordExtension("a", FencingToken(5), of: 3, "client 1", until: 180, &$0)
         },
         .init(11, "the end of an older claim does not end the newer one") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             $0.now = 100
-            beliefs.recordGrant("a", FencingToken(6), of: 3, "client 1", until: 200, &$0)
-            beliefs.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: false, &$0)
+            exclusion.recordGrant("a", FencingToken(6), of: 3, "client 1", until: 200, &$0)
+            exclusion.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: false, &$0)
             $0.now = 150
-            beliefs.recordGrant("a", FencingToken(7), of: 4, "client 2", until: 300, &$0)
+            exclusion.recordGrant("a", FencingToken(7), of: 4, "client 2", until: 300, &$0)
         },
         .init(11, "a third holder does not hide the first") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 900, &$0)
-            beliefs.clockTrust.markWrong(3)
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 900, &$0)
+            exclusion.clockTrust.markWrong(3)
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
             $0.now = 10
-            beliefs.recordGrant("a", FencingToken(7), of: 5, "client 3", until: 300, &$0)
+            exclusion.recordGrant("a", FencingToken(7), of: 5, "client 3", until: 300, &$0)
         },
         .init(11, "another client's wrong clock is no excuse") {
-            var beliefs = ExclusionCheck()
-            beliefs.clockTrust.markWrong(4)
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.clockTrust.markWrong(4)
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
         },
         .init(11, "a clock that was wrong long ago is no excuse") {
-            var beliefs = ExclusionCheck()
-            beliefs.clockTrust.markWrong(3)
-            beliefs.clockTrust.markRight(3, at: 1_000)
+            var exclusion = ExclusionCheck()
+            exclusion.clockTrust.markWrong(3)
+            exclusion.clockTrust.markRight(3, at: 1_000)
             $0.now = 2_000 + ClockReliability.maxRequestAge
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: $0.now + 100, &$0)
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: $0.now + 100, &$0)
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: $0.now + 100, &$0)
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: $0.now + 100, &$0)
         },
         .init(12, "a client is told too early that its lease has ended") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
-            beliefs.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: true, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            exclusion.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: true, &$0)
         },
         .init(13, "a client gets a token that is not higher") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
-            beliefs.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: false, &$0)
-            beliefs.recordGrant("a", FencingToken(5), of: 4, "client 2", until: 100, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            exclusion.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: false, &$0)
+            exclusion.recordGrant("a", FencingToken(5), of: 4, "client 2", until: 100, &$0)
         },
         .init(nil, "clients hold a lease one after another") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             $0.now = 90
-            beliefs.recordExtension("a", FencingToken(5), of: 3, "client 1", until: 150, &$0)
-            beliefs.recordGrant("b", FencingToken(6), of: 4, "client 2", until: 200, &$0)
+            exclusion.recordExtension("a", FencingToken(5), of: 3, "client 1", until: 150, &$0)
+            exclusion.recordGrant("b", FencingToken(6), of: 4, "client 2", until: 200, &$0)
             $0.now = 150
-            beliefs.recordGrant("a", FencingToken(7), of: 4, "client 2", until: 200, &$0)
-            beliefs.recordEnd("a", FencingToken(7), of: 4, "client 2", isRevoked: false, &$0)
-            beliefs.recordGrant("a", FencingToken(8), of: 3, "client 1", until: 200, &$0)
+            exclusion.recordGrant("a", FencingToken(7), of: 4, "client 2", until: 200, &$0)
+            exclusion.recordEnd("a", FencingToken(7), of: 4, "client 2", isRevoked: false, &$0)
+            exclusion.recordGrant("a", FencingToken(8), of: 3, "client 1", until: 200, &$0)
         },
         .init(nil, "a client with a wrong clock may hold too long") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
-            beliefs.clockTrust.markWrong(3)
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
-            beliefs.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: true, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            exclusion.clockTrust.markWrong(3)
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
+            exclusion.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: true, &$0)
         },
         .init(nil, "clients may overlap while a node's clock is wrong") {
-            var beliefs = ExclusionCheck()
-            beliefs.clockTrust = ClockReliability(nodeCount: 3, clientCount: 2)
-            beliefs.clockTrust.markWrong(1)
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.clockTrust = ClockReliability(nodeCount: 3, clientCount: 2)
+            exclusion.clockTrust.markWrong(1)
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
         },
         .init(18, "a read misses an entry that was committed before it") {
             ReadCheck.checkFreshness("a", readAt: LogIndex(8), committedAtRequest: LogIndex(9), by: "client 1", &$0)

@@ -50,7 +50,7 @@ struct PropertyTests {
 
     @Test func inactiveRunIsEmpty() {
         var plan = Plan(seed: 1)
-        plan.trouble = 60_000
+        plan.faultDuration = 60_000
         plan.faults = (0..<40).map { Fault(number: $0, kind: .crash, at: 0, lasts: 1, target: .leader) }
         var statistics = RunStatistics()
         plan.profile = .swarm
@@ -62,7 +62,7 @@ struct PropertyTests {
         statistics.retries = 0
         plan.faults = []
         #expect(statistics.missing(in: plan) == [])
-        (statistics.expirations, plan.trouble) = (0, 8_000)
+        (statistics.expirations, plan.faultDuration) = (0, 8_000)
         #expect(statistics.missing(in: plan) == [])
     }
 

@@ -5,7 +5,7 @@ import LeaseholdBase
 
 /// Queues, capacities, lock-delays and administrative ends.
 enum QueueScenarios {
-    static let scenarios: [CheckScenario] = queues + slots + administrators + beliefs
+    static let scenarios: [CheckScenario] = queues + slots + administrators + exclusion
 
     static let queues: [CheckScenario] = [
         .init(25, "a later waiter is granted first") {
@@ -90,7 +90,7 @@ enum QueueScenarios {
             bench.queue(7, 20, ttl: 100, &$0)
             bench.queue(8, 20, wait: .upTo(.milliseconds(200)), &$0)
             bench.queue(9, 30, &$0)
-            let command = ClaimFixture.handOver(5, to: 9)
+            let command = ClaimFixture.transfer(5, to: 9)
             bench.end(5, .transferred, 10, 100, by: command, &$0)
             bench.grantQueued(9, 10, 100, by: command, &$0)
             bench.release(9, 11, &$0)
@@ -178,32 +178,32 @@ enum QueueScenarios {
         },
     ]
 
-    static let beliefs: [CheckScenario] = [
+    static let exclusion: [CheckScenario] = [
         .init(11, "three clients hold a lease with two slots") {
-            var beliefs = ExclusionCheck()
+            var exclusion = ExclusionCheck()
             for token in 5...7 as ClosedRange<UInt64> {
-                beliefs.recordGrant(
+                exclusion.recordGrant(
                     "a", FencingToken(token), of: Int(token), "client \(token)", until: 100, capacity: 2, &$0)
             }
         },
         .init(11, "the former holder of a recreated lease counts toward its capacity") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, capacity: 2, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, capacity: 2, &$0)
         },
         .init(nil, "two clients hold a lease with two slots, notified in any order") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, capacity: 2, &$0)
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, capacity: 2, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, capacity: 2, &$0)
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, capacity: 2, &$0)
             $0.now = 100
-            beliefs.recordGrant("a", FencingToken(7), of: 3, "client 1", until: 200, capacity: 2, &$0)
+            exclusion.recordGrant("a", FencingToken(7), of: 3, "client 1", until: 200, capacity: 2, &$0)
         },
         .init(nil, "a client may still rely on a lease that was revoked immediately") {
-            var beliefs = ExclusionCheck()
-            beliefs.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
-            beliefs.recordRevocation(of: FencingToken(5), leaseName: "a")
-            beliefs.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
-            beliefs.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: true, &$0)
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            exclusion.recordRevocation(of: FencingToken(5), leaseName: "a")
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, &$0)
+            exclusion.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: true, &$0)
         },
     ]
 }

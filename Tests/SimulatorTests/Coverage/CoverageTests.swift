@@ -34,7 +34,7 @@ struct CoverageTests {
     }
 
     @Test func marksSurviveRestarts() {
-        let plan = Plan(profile: .quiet, seed: 1, trouble: 5_000)
+        let plan = Plan(profile: .quiet, seed: 1, faultDuration: 5_000)
         let world = World(plan)
         world.startAll()
         world.run(for: .seconds(3), until: { world.nodes.contains { $0.replica?.isLeader == true } })

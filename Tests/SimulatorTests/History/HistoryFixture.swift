@@ -84,7 +84,7 @@ struct HistoryFixture {
     mutating func acquire(_ client: Int, _ name: String, ttl: Int64 = 1_000, value: [UInt8] = []) {
         let head = head(client)
         let acquire = Acquire(name: name, holder: "c\(client)", ttl: .milliseconds(ttl), value: value)
-        call(client, .acquire(acquire, isKept: false), .acquire(head, acquire), head.request)
+        call(client, .acquire(acquire, isManaged: false), .acquire(head, acquire), head.request)
     }
 
     mutating func release(_ client: Int, _ claim: ClaimID, _ name: String = "a") {
@@ -97,16 +97,16 @@ struct HistoryFixture {
     mutating func get(_ client: Int, _ name: String, stale: Bool = false) {
         let number = begin(client, .get(name: name, isStale: stale))
         let lease = machine.lease(named: name)
-        let preface = ReadMetadata(index: machine.appliedIndex)
+        let metadata = ReadMetadata(index: machine.appliedIndex)
         now += 500_000
-        history.recordCompletion(of: number, .done(.lease(LeaseResponse(preface: preface, lease: lease))), at: now)
+        history.recordCompletion(of: number, .done(.lease(LeaseResponse(metadata: metadata, lease: lease))), at: now)
     }
 
     mutating func list(_ client: Int, _ prefix: String, after: String = "", limit: Int = 10) {
         let number = begin(client, .list(prefix: prefix, after: after, limit: limit, isStale: false))
         let page = machine.list(prefix: prefix, after: after, limit: limit)
         now += 500_000
-        let answer = LeasePageResponse(preface: ReadMetadata(index: machine.appliedIndex), page: page)
+        let answer = LeasePageResponse(metadata: ReadMetadata(index: machine.appliedIndex), page: page)
         history.recordCompletion(of: number, .done(.page(answer)), at: now)
     }
 

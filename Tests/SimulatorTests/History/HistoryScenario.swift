@@ -29,8 +29,8 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
                 invokedAt: from, completedAt: to, input: input, result: result, validUntil: validUntil))
     }
 
-    private func asks(_ client: Int, _ name: String, _ value: [UInt8], _ isKept: Bool = false) -> Operation.Input {
-        .acquire(Acquire(name: name, holder: "c\(client)", ttl: Nanoseconds(100), value: value), isKept: isKept)
+    private func asks(_ client: Int, _ name: String, _ value: [UInt8], _ isManaged: Bool = false) -> Operation.Input {
+        .acquire(Acquire(name: name, holder: "c\(client)", ttl: Nanoseconds(100), value: value), isManaged: isManaged)
     }
 
     /// The request ID of the latest call.
@@ -90,7 +90,7 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
     /// A transfer with unknown result. The client core releases the lease then.
     mutating func passOn(_ client: Int, _ token: UInt64, _ from: UInt64, _ to: UInt64) {
         let claim = ClaimReference(id: ClaimID(token), name: "a")
-        add(client, .handOver(LeaseTransfer(claim: claim, successor: ClaimID(99))), from, to, .unknown)
+        add(client, .transfer(LeaseTransfer(claim: claim, successor: ClaimID(99))), from, to, .unknown)
     }
 
     /// An administrator ends a claim at once.
@@ -105,10 +105,10 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
     mutating func renew(_ client: Int, _ token: UInt64, _ from: UInt64, _ to: UInt64, _ status: ClaimStatus? = nil) {
         let holding = ClaimStatus.holding(token: FencingToken(token), validFor: Nanoseconds(100))
         let status = status ?? holding
-        let belief = if case .holding = status { from + 100 } else { 0 as UInt64 }
+        let heldLease = if case .holding = status { from + 100 } else { 0 as UInt64 }
         add(
             client, .renew([Renewal(claimID: ClaimID(token), name: "a")]), from, to, .done(.renewed([status])),
-            validUntil: [belief])
+            validUntil: [heldLease])
     }
 
     /// An update of the value.
@@ -147,14 +147,14 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
         stale: Bool = false, name: String = "a"
     ) {
         let answer = LeaseResponse(
-            preface: ReadMetadata(index: LogIndex(to)), lease: Self.view(name, token, of: holder, value))
+            metadata: ReadMetadata(index: LogIndex(to)), lease: Self.view(name, token, of: holder, value))
         add(client, .get(name: name, isStale: stale), from, to, .done(.lease(answer)))
     }
 
     /// A list of all leases that returned these.
     mutating func list(_ client: Int, _ leases: [LeaseView], more: Bool = false, _ from: UInt64, _ to: UInt64) {
         let page = LeaseViewPage(leases: leases, hasMore: more, index: LogIndex(to))
-        let answer = LeasePageResponse(preface: ReadMetadata(index: LogIndex(to)), page: page)
+        let answer = LeasePageResponse(metadata: ReadMetadata(index: LogIndex(to)), page: page)
         add(client, .list(prefix: "", after: "", limit: 10, isStale: false), from, to, .done(.page(answer)))
     }
 

@@ -29,8 +29,9 @@ struct LogReplayTests {
         let changes = [SettingChange(.endedClaims, 7)]
         rig.call(1, .changeSettings(changes), .settings(head, changes), head.request)
         let after = rig.now
-        func judged(_ asked: UInt64, _ told: UInt64, _ settings: Settings) -> [Int] {
-            let read = LogReplayChecker.SettingsRead(client: 1, invokedAt: asked, completedAt: told, settings: settings)
+        func judged(_ asked: UInt64, _ reported: UInt64, _ settings: Settings) -> [Int] {
+            let read = LogReplayChecker.SettingsRead(
+                client: 1, invokedAt: asked, completedAt: reported, settings: settings)
             return LogReplayChecker.check(rig.history, rig.log, settings: [read]).violations.map(\.property)
         }
         #expect(judged(0, 1, .initial) == [] && judged(0, after, .initial) == [])
@@ -86,7 +87,7 @@ struct LogReplayTests {
                 name: "a", holder: "x", ttl: .seconds(1), wait: wait, lockDelay: .seconds(isChanged ? 5 : 0))
             // A waiting client may repeat its acquire with the remaining wait time.
             let sent = Acquire(name: "a", holder: "x", ttl: .seconds(1), wait: isWaiting ? .upTo(.seconds(2)) : .none)
-            rig.call(1, .acquire(asked, isKept: false), .acquire(head, sent), head.request)
+            rig.call(1, .acquire(asked, isManaged: false), .acquire(head, sent), head.request)
             #expect(violated(rig.history, rig) == (isChanged ? [20] : []))
         }
     }
@@ -97,7 +98,7 @@ struct LogReplayTests {
             var rig = held()
             rig.wait(10)
             let acquire = Acquire(name: "a", holder: "c1", ttl: .seconds(1))
-            let number = rig.begin(1, .acquire(acquire, isKept: true))
+            let number = rig.begin(1, .acquire(acquire, isManaged: true))
             rig.history.setResumedClaim(of: number, ClaimID(2))
             let (_, statuses) = rig.commit(.renew([Renewal(claimID: ClaimID(2), name: "a")]))
             let status = isTrue ? statuses[0] : .holding(token: FencingToken(3), validFor: .seconds(1))
@@ -154,8 +155,8 @@ struct LogReplayTests {
                 // The command is remembered and repeated later.
                 let head = rig.head(client, settles: false)
                 let acquire = Acquire(name: name, holder: "c\(client)", ttl: .seconds(1))
-                heads.append((head, .acquire(head, acquire), .acquire(acquire, isKept: false)))
-                rig.call(client, .acquire(acquire, isKept: false), .acquire(head, acquire), head.request)
+                heads.append((head, .acquire(head, acquire), .acquire(acquire, isManaged: false)))
+                rig.call(client, .acquire(acquire, isManaged: false), .acquire(head, acquire), head.request)
             case 10:
                 guard let (_, command, _) = heads.popLast() else { break }
                 rig.commit(command)
@@ -236,7 +237,7 @@ struct LogReplayTests {
             #expect(violated(rig.lastCall(says: .lease(answer)), rig) == [18])
             answer.lease.holders = []
             #expect(violated(rig.lastCall(says: .lease(answer)), rig) == [18])
-            answer.preface.index = LogIndex(99)
+            answer.metadata.index = LogIndex(99)
             #expect(violated(rig.lastCall(says: .lease(answer)), rig) == [18])
         }
         rig.list(2, "")
@@ -249,7 +250,7 @@ struct LogReplayTests {
     @Test func onlyStaleReadMayReturnOldState() {
         var rig = HistoryFixture()
         rig.pulse()
-        let free = LeaseResponse(preface: ReadMetadata(index: LogIndex(1)), lease: rig.machine.lease(named: "a"))
+        let free = LeaseResponse(metadata: ReadMetadata(index: LogIndex(1)), lease: rig.machine.lease(named: "a"))
         rig.acquire(1, "a")
         rig.get(2, "a")
         #expect(violated(rig.lastCall(says: .lease(free)), rig) == [18])
@@ -261,12 +262,13 @@ struct LogReplayTests {
     @Test func readFromTheFutureIsFound() {
         var rig = held()
         let number = rig.begin(2, .get(name: "b", isStale: true))
-        let told = rig.now
+        let reported = rig.now
         rig.wait(1)
         rig.acquire(1, "b")
-        let preface = ReadMetadata(index: rig.machine.appliedIndex)
+        let metadata = ReadMetadata(index: rig.machine.appliedIndex)
         rig.history.recordCompletion(
-            of: number, .done(.lease(LeaseResponse(preface: preface, lease: rig.machine.lease(named: "b")))), at: told)
+            of: number, .done(.lease(LeaseResponse(metadata: metadata, lease: rig.machine.lease(named: "b")))),
+            at: reported)
         #expect(violated(rig.history, rig) == [18])
     }
 
@@ -277,15 +279,15 @@ struct LogReplayTests {
         rig.pulse()
         let head = rig.head(1)
         let acquire = Acquire(name: "a", holder: "c1", ttl: .seconds(1))
-        let number = rig.begin(1, .acquire(acquire, isKept: false), head.request)
+        let number = rig.begin(1, .acquire(acquire, isManaged: false), head.request)
         if isUndone {
             let cancel = Cancel(target: head.request, name: "a")
             _ = rig.begin(1, .cancel(cancel), rig.head(1, settles: false).request)
         }
         rig.commit(.acquire(head, acquire))
         rig.wait(1)
-        let told = Outcome.acquired(claim: ClaimID(2), .ended(.cancelled))
-        rig.history.recordCompletion(of: number, .done(.outcome(told)), at: rig.now)
+        let reported = Outcome.acquired(claim: ClaimID(2), .ended(.cancelled))
+        rig.history.recordCompletion(of: number, .done(.outcome(reported)), at: rig.now)
         #expect(violated(rig.history, rig) == (isUndone ? [] : [17]))
         // The claim holds until the cancellation arrives.
         rig.get(2, "a")
@@ -303,7 +305,7 @@ struct LogReplayTests {
     @Test func completedRequestWithoutEntryIsFound() {
         var rig = held()
         let acquire = Acquire(name: "b", holder: "c1", ttl: .seconds(1))
-        let number = rig.begin(1, .acquire(acquire, isKept: false), rig.head(1).request)
+        let number = rig.begin(1, .acquire(acquire, isManaged: false), rig.head(1).request)
         let outcome = Outcome.acquired(
             claim: ClaimID(3), .holding(token: FencingToken(3), validFor: .milliseconds(1_000)))
         rig.history.recordCompletion(of: number, .done(.outcome(outcome)), at: rig.now)
@@ -317,7 +319,7 @@ struct LogReplayTests {
         let acquire = Acquire(name: "a", holder: "c1", ttl: .seconds(1))
         let (outcome, _) = rig.commit(.acquire(head, acquire))
         rig.wait(1)
-        let number = rig.begin(1, .acquire(acquire, isKept: false), head.request)
+        let number = rig.begin(1, .acquire(acquire, isManaged: false), head.request)
         rig.history.recordCompletion(of: number, outcome.map { .done(.outcome($0)) } ?? .unknown, at: rig.now)
         #expect(Set(violated(rig.history, rig)) == [20, 17])
     }
@@ -325,15 +327,15 @@ struct LogReplayTests {
     @Test func notificationWithoutRenewalIsFound() {
         var rig = held()
         rig.renew(1, [Renewal(claimID: ClaimID(2), name: "a")])
-        func told(_ news: LeaseNotification.Event) -> [Int] {
+        func reported(_ change: LeaseNotification.Event) -> [Int] {
             var history = rig.history
             history.record(
-                LeaseNotification(client: 1, receivedAt: rig.now, name: "a", token: FencingToken(2), event: news))
+                LeaseNotification(client: 1, receivedAt: rig.now, name: "a", token: FencingToken(2), event: change))
             return violated(history, rig)
         }
-        #expect(told(.held(until: rig.now + 5)) == [])
-        #expect(told(.ended(.expired)) == [15])
-        #expect(told(.unknown) == [15])
+        #expect(reported(.held(until: rig.now + 5)) == [])
+        #expect(reported(.ended(.expired)) == [15])
+        #expect(reported(.unknown) == [15])
     }
 
     @Test func differentNodeStateIsFound() {

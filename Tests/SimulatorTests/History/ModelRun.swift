@@ -89,9 +89,9 @@ struct ModelRun {
 
     /// Two clients hold a lease with equal deadlines, and two wait for it.
     private mutating func crowd() -> [Command] {
-        (0..<4).map { place in
+        (0..<4).map { position in
             var acquire = Acquire(
-                name: "a/b", holder: "holder\(place)", ttl: place < 2 ? .seconds(20) : .seconds(3), value: [])
+                name: "a/b", holder: "holder\(position)", ttl: position < 2 ? .seconds(20) : .seconds(3), value: [])
             (acquire.capacity, acquire.wait) = (2, .forever)
             return .acquire(header(), acquire)
         }

@@ -112,7 +112,7 @@ extension Subcommand {
         let principal = try parsePrincipal(arguments.positionals[0])
         var session = try ClientSession(arguments)
         try session.changeRights(.block(principal))
-        let index = try session.get(principal, stale: false).preface.index
+        let index = try session.get(principal, stale: false).metadata.index
         let nodes = try ClusterProbe.waitUntilApplied(index, from: try arguments.endpoints())
         let tokens = try session.readBearerTokens().filter { $0.creator == principal }.map(\.id.description)
         let result = JSON.object([

@@ -10,8 +10,8 @@ package func parseRight(_ text: String) throws(CommandError) -> Right {
     return right
 }
 
-/// Whether a pattern can match a principal: `client/…`, `admin/…`, `cn/…`, a URI, or everybody. Without its kind, the name
-/// of a client would match nobody, and the first such rule would lock out all clients.
+/// Whether a pattern can match a principal: `client/…`, `admin/…`, `cn/…`, a URI, or everybody. Without its kind, the
+/// name of a client would match nobody, and the first such rule would lock out all clients.
 private func namesKind(_ pattern: Substring) -> Bool {
     pattern == "*" || pattern.utf8.contains(UInt8(ascii: "/")) || pattern.utf8.contains(UInt8(ascii: ":"))
 }
@@ -44,25 +44,25 @@ package struct RightsFile: Hashable, Sendable {
                 }
                 continue
             }
-            let place = "\(path), line \(number + 1)"
+            let index = "\(path), line \(number + 1)"
             guard words.count > 1 else {
                 throw CommandError(
-                    .usage, "\(place): a rule needs a principal, a right and the beginning of the lease names")
+                    .usage, "\(index): a rule needs a principal, a right and the beginning of the lease names")
             }
             var prefix = words.count > 2 ? words[2].drop { $0 == " " || $0 == "\t" } : ""
             while let last = prefix.last, last == " " || last == "\t" || last == "\r" { prefix.removeLast() }
             let right: Right
             do { right = try parseRight(String(words[1])) } catch {
-                throw CommandError(.usage, "\(place): \(error.message)")
+                throw CommandError(.usage, "\(index): \(error.message)")
             }
             let rule = RightsRule(principal: String(principal), right: right, prefix: String(prefix))
             guard rule.isValid else {
                 throw CommandError(
-                    .usage, "\(place): names have up to 255 bytes without control characters, and * only at their end")
+                    .usage, "\(index): names have up to 255 bytes without control characters, and * only at their end")
             }
             guard namesKind(principal) else {
                 throw CommandError(
-                    .usage, "\(place): no client is called '\(principal)'; did you mean client/\(principal)?")
+                    .usage, "\(index): no client is called '\(principal)'; did you mean client/\(principal)?")
             }
             rules.append(rule)
         }

@@ -33,7 +33,7 @@ extension Subcommand {
         }
         guard case .token(let token) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
         let (validFor, newest): (Nanoseconds?, FencingToken?) =
-            switch token.standing {
+            switch token.validity {
             case .current(let time): (time, FencingToken(number))
             case .notCurrent(let newest): (nil, newest)
             }

@@ -67,7 +67,7 @@ package struct JournalSummary: Sendable {
         let node: JSON? = owner.map { JSON.number($0.node.rawValue) }
         let incarnation: JSON? = owner.map { JSON.string(hexadecimal($0.incarnation.rawValue)) }
         let vote: JSON? = votedFor.map { JSON.number($0.rawValue) }
-        let tornPlace: JSON? = torn.map { .object([("file", .string($0.file)), ("offset", .number($0.offset))]) }
+        let tornPosition: JSON? = torn.map { .object([("file", .string($0.file)), ("offset", .number($0.offset))]) }
         var members: [JSON.Member] = []
         members.append(("node", .nullable(node)))
         members.append(("incarnation", .nullable(incarnation)))
@@ -79,7 +79,7 @@ package struct JournalSummary: Sendable {
         members.append(("segment_count", .number(segments)))
         members.append(("batch_count", .number(batches)))
         members.append(("entry_count", .number(entries)))
-        members.append(("torn", .nullable(tornPlace)))
+        members.append(("torn", .nullable(tornPosition)))
         members.append(("first_damage", .nullable(damage?.json)))
         return members
     }

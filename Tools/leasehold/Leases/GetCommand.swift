@@ -22,7 +22,7 @@ extension Subcommand {
         }
         var session = try ClientSession(arguments)
         let answer = try session.get(arguments.positionals[0], stale: isStale)
-        var report = LeaseReport(answer.lease, answer.preface, stale: isStale)
+        var report = LeaseReport(answer.lease, answer.metadata, stale: isStale)
         report.lastSuccess = .some(answer.completion)
         if arguments.has("details") {
             report.queue = try session.queue(of: arguments.positionals[0])

@@ -25,7 +25,7 @@ extension Subcommand {
         var after = ""
         while true {
             let answer = try session.list(arguments.positionals.first ?? "", after: after, stale: isStale)
-            for lease in answer.page.leases { listing.append(LeaseReport(lease, answer.preface, stale: isStale)) }
+            for lease in answer.page.leases { listing.append(LeaseReport(lease, answer.metadata, stale: isStale)) }
             guard answer.page.hasMore, let last = answer.page.leases.last else { break }
             after = last.name
         }

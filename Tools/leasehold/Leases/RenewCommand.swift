@@ -44,7 +44,7 @@ extension ClientSession {
             throw Self.unexpectedAnswerError(answer)
         }
         guard case .holding(let token, let validFor) = renewed.status else {
-            throw ErrorReport(notExtended: renewed.status, claim, of: name, words: LeaseholdError.words)
+            throw ErrorReport(notExtended: renewed.status, claim, of: name, describe: LeaseholdError.describe)
                 .map { CommandError($0) } ?? CommandError.ended(.expired)
         }
         // The answer says how long the claim is valid from its log entry on: that is its TTL.

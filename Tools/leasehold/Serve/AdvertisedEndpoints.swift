@@ -17,12 +17,13 @@ package struct AdvertisedEndpoints: Hashable, Sendable {
 
     private static func address(_ kind: String, _ arguments: Arguments) throws(CommandError) -> Endpoint {
         let (listen, advertise) = ("listen-\(kind)", "advertise-\(kind)")
-        if let told = try arguments.endpoint(advertise) {
-            guard told.isAdvertisable else {
+        if let reported = try arguments.endpoint(advertise) {
+            guard reported.isAdvertisable else {
                 throw CommandError(
-                    .usage, "--\(advertise) takes an address of this machine that others can connect to, not \(told)")
+                    .usage,
+                    "--\(advertise) takes an address of this machine that others can connect to, not \(reported)")
             }
-            return told
+            return reported
         }
         guard let own = try arguments.endpoint(listen) else { throw CommandError(.usage, "--\(listen) is missing") }
         guard own.isAdvertisable else {

@@ -24,7 +24,7 @@ extension Subcommand {
         let isStale = arguments.has("stale")
         var session = try ClientSession(arguments)
         let answer = try session.get(arguments.positionals[0], stale: isStale)
-        let members = ServiceMembersReport(LeaseReport(answer.lease, answer.preface, stale: isStale))
+        let members = ServiceMembersReport(LeaseReport(answer.lease, answer.metadata, stale: isStale))
         try arguments.output.write(members.json) { members.table }
         return 0
     }

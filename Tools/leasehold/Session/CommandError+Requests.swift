@@ -15,19 +15,19 @@ extension CommandError {
     }
 
     /// The cluster declined the request.
-    package init(_ error: LeaseError) { self.init(ErrorReport(error, words: LeaseholdError.words)) }
+    package init(_ error: LeaseError) { self.init(ErrorReport(error, describe: LeaseholdError.describe)) }
 
     /// The JSON keys of a `held` error without a known holder.
     static func noHolderDetails(name: String) -> [JSON.Member] { ErrorReport.noHolderDetails(name: name) }
 
     /// The claim has ended.
     package static func ended(_ reason: EndReason) -> CommandError {
-        CommandError(ErrorReport.ended(reason, words: LeaseholdError.words))
+        CommandError(ErrorReport.ended(reason, describe: LeaseholdError.describe))
     }
 
     /// The request was not done.
     package init(_ reason: NotDone, endpoints: [Endpoint], timeout: Nanoseconds) {
-        self.init(ErrorReport(reason, asking: Self.list(endpoints), within: timeout, words: LeaseholdError.words))
+        self.init(ErrorReport(reason, asking: Self.list(endpoints), within: timeout, describe: LeaseholdError.describe))
     }
 
     /// A node has closed the connection because of this side's identity. Nil if it had another reason.
@@ -48,5 +48,5 @@ extension CommandError {
     }
 
     /// The client rejected the request before sending it.
-    package init(_ error: SubmissionError) { self.init(ErrorReport(error, words: LeaseholdError.words)) }
+    package init(_ error: SubmissionError) { self.init(ErrorReport(error, describe: LeaseholdError.describe)) }
 }

@@ -21,20 +21,20 @@ extension Subcommand {
             var observed = ObservedHolders(try session.read(name))
             lines.append(LeaderReport(name: name, observed: observed))
             guard try lines.flush() else { return 0 }
-            var mustReadAnew = false
+            var mustReadAgain = false
             try session.watch(.name(name), after: observed.position) {
-                (news, events) throws(CommandError) -> Bool in
-                switch news {
+                (update, events) throws(CommandError) -> Bool in
+                switch update {
                 case .events(let range):
                     for event in events[range] where !lines.isFull && observed.apply(event) {
                         lines.append(LeaderReport(name: name, observed: observed))
                     }
-                case .begins(_, let isAnew): mustReadAnew = isAnew
+                case .begins(_, let isResync): mustReadAgain = isResync
                 case .refused(let error): throw CommandError(error)
                 }
-                return try lines.flush() && !mustReadAnew
+                return try lines.flush() && !mustReadAgain
             }
-            guard mustReadAnew else { return 0 }
+            guard mustReadAgain else { return 0 }
         }
     }
 }

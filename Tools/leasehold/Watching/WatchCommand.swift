@@ -42,14 +42,14 @@ extension Subcommand {
         }
         var lines = LineStreamWriter(arguments.output.format, limit: try arguments.integer("count", in: 1...Int.max))
         var session = try ClientSession(arguments)
-        try session.watch(scope, after: position) { (news, events) throws(CommandError) -> Bool in
-            switch news {
+        try session.watch(scope, after: position) { (update, events) throws(CommandError) -> Bool in
+            switch update {
             case .events(let range):
                 for event in events[range] where !lines.isFull {
                     lines.append(EventReport(event, showsContent: showsContent))
                 }
-            case .begins(let position, let isAnew):
-                if isAnew { lines.append(EventReport(resyncRequiredAt: position)) }
+            case .begins(let position, let isResync):
+                if isResync { lines.append(EventReport(resyncRequiredAt: position)) }
             case .refused(let error): throw CommandError(error)
             }
             return try lines.flush()
@@ -74,9 +74,9 @@ extension ClientSession {
             do throws(SystemError) {
                 try loop.runTurn(until: isServed ? .never : SystemClocks.monotonic + max(remaining, .milliseconds(1)))
             } catch { throw CommandError(error) }
-            for news in loop.coreEvents {
-                guard case .watchUpdated(watch, let news) = news.effect else { continue }
-                guard try body(news, loop.cores[coreIndex].watchedEvents) else { return }
+            for update in loop.coreEvents {
+                guard case .watchUpdated(watch, let update) = update.effect else { continue }
+                guard try body(update, loop.cores[coreIndex].watchedEvents) else { return }
             }
             // The bearer token was revoked, or the principal blocked. No other node would serve the watch.
             if loop.cores[coreIndex].watchServer == nil, let error = loop.cores[coreIndex].connectionError,

@@ -3,11 +3,11 @@ import LeaseholdBase
 
 /// Checks renewals and ends of claims.
 extension ClaimLedger {
-    func locate(_ claim: ClaimID) -> (lease: Int, place: Int)? {
+    func locate(_ claim: ClaimID) -> (lease: Int, claimIndex: Int)? {
         guard let lease = leaseIndexByClaim[claim.rawValue],
-            let place = leases[lease].claims.firstIndex(where: { $0.claim == claim })
+            let claimIndex = leases[lease].claims.firstIndex(where: { $0.claim == claim })
         else { return nil }
-        return (lease, place)
+        return (lease, claimIndex)
     }
 
     /// Records that an administrator ended a claim. It then ends at its deadline or after its grace period, whichever
@@ -16,18 +16,18 @@ extension ClaimLedger {
     /// Returns the lease name, or nil if the end was set before.
     @discardableResult
     func recordAdministrativeEnd(of claim: ClaimID, _ end: ForcedEndMode, _ entry: StampedEntry) -> String? {
-        guard let (lease, place) = locate(claim), leases[lease].claims[place].administrativeEnd == nil else {
+        guard let (lease, claimIndex) = locate(claim), leases[lease].claims[claimIndex].administrativeEnd == nil else {
             return nil
         }
         let name = leases[lease].name
-        leases[lease].claims[place].administrativeEnd = .revoked
+        leases[lease].claims[claimIndex].administrativeEnd = .revoked
         guard case .broken(let grace) = end else { return name }
-        leases[lease].claims[place].administrativeEnd = .broken
+        leases[lease].claims[claimIndex].administrativeEnd = .broken
         let graceEnd = entry.logTime + UInt64(max(0, grace.rawValue))
-        guard graceEnd > leases[lease].claims[place].deadline else { return name }
-        leases[lease].claims[place].deadline = graceEnd
-        leases[lease].claims[place].renewedAt = entry.stampedAt
-        leases[lease].claims[place].renewedAtLogTime = entry.logTime
+        guard graceEnd > leases[lease].claims[claimIndex].deadline else { return name }
+        leases[lease].claims[claimIndex].deadline = graceEnd
+        leases[lease].claims[claimIndex].renewedAt = entry.stampedAt
+        leases[lease].claims[claimIndex].renewedAtLogTime = entry.logTime
         return name
     }
 
@@ -35,12 +35,12 @@ extension ClaimLedger {
         _ item: Renewal, _ status: ClaimStatus, _ entry: StampedEntry, _ findings: inout Findings
     ) {
         let found = locate(item.claimID)
-        let tenure = found.map { leases[$0.lease].claims[$0.place] }
+        let tenure = found.map { leases[$0.lease].claims[$0.claimIndex] }
         let name = found.map { leases[$0.lease].name }
         let isNamed = name == nil || item.name.isEmpty || name == item.name
         switch status {
         case .holding, .waiting, .ending:
-            guard let (lease, place) = found, let tenure, tenure.endsAt > entry.logTime else {
+            guard let (lease, claimIndex) = found, let tenure, tenure.endsAt > entry.logTime else {
                 let end = tenure.map { "it expired at \(seconds($0.endsAt)) of log time, and now it is " }
                 return findings.add(
                     15, by: entry.label, "renews claim \(item.claimID)",
@@ -70,9 +70,9 @@ extension ClaimLedger {
             if tenure.deadline < entry.logTime + tenure.ttl {
                 extendKeys(of: tenure.claim, to: entry.logTime + tenure.ttl, entry)
             }
-            leases[lease].claims[place].deadline = entry.logTime + tenure.ttl
-            leases[lease].claims[place].renewedAt = entry.stampedAt
-            leases[lease].claims[place].renewedAtLogTime = entry.logTime
+            leases[lease].claims[claimIndex].deadline = entry.logTime + tenure.ttl
+            leases[lease].claims[claimIndex].renewedAt = entry.stampedAt
+            leases[lease].claims[claimIndex].renewedAtLogTime = entry.logTime
         case .ended, .unknown:
             guard let tenure, isNamed, item.principal == tenure.principal else { return }
             // A later entry records the expiration.
@@ -86,11 +86,11 @@ extension ClaimLedger {
     func checkEnd(
         _ claim: ClaimID, _ reason: EndReason, _ entry: StampedEntry, _ command: Command?, _ findings: inout Findings
     ) {
-        guard let (lease, place) = locate(claim) else {
+        guard let (lease, claimIndex) = locate(claim) else {
             return findings.add(15, by: entry.label, "ends claim \(claim)", "it ended before or never existed")
         }
         leaseIndexByClaim[claim.rawValue] = nil
-        let tenure = leases[lease].claims.remove(at: place)
+        let tenure = leases[lease].claims.remove(at: claimIndex)
         let name = leases[lease].name
         if [.released, .transferred].contains(reason) {
             checkOwner(of: tenure, command?.header?.principal, entry, "ends", &findings)
@@ -129,7 +129,7 @@ extension ClaimLedger {
             }
             checkExpiration(tenure, entry, &findings)
         case .transferred:
-            if case .transfer(let head, let handOver) = command, handOver.claim.id == claim {
+            if case .transfer(let head, let transfer) = command, transfer.claim.id == claim {
                 return checkRight(of: head.principal, .hold, name, entry, "transfers claim \(claim)", &findings)
             }
             findings.add(15, by: entry.label, "ends claim \(claim) as transferred", "its holder did not request that")

@@ -26,8 +26,8 @@ extension ClaimLedger {
         let open = pendingDeadlines.count
         pendingDeadlines.removeAll { $0 < findings.now }
         checkedExpirations += UInt64(open - pendingDeadlines.count)
-        for place in leases.indices {
-            for tenure in leases[place].claims {
+        for claimIndex in leases.indices {
+            for tenure in leases[claimIndex].claims {
                 let limit = latestEnd(of: tenure, in: time)
                 guard findings.now > limit else { continue }
                 let changes = leaderChanges(max(healthySince, tenure.renewedAt))
@@ -35,31 +35,31 @@ extension ClaimLedger {
                 guard findings.now > due else { continue }
                 findings.add(
                     16, by: "claim \(tenure.claim)",
-                    "still \(tenure.isWaiting ? "waits for" : "holds") \(leases[place].name)",
+                    "still \(tenure.isWaiting ? "waits for" : "holds") \(leases[claimIndex].name)",
                     "it was last renewed at \(seconds(tenure.renewedAt)) with a TTL of "
                         + "\(seconds(tenure.ttl)), and a majority is "
                         + "healthy since \(seconds(healthySince)) with \(changes) elections, so it had to "
                         + "end by \(seconds(due))"
                 )
             }
-            checkQueueHead(place, healthySince: healthySince, bounds, &findings, leaderChanges: leaderChanges)
+            checkQueueHead(claimIndex, healthySince: healthySince, bounds, &findings, leaderChanges: leaderChanges)
         }
     }
 
     /// Reports a first waiter that is not granted although a slot is free.
     private func checkQueueHead(
-        _ place: Int, healthySince: UInt64, _ bounds: DelayBounds, _ findings: inout Findings,
+        _ claimIndex: Int, healthySince: UInt64, _ bounds: DelayBounds, _ findings: inout Findings,
         leaderChanges: (UInt64) -> UInt64
     ) {
-        let lease = leases[place]
+        let lease = leases[claimIndex]
         let waiting = lease.claims.first { $0.isWaiting && $0.endsAt > logTime }
         let taken = lease.claims.count { !$0.isWaiting } + lease.delayedSlots.count { $0.until > logTime }
         guard let waiting, !waiting.hasBudget, taken < Int(lease.capacity) else {
-            leases[place].grantableSince = nil
+            leases[claimIndex].grantableSince = nil
             return
         }
         let openSince = lease.grantableSince ?? findings.now
-        leases[place].grantableSince = openSince
+        leases[claimIndex].grantableSince = openSince
         let start = max(openSince, healthySince)
         let limit = start + bounds.electionAllowance + bounds.commitAllowance
         guard findings.now > limit else { return }

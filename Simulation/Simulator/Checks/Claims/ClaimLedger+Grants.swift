@@ -7,10 +7,12 @@ extension ClaimLedger {
     func checkQueued(
         _ claim: ClaimID, _ name: String, _ entry: StampedEntry, _ command: Command?, _ findings: inout Findings
     ) {
-        let place = leaseIndex(of: name)
-        guard let tenure = makeTrackedClaim(claim, name, place, entry, command, "queues", &findings) else { return }
-        leases[place].claims.append(tenure)
-        leaseIndexByClaim[claim.rawValue] = place
+        let claimIndex = leaseIndex(of: name)
+        guard let tenure = makeTrackedClaim(claim, name, claimIndex, entry, command, "queues", &findings) else {
+            return
+        }
+        leases[claimIndex].claims.append(tenure)
+        leaseIndexByClaim[claim.rawValue] = claimIndex
     }
 
     /// Checks a grant, either to the claim of this entry or to a waiter.
@@ -18,30 +20,32 @@ extension ClaimLedger {
         _ claim: ClaimID, _ token: FencingToken, _ name: String, _ entry: StampedEntry, _ command: Command?,
         _ findings: inout Findings
     ) {
-        let place = leaseIndex(of: name)
+        let claimIndex = leaseIndex(of: name)
         grants += 1
-        checkToken(token, of: name, leases[place].highestToken, entry, &findings)
-        leases[place].highestToken = max(leases[place].highestToken, token)
+        checkToken(token, of: name, leases[claimIndex].highestToken, entry, &findings)
+        leases[claimIndex].highestToken = max(leases[claimIndex].highestToken, token)
         var tenure: TrackedClaim
-        if let waiting = leases[place].claims.firstIndex(where: { $0.claim == claim && $0.isWaiting }) {
-            tenure = leases[place].claims[waiting]
+        if let waiting = leases[claimIndex].claims.firstIndex(where: { $0.claim == claim && $0.isWaiting }) {
+            tenure = leases[claimIndex].claims[waiting]
             checkRight(of: tenure.principal, .hold, name, entry, "grants \(name) to claim \(claim)", &findings)
-            checkGrantOrder(of: tenure, leases[place], entry, command, &findings)
+            checkGrantOrder(of: tenure, leases[claimIndex], entry, command, &findings)
             queuedGrants += 1
-            leases[place].claims.remove(at: waiting)
+            leases[claimIndex].claims.remove(at: waiting)
         } else {
-            guard let new = makeTrackedClaim(claim, name, place, entry, command, "grants", &findings) else { return }
+            guard let new = makeTrackedClaim(claim, name, claimIndex, entry, command, "grants", &findings) else {
+                return
+            }
             tenure = new
-            checkGrantOrder(of: tenure, leases[place], entry, command, &findings)
+            checkGrantOrder(of: tenure, leases[claimIndex], entry, command, &findings)
         }
-        checkCapacity(for: claim, place, entry, &findings)
-        leases[place].tenureCount += 1
+        checkCapacity(for: claim, claimIndex, entry, &findings)
+        leases[claimIndex].tenureCount += 1
         tenure.token = token
-        tenure.tenureNumber = leases[place].tenureCount
+        tenure.tenureNumber = leases[claimIndex].tenureCount
         tenureNumbers[LeaseToken(token: token, name: name)] = tenure.tenureNumber
-        let next = leases[place].claims.firstIndex { $0.claim > claim } ?? leases[place].claims.count
-        leases[place].claims.insert(tenure, at: next)
-        leaseIndexByClaim[claim.rawValue] = place
+        let next = leases[claimIndex].claims.firstIndex { $0.claim > claim } ?? leases[claimIndex].claims.count
+        leases[claimIndex].claims.insert(tenure, at: next)
+        leaseIndexByClaim[claim.rawValue] = claimIndex
     }
 
     private func checkToken(
@@ -60,7 +64,7 @@ extension ClaimLedger {
 
     /// Creates the record of the claim that the entry requests. Each request may create one claim.
     private func makeTrackedClaim(
-        _ claim: ClaimID, _ name: String, _ place: Int, _ entry: StampedEntry, _ command: Command?, _ does: String,
+        _ claim: ClaimID, _ name: String, _ claimIndex: Int, _ entry: StampedEntry, _ command: Command?, _ does: String,
         _ findings: inout Findings
     ) -> TrackedClaim? {
         guard let (head, acquire, session) = acquire(in: command) else {
@@ -77,10 +81,11 @@ extension ClaimLedger {
             findings.add(
                 20, by: entry.label, "\(does) \(name) for request \(head.request)", "that request has a claim already")
         }
-        leases[place].capacity = acquire.capacity
+        leases[claimIndex].capacity = acquire.capacity
         func length(_ time: Nanoseconds) -> UInt64 { UInt64(max(0, time.rawValue)) }
         var tenure = TrackedClaim(
-            claim: claim, token: FencingToken(0), leaseIndex: place, request: head.request, principal: head.principal,
+            claim: claim, token: FencingToken(0), leaseIndex: claimIndex, request: head.request,
+            principal: head.principal,
             ttl: length(acquire.ttl), deadline: entry.logTime + length(acquire.ttl), renewedAt: entry.stampedAt,
             renewedAtLogTime: entry.logTime,
             lockDelay: length(acquire.lockDelay), hasBudget: acquire.budget != nil,
@@ -101,7 +106,7 @@ extension ClaimLedger {
                 25, by: entry.label, what,
                 "it expired at \(seconds(tenure.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
         }
-        if case .transfer(_, let handOver) = command, handOver.successor == tenure.claim { return }
+        if case .transfer(_, let transfer) = command, transfer.successor == tenure.claim { return }
         let first = lease.claims.first { $0.isWaiting && $0.claim < tenure.claim && $0.endsAt > entry.logTime }
         guard let first, lease.capacity != Limits.unlimited else { return }
         findings.add(
@@ -111,9 +116,9 @@ extension ClaimLedger {
     /// A lease never has more holders than its capacity. A slot stays occupied until the lock-delay of its last holder
     /// is over (property 12).
     private func checkCapacity(
-        for claim: ClaimID, _ place: Int, _ entry: StampedEntry, _ findings: inout Findings
+        for claim: ClaimID, _ claimIndex: Int, _ entry: StampedEntry, _ findings: inout Findings
     ) {
-        let lease = leases[place]
+        let lease = leases[claimIndex]
         guard lease.capacity != Limits.unlimited else { return }
         let what = "grants \(lease.name) to claim \(claim)"
         for slot in lease.delayedSlots where slot.until <= entry.logTime {
@@ -124,9 +129,9 @@ extension ClaimLedger {
                 12, by: entry.label, what + " with an entry stamped \(seconds(entry.stampedAt))",
                 "the lock-delay of claim \(slot.claim) lasts at least until \(seconds(slot.earliestEnd))")
         }
-        leases[place].delayedSlots.removeAll { $0.until <= entry.logTime }
+        leases[claimIndex].delayedSlots.removeAll { $0.until <= entry.logTime }
         let holders = lease.claims.filter { !$0.isWaiting }
-        let taken = leases[place].delayedSlots
+        let taken = leases[claimIndex].delayedSlots
         guard holders.count + taken.count >= Int(lease.capacity) else { return }
         let other =
             holders.last.map { "claim \($0.claim) has not ended and is valid until \(seconds($0.deadline))" }

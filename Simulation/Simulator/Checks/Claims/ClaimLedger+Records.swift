@@ -14,8 +14,8 @@ extension ClaimLedger {
             findings.add(35, by: entry.label, "\(does) as version \(expected)", "it has version \(version)")
         }
         if let named = write.namedClaim {
-            guard let (lease, place) = locate(named.id), leases[lease].name == named.name,
-                case let claim = leases[lease].claims[place], !claim.isWaiting, claim.deadline > entry.logTime
+            guard let (lease, claimIndex) = locate(named.id), leases[lease].name == named.name,
+                case let claim = leases[lease].claims[claimIndex], !claim.isWaiting, claim.deadline > entry.logTime
             else { return findings.add(35, by: entry.label, "\(does) for claim \(named.id)", "it is not a holder") }
             return checkOwner(of: claim, head.principal, entry, "\(does) for", &findings)
         }
@@ -29,31 +29,31 @@ extension ClaimLedger {
 
     /// Records how a write has extended claims.
     func recordExtensions(by write: RecordWrite, of claim: ClaimID, _ entry: StampedEntry) {
-        guard let named = write.namedClaim, let (lease, place) = locate(named.id) else { return }
-        let former = leases[lease].claims[place]
+        guard let named = write.namedClaim, let (lease, claimIndex) = locate(named.id) else { return }
+        let former = leases[lease].claims[claimIndex]
         var ttl = former.ttl
         switch write.claim {
         case .renew(_, let new):
             ttl = new.rawValue.magnitude
-            leases[lease].claims[place].ttl = max(ttl, former.deadline - entry.logTime)
+            leases[lease].claims[claimIndex].ttl = max(ttl, former.deadline - entry.logTime)
         case .lock:
             if !keysBySession[named.id, default: []].contains(claim) {
                 keysBySession[named.id, default: []].append(claim)
             }
         case .none, .keep, .release, .complete, .acquire, .vacate: return
         }
-        leases[lease].claims[place].extend(to: entry.logTime + ttl, by: entry)
+        leases[lease].claims[claimIndex].extend(to: entry.logTime + ttl, by: entry)
         extendKeys(of: named.id, to: entry.logTime + ttl, entry)
     }
 
     /// Extends the keys of a session, except those that were revoked or that their owner may no longer hold.
     func extendKeys(of session: ClaimID, to deadline: UInt64, _ entry: StampedEntry) {
         for key in keysBySession[session] ?? [] {
-            guard let (lease, place) = locate(key), case let claim = leases[lease].claims[place],
+            guard let (lease, claimIndex) = locate(key), case let claim = leases[lease].claims[claimIndex],
                 claim.administrativeEnd == nil, claim.deadline > entry.logTime,
                 !rights.deniesHolding(leases[lease].name, by: claim.principal)
             else { continue }
-            leases[lease].claims[place].extend(to: deadline, by: entry)
+            leases[lease].claims[claimIndex].extend(to: deadline, by: entry)
         }
     }
 
@@ -64,7 +64,8 @@ extension ClaimLedger {
                 continue
             }
             for key in keys {
-                guard let (lease, place) = locate(key), leases[lease].claims[place].administrativeEnd == nil else {
+                guard let (lease, claimIndex) = locate(key), leases[lease].claims[claimIndex].administrativeEnd == nil
+                else {
                     continue
                 }
                 findings.add(
@@ -104,10 +105,10 @@ extension ClaimLedger {
         if case .acquire(let holder, let ttl) = write.claim {
             return (head, Acquire(name: write.name, holder: holder, ttl: ttl), nil)
         }
-        guard case .lock(let session, let delay, _) = write.claim, let (lease, place) = locate(session.id) else {
+        guard case .lock(let session, let delay, _) = write.claim, let (lease, claimIndex) = locate(session.id) else {
             return nil
         }
-        let ttl = Nanoseconds(Int64(leases[lease].claims[place].ttl))
+        let ttl = Nanoseconds(Int64(leases[lease].claims[claimIndex].ttl))
         return (head, Acquire(name: write.name, holder: session.name, ttl: ttl, lockDelay: delay), session.id)
     }
 }

@@ -116,7 +116,7 @@ final class ClaimLedger {
 
     /// Claims that wait for a lease, in order.
     func waiters(for name: String) -> [ClaimID] {
-        leaseIndices[name].map { place in leases[place].claims.filter(\.isWaiting).map(\.claim) } ?? []
+        leaseIndices[name].map { claimIndex in leases[claimIndex].claims.filter(\.isWaiting).map(\.claim) } ?? []
     }
 
     /// Applies an entry that was committed for the first time on any node.

@@ -43,9 +43,9 @@ struct ExclusionCheck {
         return leaseNames.count - 1
     }
 
-    private func isReliable(_ belief: Holding, _ position: Int) -> Bool {
-        revokedTokens[leaseNames[position]]?.contains(belief.token) != true
-            && clockTrust.isReliable(belief.process, confirmedAt: belief.confirmedAt)
+    private func isReliable(_ holding: Holding, _ position: Int) -> Bool {
+        revokedTokens[leaseNames[position]]?.contains(holding.token) != true
+            && clockTrust.isReliable(holding.process, confirmedAt: holding.confirmedAt)
     }
 
     /// Records that an administrator ended a tenure immediately. Its client may still consider itself the holder; only
@@ -61,18 +61,18 @@ struct ExclusionCheck {
     ) {
         let now = findings.now
         let position = leaseIndex(of: name)
-        let belief = Holding(
+        let holding = Holding(
             process: process, label: label, token: token, since: now, until: until, confirmedAt: now, capacity: capacity
         )
         // Holders of a shared lease may learn of their grants in any order.
-        if capacity == 1, token <= highestTokens[position], isReliable(belief, position) {
+        if capacity == 1, token <= highestTokens[position], isReliable(holding, position) {
             findings.add(
                 13, by: label, "got token \(token) of \(name)", "token \(highestTokens[position]) was granted before")
         }
         highestTokens[position] = max(highestTokens[position], token)
         holdings[position].removeAll { $0.until <= now }
-        holdings[position].append(belief)
-        checkOverlap(belief, position, "holds \(name) with token \(token)", &findings)
+        holdings[position].append(holding)
+        checkOverlap(holding, position, "holds \(name) with token \(token)", &findings)
         tenureCount += 1
     }
 
@@ -83,34 +83,34 @@ struct ExclusionCheck {
     ) {
         let now = findings.now
         let position = leaseIndex(of: name)
-        var belief = Holding(
+        var holding = Holding(
             process: process, label: label, token: token, since: now, until: until, confirmedAt: now, capacity: capacity
         )
-        if let place = holdings[position].firstIndex(where: { $0.process == process && $0.token == token }) {
+        if let index = holdings[position].firstIndex(where: { $0.process == process && $0.token == token }) {
             // A confirmation that does not extend the lease does not refresh it.
-            let known = holdings[position][place]
-            belief.since = known.since
-            if until <= known.until { belief.confirmedAt = known.confirmedAt }
-            holdings[position][place] = belief
+            let known = holdings[position][index]
+            holding.since = known.since
+            if until <= known.until { holding.confirmedAt = known.confirmedAt }
+            holdings[position][index] = holding
         } else {
-            holdings[position].append(belief)
+            holdings[position].append(holding)
         }
-        checkOverlap(belief, position, "extends \(name) with token \(token) until \(seconds(until))", &findings)
+        checkOverlap(holding, position, "extends \(name) with token \(token) until \(seconds(until))", &findings)
     }
 
     /// Reports an overlap of this holding with others of the lease that have not ended.
     private mutating func checkOverlap(
-        _ belief: Holding, _ position: Int, _ what: @autoclosure () -> String, _ findings: inout Findings
+        _ holding: Holding, _ position: Int, _ what: @autoclosure () -> String, _ findings: inout Findings
     ) {
         let now = findings.now
-        guard belief.until > now else { return }
-        let believed = holdings[position].filter { $0.until > now }
+        guard holding.until > now else { return }
+        let current = holdings[position].filter { $0.until > now }
         // If a lease was recreated with a higher capacity, its former holders must be gone nevertheless, unless they
         // were revoked.
-        let capacity = believed.filter { isReliable($0, position) }.reduce(belief.capacity) { min($0, $1.capacity) }
+        let capacity = current.filter { isReliable($0, position) }.reduce(holding.capacity) { min($0, $1.capacity) }
         guard capacity != .max else { return }
-        let newest = believed.reduce(belief.token) { max($0, $1.token) }
-        let older = believed.filter { $0.token < newest }
+        let newest = current.reduce(holding.token) { max($0, $1.token) }
+        let older = current.filter { $0.token < newest }
         let trusted = older.filter { isReliable($0, position) }
         if older.count == trusted.count { maxConcurrentHolders = max(maxConcurrentHolders, trusted.count + 1) }
         guard older.count >= Int(capacity) else { return }
@@ -118,11 +118,11 @@ struct ExclusionCheck {
             excusedOverlaps += 1
             return
         }
-        let other = believed.last { $0.token != belief.token } ?? belief
+        let other = current.last { $0.token != holding.token } ?? holding
         findings.add(
-            11, by: belief.label, what(),
+            11, by: holding.label, what(),
             "\(other.label) holds it with token \(other.token) until \(seconds(other.until))"
-                + (capacity == 1 ? "" : ", \(believed.count) clients in all, and the capacity is \(capacity)"))
+                + (capacity == 1 ? "" : ", \(current.count) clients in all, and the capacity is \(capacity)"))
     }
 
     /// The token that some client held for the whole interval, with reliable clocks.
@@ -146,13 +146,13 @@ struct ExclusionCheck {
         _ findings: inout Findings
     ) {
         let position = leaseIndex(of: name)
-        let place = holdings[position].firstIndex { $0.process == process && $0.token == token }
-        let belief = place.map { holdings[position].remove(at: $0) }
+        let index = holdings[position].firstIndex { $0.process == process && $0.token == token }
+        let holding = index.map { holdings[position].remove(at: $0) }
         guard isRevoked, revokedTokens[name]?.contains(token) != true,
-            clockTrust.isReliable(process, confirmedAt: belief?.confirmedAt ?? 0)
+            clockTrust.isReliable(process, confirmedAt: holding?.confirmedAt ?? 0)
         else { return }
         findings.add(
             12, by: label, "was told that \(name) with token \(token) has ended",
-            "it may rely on it until \(belief.map { seconds($0.until) } ?? "later")")
+            "it may rely on it until \(holding.map { seconds($0.until) } ?? "later")")
     }
 }

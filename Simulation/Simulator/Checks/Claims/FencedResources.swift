@@ -39,14 +39,14 @@ struct FencedResources {
     ///
     /// - Parameters:
     ///   - tenure: Position of the token among the tenures of the lease; nil if the log contains no such grant.
-    ///   - isBelieved: Whether the client currently holds the lease, by reliable clocks.
+    ///   - isReliablyHeld: Whether the client currently holds the lease, by reliable clocks.
     mutating func write(
         _ name: String, _ token: FencingToken, tenure: UInt64?, isHeld: Bool, _ label: String,
         _ findings: inout Findings
     ) {
-        let place = resourceIndex(of: name)
-        let resource = resources[place]
-        guard resources[place].accepts(token) else {
+        let index = resourceIndex(of: name)
+        let resource = resources[index]
+        guard resources[index].accepts(token) else {
             rejectedWrites += 1
             guard isHeld else { return }
             return findings.add(
@@ -63,8 +63,8 @@ struct FencedResources {
             )
         }
         guard order >= resource.newestTenure else { return }
-        resources[place].newestTenure = order
-        resources[place].newestToken = token
-        resources[place].newestLabel = label
+        resources[index].newestTenure = order
+        resources[index].newestToken = token
+        resources[index].newestLabel = label
     }
 }

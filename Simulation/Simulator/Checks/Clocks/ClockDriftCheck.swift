@@ -8,16 +8,16 @@ import Raft
 /// three consecutive measurements, each of which takes some seconds at most, and for an election. A leader that stepped
 /// down recently and was elected again may stay for a while.
 struct ClockDriftCheck {
-    private var since: (place: Int, at: UInt64)?
+    private var since: (nodeIndex: Int, at: UInt64)?
     /// How long such a leader may lead, in nanoseconds of true time.
     static let maxLeadTime: UInt64 = 20_000_000_000
     /// The longest time for which such a leader was observed, in nanoseconds.
     private(set) var longestWatch: UInt64 = 0
 
     /// Takes the current leader if its clock is that wrong, otherwise nil.
-    mutating func sample(_ leader: (place: Int, label: String)?, _ findings: inout Findings) {
-        guard let leader, let since, since.place == leader.place else {
-            since = leader.map { ($0.place, findings.now) }
+    mutating func sample(_ leader: (nodeIndex: Int, label: String)?, _ findings: inout Findings) {
+        guard let leader, let since, since.nodeIndex == leader.nodeIndex else {
+            since = leader.map { ($0.nodeIndex, findings.now) }
             return
         }
         let passed = findings.now - since.at
@@ -30,30 +30,30 @@ struct ClockDriftCheck {
     }
 
     /// Restarts the measurement if a fault affected a node.
-    mutating func recordDisturbance(of places: [Int], nodeCount: Int) {
-        if places.contains(where: { $0 < nodeCount }) { since = nil }
+    mutating func recordDisturbance(of processIndices: [Int], nodeCount: Int) {
+        if processIndices.contains(where: { $0 < nodeCount }) { since = nil }
     }
 }
 
 extension World {
     /// The leader of the newest term, if its clock differs that much from those of a quorum with which it is well
     /// connected.
-    var driftingLeader: (place: Int, label: String)? {
+    var driftingLeader: (nodeIndex: Int, label: String)? {
         let picture = clusterHealth
-        guard let place = picture.leader, let running = nodes[place].running,
-            running.inPlace({ $0.raft.canStepDownForClock }), isResponsive(nodes[place])
+        guard let nodeIndex = picture.leader, let running = nodes[nodeIndex].running,
+            running.inPlace({ $0.raft.canStepDownForClock }), isResponsive(nodes[nodeIndex])
         else { return nil }
         let membership = running.inPlace { $0.raft.membership }
         func differs(_ id: NodeID, isFaster: Bool) -> Bool {
-            guard let other = node(id), other.processIndex != place, isResponsive(other) else { return false }
-            guard picture.reachableNodes[place] & (1 << other.processIndex) != 0 else { return false }
-            let (own, theirs) = (1_000_000 + nodes[place].clock.rate, 1_000_000 + other.clock.rate)
+            guard let other = node(id), other.processIndex != nodeIndex, isResponsive(other) else { return false }
+            guard picture.reachableNodes[nodeIndex] & (1 << other.processIndex) != 0 else { return false }
+            let (own, theirs) = (1_000_000 + nodes[nodeIndex].clock.rate, 1_000_000 + other.clock.rate)
             return isFaster ? theirs * 10 > own * 12 : own * 10 > theirs * 12
         }
         let isOdd =
             membership.isQuorum { differs($0, isFaster: true) }
             || membership.isQuorum { differs($0, isFaster: false) }
-        return isOdd ? (place, nodes[place].label) : nil
+        return isOdd ? (nodeIndex, nodes[nodeIndex].label) : nil
     }
 
     /// True if the node is healthy apart from its clock.

@@ -20,16 +20,16 @@ struct ClockEvidenceCheck {
 
     /// Checks the evidence that a node has after a turn.
     mutating func check(
-        _ evidence: [(node: NodeID, evidence: ClockComparison.Evidence)], of place: Int, _ label: String,
+        _ evidence: [(node: NodeID, evidence: ClockComparison.Evidence)], of index: Int, _ label: String,
         clocks: (Int) -> SimulatedClock?, _ findings: inout Findings
     ) {
         for (node, proof) in evidence {
             let other = Int(node.rawValue) - 1
-            guard checkedEvidence[place].indices.contains(other), checkedEvidence[place][other] != proof else {
+            guard checkedEvidence[index].indices.contains(other), checkedEvidence[index][other] != proof else {
                 continue
             }
-            checkedEvidence[place][other] = proof
-            guard let own = clocks(place), let theirs = clocks(other) else { continue }
+            checkedEvidence[index][other] = proof
+            guard let own = clocks(index), let theirs = clocks(other) else { continue }
             comparedCount += 1
             checkEvidence(proof, own: own, theirs: theirs, label, node, &findings)
         }

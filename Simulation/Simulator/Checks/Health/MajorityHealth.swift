@@ -51,21 +51,21 @@ struct MajorityHealth {
 
     /// A fault affected these nodes and restarts their periods. If it affected only connections, it restarts those of
     /// majorities that contain nodes of both sides.
-    mutating func recordDisturbance(of places: [Int], from others: [Int]? = nil, at now: UInt64) {
-        let (struck, rest) = (bits(places), others.map(bits))
+    mutating func recordDisturbance(of processIndices: [Int], from others: [Int]? = nil, at now: UInt64) {
+        let (struck, rest) = (bits(processIndices), others.map(bits))
         for set in healthySinceBySet.indices where set & struck != 0 && healthySinceBySet[set] != nil {
             if let rest, set & rest == 0 { continue }
             healthySinceBySet[set] = now
         }
     }
 
-    private func bits(_ places: [Int]) -> Int {
-        places.reduce(0) { $1 < nodeCount ? $0 | 1 << $1 : $0 }
+    private func bits(_ processIndices: [Int]) -> Int {
+        processIndices.reduce(0) { $1 < nodeCount ? $0 | 1 << $1 : $0 }
     }
 
     private func isConnected(_ set: Int, _ reaches: [Int]) -> Bool {
-        for place in 0..<nodeCount where set & (1 << place) != 0 {
-            if set & ~(reaches[place] | 1 << place) != 0 { return false }
+        for index in 0..<nodeCount where set & (1 << index) != 0 {
+            if set & ~(reaches[index] | 1 << index) != 0 { return false }
         }
         return true
     }

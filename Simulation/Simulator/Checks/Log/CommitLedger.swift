@@ -104,16 +104,16 @@ struct CommitLedger {
         termAt: (LogIndex) -> Term?, _ findings: inout Findings
     ) {
         guard index > .zero, index <= lastIndex else { return }
-        let place = Int(index.rawValue) - 1
+        let position = Int(index.rawValue) - 1
         let held = termAt(index)
-        if let mark = table.record(at: index, held), differs(mark.chainHash, entries[place].chainHash) {
-            let first = entries[place].term
+        if let mark = table.record(at: index, held), differs(mark.chainHash, entries[position].chainHash) {
+            let first = entries[position].term
             findings.add(
                 6, by: label, "has applied entry \(index) of term \(held ?? .zero)",
                 "another node applied entry \(index) of term \(first), or a different entry below it")
         }
-        if entries[place].digest == 0 { entries[place].digest = digest | 1 }
-        let expected = entries[place].digest
+        if entries[position].digest == 0 { entries[position].digest = digest | 1 }
+        let expected = entries[position].digest
         guard expected != digest | 1 else { return }
         findings.add(
             6, by: label, "has state \(digest | 1) at index \(index)", "the same entries produce state \(expected)")

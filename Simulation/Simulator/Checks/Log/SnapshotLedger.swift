@@ -28,9 +28,9 @@ struct SnapshotLedger {
     }
 
     /// Checks a snapshot that a node has installed.
-    mutating func checkInstalled(_ id: SnapshotID, of place: Int, _ label: String, _ findings: inout Findings) {
-        guard lastSeen[place] != id else { return }
-        lastSeen[place] = id
+    mutating func checkInstalled(_ id: SnapshotID, of nodeIndex: Int, _ label: String, _ findings: inout Findings) {
+        guard lastSeen[nodeIndex] != id else { return }
+        lastSeen[nodeIndex] = id
         largestByteCount = max(largestByteCount, id.byteCount)
         guard let other = firstByIndex[id.lastIndex.rawValue] else {
             return firstByIndex[id.lastIndex.rawValue] = (id, label)

@@ -22,11 +22,13 @@ struct LeadershipTransferCheck {
     }
 
     mutating func check(
-        _ replica: borrowing Replica, startCount: Int, of place: Int, _ label: String, _ findings: inout Findings
+        _ replica: borrowing Replica, startCount: Int, of nodeIndex: Int, _ label: String, _ findings: inout Findings
     ) {
-        guard replica.raft.isTransferring, let now = replica.raft.leaderLogTime else { return inFlight[place] = nil }
-        guard let known = inFlight[place], known.startCount == startCount, known.term == replica.raft.term else {
-            inFlight[place] = Transfer(startCount: startCount, term: replica.raft.term, startedAt: now)
+        guard replica.raft.isTransferring, let now = replica.raft.leaderLogTime else {
+            return inFlight[nodeIndex] = nil
+        }
+        guard let known = inFlight[nodeIndex], known.startCount == startCount, known.term == replica.raft.term else {
+            inFlight[nodeIndex] = Transfer(startCount: startCount, term: replica.raft.term, startedAt: now)
             return
         }
         guard now - known.startedAt > maxDuration else { return }

@@ -49,23 +49,23 @@ struct LogClockCheck {
         maxStep = heartbeat * 2
     }
 
-    mutating func check(_ clock: LogClockSample?, of place: Int, _ label: String, _ findings: inout Findings) {
-        defer { previousSamples[place] = clock }
+    mutating func check(_ clock: LogClockSample?, of nodeIndex: Int, _ label: String, _ findings: inout Findings) {
+        defer { previousSamples[nodeIndex] = clock }
         guard let clock else {
-            pulsesRequiredSince[place] = .zero
+            pulsesRequiredSince[nodeIndex] = .zero
             return
         }
         // A pulse that failed because the log was full or a transfer was in progress is retried after a heartbeat. A
         // pulse that just became due is sent in the next turn.
-        let isNews = clock.pulse < previousSamples[place]?.pulse ?? .zero
-        if !clock.requiresPulses || isNews { pulsesRequiredSince[place] = clock.logTime + maxStep }
+        let isNews = clock.pulse < previousSamples[nodeIndex]?.pulse ?? .zero
+        if !clock.requiresPulses || isNews { pulsesRequiredSince[nodeIndex] = clock.logTime + maxStep }
         let silence = clock.logTime - clock.lastEntryTime
-        if clock.requiresPulses, clock.logTime >= pulsesRequiredSince[place], silence > clock.pulse + maxStep {
+        if clock.requiresPulses, clock.logTime >= pulsesRequiredSince[nodeIndex], silence > clock.pulse + maxStep {
             findings.add(
                 16, by: label, "appended no entry for \(silence) of log time",
                 "a claim is due and nothing is in progress, so a clock entry is due after \(clock.pulse)")
         }
-        guard let then = previousSamples[place], then.startCount == clock.startCount, then.term == clock.term else {
+        guard let then = previousSamples[nodeIndex], then.startCount == clock.startCount, then.term == clock.term else {
             return
         }
         let passed = clock.logTime - then.logTime

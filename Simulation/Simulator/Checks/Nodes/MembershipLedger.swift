@@ -40,7 +40,7 @@ struct MembershipLedger {
     func hasEverIncluded(_ node: NodeID) -> Bool { committedLists.contains { $0.members.contains { $0.node == node } } }
 
     /// Checks a member list that a client received. It must be committed, since an uncommitted one may be rolled back.
-    func checkMemberList(_ list: MemberList, toldTo client: String, _ findings: inout Findings) {
+    func checkMemberList(_ list: MemberList, reportedTo client: String, _ findings: inout Findings) {
         guard !committedLists.contains(list) else { return }
         let members = list.members.map { "\($0.node) at \($0.member.peerAddress)" }.joined(separator: ", ")
         findings.add(
@@ -51,7 +51,7 @@ struct MembershipLedger {
     ///
     /// - Parameter last: The highest index known to be committed.
     mutating func check(
-        _ raft: borrowing RaftNode, _ place: Int, last: LogIndex, _ label: String, _ findings: inout Findings
+        _ raft: borrowing RaftNode, _ nodeIndex: Int, last: LogIndex, _ label: String, _ findings: inout Findings
     ) {
         let (committed, newest) = (max(last, raft.commitIndex), raft.newestMembershipIndex)
         if newest > committed {
@@ -65,21 +65,21 @@ struct MembershipLedger {
         if let header = raft.header(at: newest), header.kind != .membership {
             findings.add(21, by: label, "uses a membership of entry \(newest)", "that entry does not contain one")
         }
-        guard effectiveMemberships[place] != raft.membershipInLog else { return }
-        formerMemberships[place] = effectiveMemberships[place]
-        effectiveMemberships[place] = raft.membershipInLog
+        guard effectiveMemberships[nodeIndex] != raft.membershipInLog else { return }
+        formerMemberships[nodeIndex] = effectiveMemberships[nodeIndex]
+        effectiveMemberships[nodeIndex] = raft.membershipInLog
     }
 
     /// The memberships by which a node may have made decisions during its last turn: those before and after it.
-    func decidingMemberships(of place: Int, now: Membership) -> [Membership] {
-        effectiveMemberships[place] == now || effectiveMemberships[place] == .none
-            ? [now] : [effectiveMemberships[place], now]
+    func decidingMemberships(of nodeIndex: Int, now: Membership) -> [Membership] {
+        effectiveMemberships[nodeIndex] == now || effectiveMemberships[nodeIndex] == .none
+            ? [now] : [effectiveMemberships[nodeIndex], now]
     }
 
-    /// The memberships by which a node may have committed what it sends now. A leader that commits an entry can append the
-    /// next membership in the same turn, and only then sends the replies.
-    func sendingMemberships(of place: Int, now: Membership) -> [Membership] {
-        [formerMemberships[place], now].filter { $0 != .none }
+    /// The memberships by which a node may have committed what it sends now. A leader that commits an entry can append
+    /// the next membership in the same turn, and only then sends the replies.
+    func sendingMemberships(of nodeIndex: Int, now: Membership) -> [Membership] {
+        [formerMemberships[nodeIndex], now].filter { $0 != .none }
     }
 
     private static func describe(_ membership: Membership) -> String {

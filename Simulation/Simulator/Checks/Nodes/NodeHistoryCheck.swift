@@ -30,7 +30,7 @@ struct NodeHistoryCheck {
     /// True once every founding node has had a durable entry.
     var areFoundersInitialized: Bool { records.prefix(founderCount).allSatisfy { $0.wasInitialized } }
 
-    func lastObservation(of place: Int) -> NodeObservation { records[place].lastObservation }
+    func lastObservation(of node: Int) -> NodeObservation { records[node].lastObservation }
 
     /// Indexed by node.
     var lastObservations: [NodeObservation] { records.map(\.lastObservation) }
@@ -73,10 +73,10 @@ struct NodeHistoryCheck {
     }
 
     /// Forgets a node's promises after its directory was wiped. The other nodes still remember them.
-    mutating func recordWipe(of place: Int) {
-        records[place] = Record(
-            lastObservation: NodeObservation(nodeIndex: place, startCount: 0),
-            wasInitialized: records[place].wasInitialized)
+    mutating func recordWipe(of node: Int) {
+        records[node] = Record(
+            lastObservation: NodeObservation(nodeIndex: node, startCount: 0),
+            wasInitialized: records[node].wasInitialized)
     }
 
     mutating func checkTurn(_ facts: NodeObservation, _ label: String, _ findings: inout Findings) {
@@ -88,9 +88,10 @@ struct NodeHistoryCheck {
     }
 
     private mutating func record(_ facts: NodeObservation) {
-        let wasBorn = records[facts.nodeIndex].wasInitialized || facts.durableIndex > .zero
+        let wasInitialized = records[facts.nodeIndex].wasInitialized || facts.durableIndex > .zero
         records[facts.nodeIndex] = Record(
-            lastObservation: facts, durablePromise: facts.durableState, isObserved: true, wasInitialized: wasBorn)
+            lastObservation: facts, durablePromise: facts.durableState, isObserved: true, wasInitialized: wasInitialized
+        )
     }
 
     private func checkMonotonicity(

@@ -36,8 +36,8 @@ struct StatusCheck {
         if status.role == .leader, let leader, leader != node {
             violate("it leads term \(status.term)", "node \(leader) leads that term")
         }
-        if let told = status.leader, let leader, told != leader {
-            violate("node \(told) leads term \(status.term)", "node \(leader) leads that term")
+        if let reported = status.leader, let leader, reported != leader {
+            violate("node \(reported) leads term \(status.term)", "node \(leader) leads that term")
         }
         if let digest, ClaimLedger.digest64(status) | 1 != digest {
             violate("its state at \(status.applied) is \(status.digest)", "the log produces another state")
@@ -55,8 +55,8 @@ struct StatusCheck {
             ("its commit index", before.commitIndex.rawValue, status.commit.rawValue, after.commitIndex.rawValue),
             ("its applied index", before.appliedIndex.rawValue, status.applied.rawValue, after.appliedIndex.rawValue),
         ]
-        for (name, least, told, most) in ranges where told < least || told > most {
-            violate("\(name) is \(told)", "it was \(least) at the time of the request and is \(most) now")
+        for (name, least, reported, most) in ranges where reported < least || reported > most {
+            violate("\(name) is \(reported)", "it was \(least) at the time of the request and is \(most) now")
         }
     }
 }
@@ -77,14 +77,14 @@ extension ClusterChecks {
         _ status: NodeStatus, requestedNode: NodeID?, before: [NodeObservation], by label: String,
         _ findings: inout Findings
     ) {
-        let place = Int(truncatingIfNeeded: status.identity.node.rawValue) - 1
-        guard before.indices.contains(place) else {
+        let nodeIndex = Int(truncatingIfNeeded: status.identity.node.rawValue) - 1
+        guard before.indices.contains(nodeIndex) else {
             return findings.add(18, by: label, "was told by node \(status.identity.node)", "there is no such node")
         }
         StatusCheck(
             requestedNode: requestedNode, nodeCount: before.count, hasFixedMembership: hasFixedMembership,
-            before: before[place],
-            after: nodeHistories.lastObservation(of: place),
+            before: before[nodeIndex],
+            after: nodeHistories.lastObservation(of: nodeIndex),
             committed: committedIndex, leader: leaders.leader(of: status.term),
             digest: commitLedger.digest(at: status.applied)
         ).check(status, by: label, &findings)

@@ -15,8 +15,8 @@ extension SimulatedDisk {
         var writes: [(inode: Int, isNew: Bool, variants: [[PendingWrite]])] = []
         for position in inodes.indices {
             let known = earlier.map { position < $0.inodes.count ? $0.inodes[position].pending.count : 0 } ?? .max
-            for (place, write) in inodes[position].pending.enumerated() {
-                writes.append((position, place >= known, tearing.variants(of: write)))
+            for (index, write) in inodes[position].pending.enumerated() {
+                writes.append((position, index >= known, tearing.variants(of: write)))
             }
         }
         let hasNewName = earlier.map { $0.pendingNames.count < pendingNames.count } ?? false
@@ -31,19 +31,19 @@ extension SimulatedDisk {
                     return
                 }
                 var image = disk
-                for place in kept { pendingNames[place].apply(to: &image.durableNames) }
+                for index in kept { pendingNames[index].apply(to: &image.durableNames) }
                 image.discardUnsynced()
                 count += 1
                 try body(image)
             }
         }
-        func descend(_ place: Int, _ disk: SimulatedDisk) throws {
-            guard place < writes.count else { return try names(disk) }
-            if !writes[place].isNew { try descend(place + 1, disk) }
-            for pieces in writes[place].variants where isAll {
+        func descend(_ index: Int, _ disk: SimulatedDisk) throws {
+            guard index < writes.count else { return try names(disk) }
+            if !writes[index].isNew { try descend(index + 1, disk) }
+            for pieces in writes[index].variants where isAll {
                 var image = disk
-                for piece in pieces { image.makeDurable(piece, writes[place].inode) }
-                try descend(place + 1, image)
+                for piece in pieces { image.makeDurable(piece, writes[index].inode) }
+                try descend(index + 1, image)
             }
         }
         var start = self

@@ -92,7 +92,7 @@ public struct CrashStates {
             progress(report)
         }
         var life = try ScriptedJournal(on: empty, configuration, delaysOtherFiles: workload.delaysOtherFiles)
-        for (place, step) in workload.steps.enumerated() {
+        for (index, step) in workload.steps.enumerated() {
             guard report.violations.count < Self.maxViolations else { return }
             switch step {
             case .append(let request):
@@ -128,7 +128,7 @@ public struct CrashStates {
                 guard !report.wasInterrupted else { return }
                 left -= 1
                 exploreWritePoint(
-                    "step \(place + 1), \(effect.operation)", life.disk, life.allowedStates, allowsCreation: false)
+                    "step \(index + 1), \(effect.operation)", life.disk, life.allowedStates, allowsCreation: false)
                 report.violations += life.violations
                 progress(report)
                 guard report.violations.count < Self.maxViolations else { return }
@@ -317,11 +317,11 @@ public struct CrashStates {
                     killCount: found.killCount + 1,
                     interruptsRecovery: true, into: &frontier)
             }
-            var place = 0
+            var index = 0
             _ = disk.forEachCrashImage(.coarse, newSince: before, limit: Self.maxStatesPerWritePoint) { image in
-                place += 1
+                index += 1
                 checkState(
-                    of: image, path: found.path + ["power loss \(place) after call \(calls)"], context, killCount: 0,
+                    of: image, path: found.path + ["power loss \(index) after call \(calls)"], context, killCount: 0,
                     interruptsRecovery: true, into: &frontier)
             }
             before = disk

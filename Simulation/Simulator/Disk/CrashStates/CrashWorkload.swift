@@ -57,7 +57,7 @@ public struct CrashWorkload: Sendable {
     /// All workloads.
     public static let all: [CrashWorkload] = [
         CrashWorkload(
-            "birth", "creation of a directory and of the first entry", includesMaking: true,
+            "bootstrap", "creation of a directory and of the first entry", includesMaking: true,
             [
                 .append(
                     CrashRequest(hardState: (.init(1), .init(1)), entries: [(.init(1), 120)])), .flush, .advanceTime,

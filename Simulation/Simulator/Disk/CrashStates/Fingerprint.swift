@@ -13,17 +13,17 @@ struct Fingerprint: Hashable, Sendable {
     mutating func add(_ bytes: [UInt8]) {
         add(UInt64(bytes.count), unsafe UInt64(CRC32C.checksum(bytes.span.bytes)))
         let span = unsafe bytes.span.bytes
-        var place = 0
+        var index = 0
         var sum = UInt64(0)
-        while place + 8 <= bytes.count {
-            let word = unsafe span.unsafeLoadUnaligned(fromUncheckedByteOffset: place, as: UInt64.self)
+        while index + 8 <= bytes.count {
+            let word = unsafe span.unsafeLoadUnaligned(fromUncheckedByteOffset: index, as: UInt64.self)
             sum = (sum ^ word) &* 0x9FB2_1C65_1E98_DF25
             sum ^= sum >> 29
-            place += 8
+            index += 8
         }
-        while place < bytes.count {
-            sum = (sum ^ UInt64(bytes[place])) &* 0x9FB2_1C65_1E98_DF25
-            place += 1
+        while index < bytes.count {
+            sum = (sum ^ UInt64(bytes[index])) &* 0x9FB2_1C65_1E98_DF25
+            index += 1
         }
         add(sum, mix64(sum))
     }

@@ -39,7 +39,7 @@ package struct TearGranularity: Hashable, Sendable {
         guard parts.count > 1 else { return variants }
         for subset in 1..<(1 << parts.count) - 1 {
             var pieces: [PendingWrite] = []
-            for place in parts.indices where subset & 1 << place != 0 { pieces.append(write.part(parts[place])) }
+            for index in parts.indices where subset & 1 << index != 0 { pieces.append(write.part(parts[index])) }
             variants.append(pieces)
         }
         return variants
@@ -50,22 +50,22 @@ package struct TearGranularity: Hashable, Sendable {
         var borders = write.sectors.map(\.lowerBound) + Self.recordBorders(write.bytes)
         borders.sort()
         var parts: [Range<Int>] = []
-        for (place, border) in borders.enumerated() {
-            let next = place + 1 < borders.count ? borders[place + 1] : count
+        for (index, border) in borders.enumerated() {
+            let next = index + 1 < borders.count ? borders[index + 1] : count
             if border < next { parts.append(border..<next) }
         }
         while parts.count > self.maxParts {
             var best = 0
-            for place in parts.indices.dropLast()
-            where parts[place].count + parts[place + 1].count < parts[best].count + parts[best + 1].count {
-                best = place
+            for index in parts.indices.dropLast()
+            where parts[index].count + parts[index + 1].count < parts[best].count + parts[best + 1].count {
+                best = index
             }
             parts[best] = parts[best].lowerBound..<parts[best + 1].upperBound
             parts.remove(at: best + 1)
         }
         while parts.count < self.maxParts {
             var largest = 0
-            for place in parts.indices where parts[place].count > parts[largest].count { largest = place }
+            for index in parts.indices where parts[index].count > parts[largest].count { largest = index }
             let part = parts[largest]
             guard part.count > 8 else { break }
             let middle = part.lowerBound + (part.count / 2 + 7) / 8 * 8
@@ -80,13 +80,13 @@ package struct TearGranularity: Hashable, Sendable {
         guard bytes.count >= 96, case .header(let batch) = unsafe BatchHeader.read(bytes.span.bytes.extracting(0..<96))
         else { return [] }
         var borders = [96]
-        var place = 96
+        var index = 96
         let end = min(bytes.count, batch.totalCount)
-        while place + 8 <= end {
-            let length = (4..<8).reduce(0) { $0 | Int(bytes[place + $1]) << (8 * ($1 - 4)) }
-            guard bytes[place] != 0, place + 8 + length <= end else { break }
-            place += 8 + length
-            if place < bytes.count { borders.append(place) }
+        while index + 8 <= end {
+            let length = (4..<8).reduce(0) { $0 | Int(bytes[index + $1]) << (8 * ($1 - 4)) }
+            guard bytes[index] != 0, index + 8 + length <= end else { break }
+            index += 8 + length
+            if index < bytes.count { borders.append(index) }
         }
         return borders
     }

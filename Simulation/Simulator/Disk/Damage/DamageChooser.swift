@@ -67,20 +67,24 @@ struct DamageChooser {
     }
 
     /// The damage as a choice, if the node must detect it.
-    private func detectable(_ place: DamagedRange) -> Choice? {
-        guard case .detected(let offsets) = map.consequence(of: [place.range], in: place.file, isIdle: isIdle)
+    private func detectable(_ damagedRange: DamagedRange) -> Choice? {
+        guard
+            case .detected(let offsets) = map.consequence(
+                of: [damagedRange.range], in: damagedRange.file, isIdle: isIdle)
         else { return nil }
-        let before = disk.durableContents(place.file)
-        guard place.range.upperBound <= before.count, !before[place.range].elementsEqual(place.bytes) else {
+        let before = disk.durableContents(damagedRange.file)
+        guard damagedRange.range.upperBound <= before.count,
+            !before[damagedRange.range].elementsEqual(damagedRange.bytes)
+        else {
             return nil
         }
-        return Choice(ranges: [place], offsets: [place.file: offsets])
+        return Choice(ranges: [damagedRange], offsets: [damagedRange.file: offsets])
     }
 
     private mutating func flip(_ file: String, _ range: Range<Int>) -> DamagedRange {
-        let place = pick(in: range)
-        let byte = disk.durableContents(file)[place] ^ 1 << UInt8(random.below(8))
-        return DamagedRange(file: file, offset: place, bytes: [byte])
+        let damagedRange = pick(in: range)
+        let byte = disk.durableContents(file)[damagedRange] ^ 1 << UInt8(random.below(8))
+        return DamagedRange(file: file, offset: damagedRange, bytes: [byte])
     }
 
     /// Flips a bit, or fills the surrounding sector with garbage.
@@ -163,10 +167,10 @@ struct DamageChooser {
         guard case .detected(let offsets) = map.consequence(of: [batch.range, landed], in: segment.name) else {
             return nil
         }
-        let places = [
+        let damaged = [
             DamagedRange(file: segment.name, offset: batch.range.lowerBound, bytes: zeros),
             DamagedRange(file: segment.name, offset: start, bytes: bytes),
         ]
-        return Choice(ranges: places, offsets: [segment.name: offsets + [start]])
+        return Choice(ranges: damaged, offsets: [segment.name: offsets + [start]])
     }
 }

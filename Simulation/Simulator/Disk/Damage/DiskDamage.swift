@@ -71,22 +71,22 @@ extension SimulatedDisk {
     /// Replaces durable bytes without the journal's knowledge.
     ///
     /// - Parameters:
-    ///   - places: The bytes to replace, by durable file name. Bytes behind the end of a file are ignored.
+    ///   - damaged: The bytes to replace, by durable file name. Bytes behind the end of a file are ignored.
     ///   - isVisible: Whether a read returns them at once. Otherwise the page cache hides them until the next power
     ///     loss.
-    public mutating func corrupt(_ places: [DamagedRange], isVisible: Bool) {
-        for place in places {
-            guard let inode = durableNames[place.file], inode >= 0 else { continue }
-            let end = min(place.range.upperBound, inodes[inode].durable.count)
-            guard end > place.offset else { continue }
-            let range = place.offset..<end
+    public mutating func corrupt(_ damaged: [DamagedRange], isVisible: Bool) {
+        for damagedRange in damaged {
+            guard let inode = durableNames[damagedRange.file], inode >= 0 else { continue }
+            let end = min(damagedRange.range.upperBound, inodes[inode].durable.count)
+            guard end > damagedRange.offset else { continue }
+            let range = damagedRange.offset..<end
             // If bytes are damaged already, keep what was originally intended.
             var intended = inodes[inode].durable
             for damage in damages where damage.inode == inode { damage.repair(&intended) }
             damages.append(DiskDamage(inode: inode, offset: range.lowerBound, intended: Array(intended[range])))
-            inodes[inode].durable.replaceSubrange(range, with: place.bytes.prefix(range.count))
+            inodes[inode].durable.replaceSubrange(range, with: damagedRange.bytes.prefix(range.count))
             if isVisible, end <= inodes[inode].cached.count {
-                inodes[inode].cached.replaceSubrange(range, with: place.bytes.prefix(range.count))
+                inodes[inode].cached.replaceSubrange(range, with: damagedRange.bytes.prefix(range.count))
             }
         }
         damages.removeAll { !$0.isPresent(in: inodes[$0.inode].durable) }

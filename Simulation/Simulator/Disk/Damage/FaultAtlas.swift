@@ -46,34 +46,34 @@ public struct FaultAtlas: Hashable, Sendable {
     public init(protecting spared: [Int]) { self.protectedNodes = spared }
 
     /// Whether acknowledged data of the node may be destroyed.
-    public func mayDamage(_ place: Int) -> Bool { !protectedNodes.contains(place) }
+    public func mayDamage(_ node: Int) -> Bool { !protectedNodes.contains(node) }
 
     /// Whether data of the node was destroyed. Such a node may refuse to start, or stop when it reads the damage.
-    public func isDamaged(_ place: Int) -> Bool { entries.contains { $0.nodeIndex == place } }
+    public func isDamaged(_ node: Int) -> Bool { entries.contains { $0.nodeIndex == node } }
 
     /// Whether the error names the file and offset of recorded damage.
-    public func explains(_ error: JournalError, of place: Int) -> Bool {
+    public func explains(_ error: JournalError, of node: Int) -> Bool {
         if case .snapshotCorrupt(let file, _, _) = error {
-            return entries.contains { $0.nodeIndex == place && $0.file == file }
+            return entries.contains { $0.nodeIndex == node && $0.file == file }
         }
         guard case .corrupt(let file, let offset, _) = error else { return false }
-        return entries.contains { $0.nodeIndex == place && $0.file == file && $0.offsets.contains(offset) }
+        return entries.contains { $0.nodeIndex == node && $0.file == file && $0.offsets.contains(offset) }
     }
 
     /// Recorded damage that the node must detect when it starts on its disk, or nil.
-    func undetectedDamage(of place: Int, on disk: SimulatedDisk) -> Entry? {
+    func undetectedDamage(of node: Int, on disk: SimulatedDisk) -> Entry? {
         entries.first {
-            $0.nodeIndex == place && $0.mustBeDetected && disk.showsDamage(in: $0.file, $0.ranges)
+            $0.nodeIndex == node && $0.mustBeDetected && disk.showsDamage(in: $0.file, $0.ranges)
         }
     }
 
     /// Whether the message names a file with recorded damage.
-    func explains(_ words: String, of place: Int) -> Bool {
-        entries.contains { $0.nodeIndex == place && !$0.file.isEmpty && words.contains($0.file) }
+    func explains(_ words: String, of node: Int) -> Bool {
+        entries.contains { $0.nodeIndex == node && !$0.file.isEmpty && words.contains($0.file) }
     }
 
     /// Removes the damage of a wiped directory. New files may have the same names.
-    mutating func recordWipe(of place: Int) { entries.removeAll { $0.nodeIndex == place } }
+    mutating func recordWipe(of node: Int) { entries.removeAll { $0.nodeIndex == node } }
 
     /// Records destroyed data.
     public mutating func record(_ entry: Entry) { entries.append(entry) }
@@ -103,14 +103,14 @@ extension SimulatedDisk {
         guard let choice = chooser.choose(kind, allowsDataLoss: atlas.mayDamage(nodeIndex)) else { return false }
         let map = JournalMap(self)
         corrupt(choice.ranges, isVisible: isVisible)
-        for place in choice.ranges where !(choice.offsets[place.file] ?? []).isEmpty {
-            let ranges = choice.ranges.filter { $0.file == place.file }.map(\.range)
+        for node in choice.ranges where !(choice.offsets[node.file] ?? []).isEmpty {
+            let ranges = choice.ranges.filter { $0.file == node.file }.map(\.range)
             var mustBeNoticed = false
-            if case .detected = map.consequence(of: ranges, in: place.file, isIdle: isIdle) { mustBeNoticed = true }
+            if case .detected = map.consequence(of: ranges, in: node.file, isIdle: isIdle) { mustBeNoticed = true }
             atlas.record(
                 .init(
-                    nodeIndex: self.nodeIndex, kind: kind, file: place.file, ranges: [place.range],
-                    offsets: choice.offsets[place.file] ?? [], damagedAt: now, mustBeDetected: mustBeNoticed))
+                    nodeIndex: self.nodeIndex, kind: kind, file: node.file, ranges: [node.range],
+                    offsets: choice.offsets[node.file] ?? [], damagedAt: now, mustBeDetected: mustBeNoticed))
         }
         return true
     }

@@ -75,15 +75,15 @@ struct JournalMap {
     ///   is missing nevertheless, the damage still counts as detectable, because the journal promises the marker.
     func consequence(of ranges: [Range<Int>], in file: String, isIdle: Bool = false) -> Consequence {
         if file == Self.identity { return ranges.contains { $0.lowerBound < 32 } ? .detected([0]) : .harmless }
-        guard let place = segments.firstIndex(where: { $0.name == file }) else { return .harmless }
-        let segment = segments[place]
+        guard let index = segments.firstIndex(where: { $0.name == file }) else { return .harmless }
+        let segment = segments[index]
         if ranges.contains(where: { $0.lowerBound < Self.headerBytes }) { return .detected([0]) }
         let hit = segment.batches.filter { batch in ranges.contains { $0.overlaps(batch.range) } }
         guard let first = hit.first else { return .harmless }
         // A later segment proves that every batch of this one was complete. In the last segment, only a whole header
         // behind the batch proves it.
         let isProved =
-            place < segments.count - 1
+            index < segments.count - 1
             || segment.batches.contains { batch in
                 batch.number > first.number && !ranges.contains { $0.overlaps(batch.header) }
             }

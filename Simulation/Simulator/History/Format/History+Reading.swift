@@ -72,8 +72,8 @@ extension History {
                 throw HistoryLineError(message: "expected call \(operations.count), found call \(number)")
             }
             append(try Operation(fields))
-        } else if fields.has("told") {
-            let number = try fields.number("told")
+        } else if fields.has("notification") {
+            let number = try fields.number("notification")
             guard number == UInt64(notifications.count) else {
                 throw HistoryLineError(
                     message: "expected notification \(notifications.count), found notification \(number)")
@@ -114,7 +114,7 @@ extension Operation.Input {
     fileprivate init(_ fields: JSONFields) throws(HistoryLineError) {
         switch try fields.string("ask") {
         case "acquire":
-            self = .acquire(try Acquire(fields), isKept: try fields.bool("keep"))
+            self = .acquire(try Acquire(fields), isManaged: try fields.bool("keep"))
         case "renew":
             var items: [Renewal] = []
             for value in try fields.list("claims") {
@@ -144,9 +144,9 @@ extension Operation.Input {
             }
             self = .administer(
                 ForcedEnd(claim: claim, mode: end, by: try fields.string("by"), note: try fields.string("note")))
-        case "handOver":
+        case "transfer":
             let claim = ClaimReference(id: try fields.claim(), name: try fields.string("name"))
-            self = .handOver(LeaseTransfer(claim: claim, successor: ClaimID(try fields.number("successor"))))
+            self = .transfer(LeaseTransfer(claim: claim, successor: ClaimID(try fields.number("successor"))))
         case "settings":
             var changes: [SettingChange] = []
             for value in try fields.list("changes") {
@@ -232,15 +232,15 @@ extension Operation.Output {
         case "updated": self = .outcome(.updated(claim: try fields.claim()))
         case "refused": self = .outcome(.refused(try LeaseError(try fields.fields("error"))))
         case "lease":
-            let preface = ReadMetadata(index: try fields.index(), staleness: try fields.time("silence"))
-            self = .lease(LeaseResponse(preface: preface, lease: try LeaseView(try fields.fields("lease"))))
+            let metadata = ReadMetadata(index: try fields.index(), staleness: try fields.time("silence"))
+            self = .lease(LeaseResponse(metadata: metadata, lease: try LeaseView(try fields.fields("lease"))))
         case "page":
-            let preface = ReadMetadata(index: try fields.index(), staleness: try fields.time("silence"))
+            let metadata = ReadMetadata(index: try fields.index(), staleness: try fields.time("silence"))
             var leases: [LeaseView] = []
             for value in try fields.list("leases") { leases.append(try LeaseView(try JSONFields(value))) }
             let page = LeaseViewPage(
                 leases: leases, hasMore: try fields.bool("more"), index: LogIndex(try fields.number("pageIndex")))
-            self = .page(LeasePageResponse(preface: preface, page: page))
+            self = .page(LeasePageResponse(metadata: metadata, page: page))
         case let other: throw .init(message: "unknown answer: \(other)")
         }
     }
@@ -317,17 +317,17 @@ extension LeaseView {
 
 extension LeaseNotification {
     fileprivate init(_ fields: JSONFields) throws(HistoryLineError) {
-        let news: Event
-        switch try fields.string("news") {
-        case "held": news = .held(until: try fields.number("until"))
-        case "ending": news = .ending(try fields.reason("reason"), until: try fields.number("until"))
-        case "ended": news = .ended(try fields.reason("reason"))
-        case "unknown": news = .unknown
+        let update: Event
+        switch try fields.string("event") {
+        case "held": update = .held(until: try fields.number("until"))
+        case "ending": update = .ending(try fields.reason("reason"), until: try fields.number("until"))
+        case "ended": update = .ended(try fields.reason("reason"))
+        case "unknown": update = .unknown
         case let other: throw .init(message: "unknown notification: \(other)")
         }
         self.init(
             client: Int(try fields.number("client", max: 1_000_000)), receivedAt: try fields.number("at"),
             name: try fields.string("name"), token: try fields.token(),
-            claim: fields.has("claim") ? try fields.claim() : nil, event: news)
+            claim: fields.has("claim") ? try fields.claim() : nil, event: update)
     }
 }

@@ -21,7 +21,7 @@ extension History {
             write([field("call", UInt64(number))] + operation.members)
         }
         for (number, notification) in notifications.enumerated() {
-            write([field("told", UInt64(number))] + notification.members)
+            write([field("notification", UInt64(number))] + notification.members)
         }
         return text
     }
@@ -67,10 +67,10 @@ extension Operation {
 extension Operation.Input {
     fileprivate var members: [JSON.Member] {
         switch self {
-        case .acquire(let acquire, let isKept):
+        case .acquire(let acquire, let isManaged):
             return [
                 field("ask", "acquire"), field("name", acquire.name), field("holder", acquire.holder),
-                field("ttl", acquire.ttl), field("value", acquire.value), field("keep", isKept),
+                field("ttl", acquire.ttl), field("value", acquire.value), field("keep", isManaged),
             ] + acquire.extras
         case .renew(let items):
             let claims = items.map { item -> JSON in
@@ -103,10 +103,10 @@ extension Operation.Input {
             case .revokedNow: members.append(field("end", "revokedNow"))
             }
             return members
-        case .handOver(let handOver):
+        case .transfer(let transfer):
             return [
-                field("ask", "handOver"), field("claim", handOver.claim.id.rawValue),
-                field("name", handOver.claim.name), field("successor", handOver.successor.rawValue),
+                field("ask", "transfer"), field("claim", transfer.claim.id.rawValue),
+                field("name", transfer.claim.name), field("successor", transfer.successor.rawValue),
             ]
         case .changeSettings(let changes):
             let members = changes.map { change -> JSON in
@@ -169,13 +169,13 @@ extension Operation.Output {
             ]
         case .lease(let answer):
             return [
-                field("is", "lease"), field("index", answer.preface.index.rawValue),
-                field("silence", answer.preface.staleness), ("lease", answer.lease.json),
+                field("is", "lease"), field("index", answer.metadata.index.rawValue),
+                field("silence", answer.metadata.staleness), ("lease", answer.lease.json),
             ]
         case .page(let answer):
             return [
-                field("is", "page"), field("index", answer.preface.index.rawValue),
-                field("silence", answer.preface.staleness), field("more", answer.page.hasMore),
+                field("is", "page"), field("index", answer.metadata.index.rawValue),
+                field("silence", answer.metadata.staleness), field("more", answer.page.hasMore),
                 field("pageIndex", answer.page.index.rawValue),
                 ("leases", .array(answer.page.leases.map(\.json))),
             ]
@@ -308,11 +308,11 @@ extension LeaseNotification {
             field("claim", claim.rawValue),
         ]
         switch event {
-        case .held(let until): return members + [field("news", "held"), field("until", until)]
+        case .held(let until): return members + [field("event", "held"), field("until", until)]
         case .ending(let reason, let until):
-            return members + [field("news", "ending"), field("reason", "\(reason)"), field("until", until)]
-        case .ended(let reason): return members + [field("news", "ended"), field("reason", "\(reason)")]
-        case .unknown: return members + [field("news", "unknown")]
+            return members + [field("event", "ending"), field("reason", "\(reason)"), field("until", until)]
+        case .ended(let reason): return members + [field("event", "ended"), field("reason", "\(reason)")]
+        case .unknown: return members + [field("event", "unknown")]
         }
     }
 }

@@ -14,8 +14,8 @@ extension Operation.Input: CustomStringConvertible {
     /// The request in a few words.
     public var description: String {
         switch self {
-        case .acquire(let acquire, let isKept):
-            return "acquire \(acquire.name) as \(acquire.holder)" + (isKept ? "" : ", not renewed")
+        case .acquire(let acquire, let isManaged):
+            return "acquire \(acquire.name) as \(acquire.holder)" + (isManaged ? "" : ", not renewed")
                 + (acquire.capacity == 1 ? "" : ", capacity \(acquire.capacity)")
                 + (acquire.wait == .none ? "" : ", waiting \(Self.describe(acquire.wait))")
                 + (acquire.lockDelay == .zero ? "" : ", lock-delay \(seconds(acquire.lockDelay))")
@@ -28,8 +28,8 @@ extension Operation.Input: CustomStringConvertible {
         case .update(let update): return "update \(update.claim.name) \(update.claim.id) to \(update.value)"
         case .administer(let administration):
             return "\(Self.describe(administration.mode)) \(administration.claim.name) \(administration.claim.id)"
-        case .handOver(let handOver):
-            return "transfer \(handOver.claim.name) \(handOver.claim.id) to \(handOver.successor)"
+        case .transfer(let transfer):
+            return "transfer \(transfer.claim.name) \(transfer.claim.id) to \(transfer.successor)"
         case .changeSettings(let changes):
             return "change " + changes.map { "setting \($0.key) to \($0.value)" }.joined(separator: ", ")
         case .get(let name, let isStale): return (isStale ? "get stale " : "get ") + name
@@ -73,9 +73,9 @@ extension Operation.Output: CustomStringConvertible {
         switch self {
         case .outcome(let outcome): Self.describe(outcome)
         case .renewed(let statuses): statuses.map(Self.describe).joined(separator: ", ")
-        case .lease(let answer): "at \(answer.preface.index) " + Self.describe(answer.lease)
+        case .lease(let answer): "at \(answer.metadata.index) " + Self.describe(answer.lease)
         case .page(let answer):
-            "at \(answer.preface.index) "
+            "at \(answer.metadata.index) "
                 + answer.page.leases.map { "\($0.name) \(Self.describe($0))" }.joined(separator: ", ")
                 + (answer.page.hasMore ? " and more" : "")
         }

@@ -6,8 +6,8 @@ public import LeaseholdWire
 public struct Operation: Hashable, Sendable {
     /// The request of an operation.
     public enum Input: Hashable, Sendable {
-        /// Acquires a lease. The client core renews it if `isKept` is true.
-        case acquire(Acquire, isKept: Bool)
+        /// Acquires a lease. The client core renews it if `isManaged` is true.
+        case acquire(Acquire, isManaged: Bool)
         /// Renews one or more claims directly.
         case renew([Renewal])
         /// Releases a claim.
@@ -21,7 +21,7 @@ public struct Operation: Hashable, Sendable {
         /// Ends another client's claim as an administrator.
         case administer(ForcedEnd)
         /// Transfers a lease to a waiter.
-        case handOver(LeaseTransfer)
+        case transfer(LeaseTransfer)
         /// Changes replicated settings.
         case changeSettings([SettingChange])
         /// Reads a lease. A stale read may be served by any node.

@@ -10,7 +10,7 @@ extension LogReplayChecker {
         case .get(_, let isStale), .list(_, _, _, let isStale): checkRead(operation, number, isStale: isStale)
         case .renew(let items): checkRenewal(operation, number, items)
         case .acquire, .cancel, .changeSettings: checkRequest(operation, number, 17)
-        case .release, .complete, .update, .administer, .handOver: checkRequest(operation, number, 15)
+        case .release, .complete, .update, .administer, .transfer: checkRequest(operation, number, 15)
         }
     }
 
@@ -18,8 +18,8 @@ extension LogReplayChecker {
     private mutating func checkRead(_ operation: Operation, _ number: Int, isStale: Bool) {
         let index: LogIndex
         switch operation.result {
-        case .done(.lease(let answer)): index = answer.preface.index
-        case .done(.page(let answer)): index = answer.preface.index
+        case .done(.lease(let answer)): index = answer.metadata.index
+        case .done(.page(let answer)): index = answer.metadata.index
         default: return
         }
         if let time = log.appliedAt(index), time > operation.completedAt {
@@ -169,8 +169,8 @@ extension LogReplayChecker {
             switch (notification.event, renewed.status) {
             case (.held, .holding(let token, _)): return token == notification.token
             case (.unknown, .unknown): return true
-            case (.ending(let told, _), .ending(let reason, _, _)): return told == reason
-            case (.ended(let told), .ended(let reason, _)): return told == reason
+            case (.ending(let received, _), .ending(let reason, _, _)): return received == reason
+            case (.ended(let received), .ended(let reason, _)): return received == reason
             default: return false
             }
         }
@@ -186,7 +186,7 @@ extension LogReplayChecker {
     private func isTransferOutcome(_ notification: LeaseNotification) -> Bool {
         history.operations.contains { operation in
             guard operation.client == notification.client, operation.completedAt <= notification.receivedAt,
-                case .handOver(let handOver) = operation.input, handOver.claim.id == notification.claim,
+                case .transfer(let transfer) = operation.input, transfer.claim.id == notification.claim,
                 case .done(.outcome(.refused(let error))) = operation.result
             else { return false }
             switch notification.event {
@@ -225,7 +225,7 @@ extension Command {
         case (.update(let asked), .update(_, let update)): return update == asked
         case (.changeSettings(let asked), .settings(_, let changes)): return changes == asked
         case (.administer(let asked), .forceEnd(_, let administration)): return administration == asked
-        case (.handOver(let asked), .transfer(_, let handOver)): return handOver == asked
+        case (.transfer(let asked), .transfer(_, let transfer)): return transfer == asked
         default: return false
         }
     }

@@ -223,8 +223,8 @@ public struct LogReplayChecker {
         var reads: [Read] = []
         for (number, operation) in history.operations.enumerated() {
             switch operation.result {
-            case .done(.lease(let answer)): reads.append(Read(index: answer.preface.index, number: number))
-            case .done(.page(let answer)): reads.append(Read(index: answer.preface.index, number: number))
+            case .done(.lease(let answer)): reads.append(Read(index: answer.metadata.index, number: number))
+            case .done(.page(let answer)): reads.append(Read(index: answer.metadata.index, number: number))
             default: break
             }
         }
@@ -248,7 +248,7 @@ public struct LogReplayChecker {
             case (.list(let prefix, let after, let limit, _), .done(.page(let answer))):
                 let page = model.page(prefix: prefix, after: after, limit: limit)
                 if answer.page != page {
-                    let expected = Operation.Output.page(LeasePageResponse(preface: answer.preface, page: page))
+                    let expected = Operation.Output.page(LeasePageResponse(metadata: answer.metadata, page: page))
                     reportViolation(18, read.number, "the state there is \(expected)")
                 }
             default: reportViolation(18, read.number, "the answer does not match the request")
@@ -259,9 +259,10 @@ public struct LogReplayChecker {
             result.comparedCount += 1
             let page = model.page(prefix: "", after: "", limit: Limits.leasesPerPage)
             guard page != state.page else { continue }
-            let preface = ReadMetadata(index: state.page.index)
+            let metadata = ReadMetadata(index: state.page.index)
             let (seen, expected) = (
-                LeasePageResponse(preface: preface, page: state.page), LeasePageResponse(preface: preface, page: page)
+                LeasePageResponse(metadata: metadata, page: state.page),
+                LeasePageResponse(metadata: metadata, page: page)
             )
             result.violations.append(
                 Violation(

@@ -40,35 +40,35 @@ extension ReferenceModel {
     }
 
     /// A transfer is the only exception to the queue order: the holder chooses the next holder.
-    mutating func transfer(_ handOver: LeaseTransfer, _ head: RequestHeader) -> Outcome {
-        let id = handOver.claim.id
-        guard isValid(name: handOver.claim.name) else { return .refused(.nameInvalid) }
-        guard !isReserved(handOver.claim.name) else { return .refused(.nameReserved) }
+    mutating func transfer(_ transfer: LeaseTransfer, _ head: RequestHeader) -> Outcome {
+        let id = transfer.claim.id
+        guard isValid(name: transfer.claim.name) else { return .refused(.nameInvalid) }
+        guard !isReserved(transfer.claim.name) else { return .refused(.nameReserved) }
         expireAndGrant(leaseOf: id)
-        guard let position = activeClaimIndex(id, handOver.claim.name, head.principal) else {
-            let ending = endedClaim(id, handOver.claim.name, head.principal)
+        guard let position = activeClaimIndex(id, transfer.claim.name, head.principal) else {
+            let ending = endedClaim(id, transfer.claim.name, head.principal)
             return .refused(ending.map { .ended($0.reason) } ?? .claimUnknown)
         }
         if id <= restoredThrough { return .refused(.ended(.restored)) }
         let former = claims[position]
-        guard former.grant != nil, queue(for: former.name).contains(where: { $0.id == handOver.successor }) else {
+        guard former.grant != nil, queue(for: former.name).contains(where: { $0.id == transfer.successor }) else {
             return .refused(.notWaiting)
         }
-        if let next = claims.first(where: { $0.id == handOver.successor }), hasLostRight(next) {
+        if let next = claims.first(where: { $0.id == transfer.successor }), hasLostRight(next) {
             revokedWaiters += 1
             end(next, .revoked, note: Self.lostRightNote)
             return .refused(.notWaiting)
         }
         guard !grantedByEntry.contains(former.name) else { return .refused(.overloaded) }
-        if let budget = claims.first(where: { $0.id == handOver.successor })?.budget {
+        if let budget = claims.first(where: { $0.id == transfer.successor })?.budget {
             expireService(budget.service)
             guard allows(budget, ignoring: id) else {
                 return .refused(budgetError(for: budget, readBy: head.principal))
             }
         }
-        endClaim(former, .transferred, note: EndNote(successor: handOver.successor), freesSlot: true)
-        grant(handOver.successor)
-        return .transferred(to: handOver.successor, token: FencingToken(index.rawValue))
+        endClaim(former, .transferred, note: EndNote(successor: transfer.successor), freesSlot: true)
+        grant(transfer.successor)
+        return .transferred(to: transfer.successor, token: FencingToken(index.rawValue))
     }
 
     /// Sets or removes the limit of claims under a prefix.

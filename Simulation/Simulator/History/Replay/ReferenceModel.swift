@@ -239,8 +239,8 @@ struct ReferenceModel {
             return executeOnce(head, command) { model in model.changeSettings(changes, by: head.request.instance) }
         case .forceEnd(let head, let administration):
             return executeOnce(head, command) { model in model.administer(administration, head) }
-        case .transfer(let head, let handOver):
-            return executeOnce(head, command) { model in model.transfer(handOver, head) }
+        case .transfer(let head, let transfer):
+            return executeOnce(head, command) { model in model.transfer(transfer, head) }
         case .quota(let head, let quota):
             return executeOnce(head, command) { model in model.change(quota) }
         }
@@ -276,10 +276,10 @@ struct ReferenceModel {
         default: break
         }
         let isWithoutRights = known == nil && holdsNothing(principal)
-        let isHeard =
+        let isContactRecorded =
             !isWithoutRights && (known != nil || isKeyed || hasInstanceCapacity(of: principal, reserve: reserve))
-        if isHeard { recordContact(of: request.instance, principal, lowestUnanswered: head.lowestUnanswered) }
-        let isRemembered = isHeard && hasRequestCapacity(for: request.instance, principal, reserve: reserve)
+        if isContactRecorded { recordContact(of: request.instance, principal, lowestUnanswered: head.lowestUnanswered) }
+        let isRemembered = isContactRecorded && hasRequestCapacity(for: request.instance, principal, reserve: reserve)
         guard isRemembered || isWithoutRights || command.endsClaim else {
             return Result(outcome: .refused(.overloaded))
         }
@@ -436,7 +436,7 @@ extension Command {
         case .update(let head, let update): .update(plain(head), update)
         case .settings(let head, let changes): .settings(plain(head), changes)
         case .forceEnd(let head, let administration): .forceEnd(plain(head), administration)
-        case .transfer(let head, let handOver): .transfer(plain(head), handOver)
+        case .transfer(let head, let transfer): .transfer(plain(head), transfer)
         case .quota(let head, let quota): .quota(plain(head), quota)
         case .complete(let head, let claim): .complete(plain(head), claim)
         case .writeRecord(let head, let write): .writeRecord(plain(head), write)

@@ -65,7 +65,7 @@ struct LeaseHistory {
     ///   report a cancellation before the cluster has ended the claim, and ends it with its own request. Any other
     ///   cancellation comes from the cluster.
     mutating func acquire(
-        _ acquire: Acquire, isKept: Bool, wasCancelled: Bool, _ operation: Operation, _ number: Int
+        _ acquire: Acquire, isManaged: Bool, wasCancelled: Bool, _ operation: Operation, _ number: Int
     ) {
         if operation.isIndeterminate {
             indeterminateAcquires.append((operation.invokedAt, acquire.holder, operation.requestID))
@@ -83,7 +83,7 @@ struct LeaseHistory {
             allowEnd(token, from: operation.invokedAt)
         case .acquired(let claim, let status):
             var token = claim.rawValue
-            if case .holding(let told, _) = status { token = told.rawValue }
+            if case .holding(let reported, _) = status { token = reported.rawValue }
             if granted[token] != nil { duplicateTokens.append((token, number)) }
             granted[token] = number
             add(operation, number, .grant(token: token, value: self.number(of: acquire.value)))
@@ -92,7 +92,7 @@ struct LeaseHistory {
                 extendValidity(token, until: until)
                 // The core releases a grant that arrives too late, without a recorded operation. A later release by the
                 // client may report the end as well.
-                if isKept, until == 0 {
+                if isManaged, until == 0 {
                     endCounts[token, default: 0] += 1
                     indeterminateEnds.append((token, operation.invokedAt))
                 }
@@ -125,10 +125,10 @@ struct LeaseHistory {
 
     mutating func renew(_ token: UInt64, _ status: ClaimStatus, until: UInt64, _ operation: Operation, _ number: Int) {
         switch status {
-        case .holding(let told, _):
+        case .holding(let reported, _):
             extendValidity(token, until: until)
             // If the renewal reports a token that differs from the claim ID, the claim holds the lease with that token.
-            add(operation, number, .renewed(token: told.rawValue))
+            add(operation, number, .renewed(token: reported.rawValue))
         case .ended: add(operation, number, .endedBefore(token: token))
         case .unknown: add(operation, number, .notHeld(token: token))
         case .ending:

@@ -155,7 +155,7 @@ private struct HistoryByLease {
         case .renew(let items):
             guard case .done(.renewed(let statuses)) = operation.result else { return }
             for (item, status) in zip(items, statuses) { note(item.claimID, status) }
-        case .handOver:
+        case .transfer:
             guard case .done(.outcome(.transferred(let claim, let token))) = operation.result else { return }
             tokens[claim.rawValue] = token.rawValue
         case .release, .complete, .cancel, .update, .administer, .changeSettings: break
@@ -184,11 +184,11 @@ private struct HistoryByLease {
 
     private mutating func addCall(_ operation: Operation, _ number: Int, _ history: History) {
         switch operation.input {
-        case .acquire(let acquire, let isKept):
+        case .acquire(let acquire, let isManaged):
             let undone = operation.requestID.flatMap { cancelledAt[$0] }
             let mayBeUndone = undone.map { $0 <= operation.completedAt } ?? false
             all[index(of: acquire.name)].calls.acquire(
-                acquire, isKept: isKept, wasCancelled: mayBeUndone, operation, number)
+                acquire, isManaged: isManaged, wasCancelled: mayBeUndone, operation, number)
         case .renew(let items):
             guard case .done(.renewed(let statuses)) = operation.result else { return }
             for (position, (item, status)) in zip(items, statuses).enumerated() {
@@ -218,11 +218,11 @@ private struct HistoryByLease {
             var isOver = false
             if case .done(.outcome(.endForced(_, .ended))) = operation.result { isOver = true }
             recordForcedEnd(of: administration.claim, isOver: isOver, operation, number)
-        case .handOver(let handOver):
+        case .transfer(let transfer):
             var isOver = false
             if case .done(.outcome(.transferred)) = operation.result { isOver = true }
             recordForcedEnd(
-                of: handOver.claim, isOver: isOver, mayBeReleased: operation.isIndeterminate, operation, number)
+                of: transfer.claim, isOver: isOver, mayBeReleased: operation.isIndeterminate, operation, number)
         case .changeSettings: break
         case .get(let name, let isStale):
             guard !isStale, case .done(.lease(let answer)) = operation.result else { return }

@@ -3,7 +3,7 @@ internal import LeaseholdClientCore
 internal import LeaseholdHTTP
 
 /// The HTTP connections that wait for one client core.
-struct GatewayClient {
+struct WaitingConnections {
     /// The connections that wait for a request, indexed by its slot.
     private var requests: [(handle: RequestHandle, connection: ConnectionID)?] = []
     /// The connections that follow a watch, indexed by its slot.

@@ -18,6 +18,12 @@ extension StateMachine {
         return unsafe lease(named: bytes.span.bytes, after: claim)
     }
 
+    /// Whether a live claim was requested with a key, instead of by a client instance.
+    /// - Complexity: O(1).
+    public func isKeyed(_ claim: ClaimID) -> Bool {
+        claimStore.claim(claim).map { claimStore.claims[$0].request.sequence >= .keyed } ?? false
+    }
+
     /// Appends the encoded view of a lease without creating the view.
     public func encodeLease(
         named name: RawSpan, after claim: ClaimID = ClaimID(0), includesRecordVersion: Bool = false,

@@ -166,7 +166,7 @@ extension ClientCore {
     /// in the turn that has submitted the command.
     ///
     /// An acquire with a key is not cancelled if its outcome is unknown, and is not queued again after its claim has
-    /// ended. Nodes do not announce its grant, so it learns of that with the next renewal.
+    /// ended. Only the leader announces its grant. Through a follower, the next renewal reports it.
     public mutating func setKey(_ key: ClientInstance, of request: RequestHandle) {
         guard let index = requests.index(of: request), requests[index].kind.hasRequestID,
             requests[index].sequence == nil

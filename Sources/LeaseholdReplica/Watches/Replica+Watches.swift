@@ -86,9 +86,10 @@ extension Replica {
     /// The message comes from the node with which the client renews: the leader, or a follower that forwards its
     /// requests. If it is lost, the client learns of the grant with its next renewal.
     private mutating func notifyGrantedClients() {
-        for event in turn.applyOutput.events
-        where event.kind == .granted && event.token.rawValue != event.claimID.rawValue {
-            guard let connection = sessions.connection(of: event.client),
+        for event in turn.applyOutput.events {
+            if case .ended = event.kind { _ = watches.removeKeyedWaiter(event.claimID) }
+            guard event.kind == .granted, event.token.rawValue != event.claimID.rawValue,
+                let connection = watches.removeKeyedWaiter(event.claimID) ?? sessions.connection(of: event.client),
                 let session = sessions[connection], raft.isLeader || session.usesForwarding
             else { continue }
             // A client chooses its instance, and may have chosen that of another principal.
@@ -96,6 +97,12 @@ extension Replica {
             output.hit(.grantNotified)
             output.send(to: connection) { ServerPush.encodeFrame(granted: event.claimID, into: &$0) }
         }
+    }
+
+    /// Lets a client learn of the grant at once, if it waits for a claim with a key. Forwarded requests get no notice.
+    mutating func recordWaiter(of claim: ClaimID, _ requester: Requester) {
+        guard machine.isKeyed(claim), sessions[requester.connection]?.isClient == true else { return }
+        watches.recordKeyedWaiter(claim, on: requester.connection)
     }
 
     /// Sends events and progress to watching clients.

@@ -19,6 +19,9 @@ struct Watches: Sendable {
     private(set) var log: EventLog
     /// The watches.
     private(set) var watchers: Watchers
+    /// The connection that last asked about each waiting claim with a key. No connection has the instance of such a
+    /// claim. An element is removed when its claim leaves the queue. Never iterated.
+    private var keyedWaiters: [ClaimID: ConnectionID] = [:]
 
     init(log: EventLog, watchers: Watchers) {
         self.log = log
@@ -45,6 +48,17 @@ struct Watches: Sendable {
     mutating func reset(after index: LogIndex) {
         log.reset(after: index)
         watchers.reset(to: log)
+        keyedWaiters.removeAll()
+    }
+
+    // MARK: Waiters with a key
+
+    /// Records which connection waits for the grant of a claim.
+    mutating func recordKeyedWaiter(_ claim: ClaimID, on connection: ConnectionID) { keyedWaiters[claim] = connection }
+
+    /// Forgets a claim that has left its queue. Returns the connection that waited for it.
+    mutating func removeKeyedWaiter(_ claim: ClaimID) -> ConnectionID? {
+        keyedWaiters.isEmpty ? nil : keyedWaiters.removeValue(forKey: claim)
     }
 
     // MARK: Requests

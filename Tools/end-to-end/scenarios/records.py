@@ -2,6 +2,7 @@
 import json
 import signal
 import subprocess
+import time
 
 import processes
 from cluster import Cluster
@@ -26,6 +27,7 @@ def records(stage):
     unread(cluster.nodes[1].http_address)
     over_http(Caller(cluster.nodes[1].http_address))
     keyed_wait(cluster)
+    keyed_grant_notice(cluster)
     keyed_failover(cluster)
     expect_equal(line.value(RECORD, "record", "get", "counter")["content"], "xxx", "content after a failover")
 
@@ -143,6 +145,24 @@ def keyed_wait(cluster):
     again.send("POST", API + "acquire", body, Idempotency_Key="wait")
     caller.post("release", name="queue", claim=holder["claim"])
     expect_equal(json.load(again.connection.getresponse()).get("claim"), waiter, "claim of the repeated acquire")
+
+
+def keyed_grant_notice(cluster):
+    """A waiter with a key learns of its grant at once, and not with its next renewal, also under a new leader."""
+    caller, waiter = (Caller(cluster.nodes[1].http_address) for _ in range(2))
+    for name in ("prompt/same-leader", "prompt/new-leader"):
+        holder = caller.post("acquire", name=name, ttl="300s")
+        waiter.send("POST", API + "acquire", {"name": name, "ttl": "90s", "wait": "forever"}, Idempotency_Key=name)
+        wait_for(lambda: queue_length(caller, name) == 1, 10, "a waiter")
+        if name.endswith("new-leader"):
+            line = CommandLine(cluster.binary, cluster.endpoints)
+            expect_equal(line.run("transfer-leader")[0], 0, "exit status of transfer-leader")
+            # Clients renew their waiting claims within two seconds after a change of the leader.
+            time.sleep(2.5)
+        released_at = time.monotonic()
+        caller.post("release", name=name, claim=holder["claim"])
+        expect("token" in json.load(waiter.connection.getresponse()), "the waiter has no grant")
+        expect(time.monotonic() - released_at < 10, f"the waiter learned of the grant of {name} with its next renewal")
 
 
 def keyed_failover(cluster):

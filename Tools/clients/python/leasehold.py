@@ -7,6 +7,7 @@
 """
 from __future__ import annotations
 
+import base64
 import contextlib
 import http.client
 import ipaddress
@@ -37,7 +38,7 @@ _LONGEST_SLEEP = 1.0
 _DRIFT = 0.001
 #: Errors of one node. Another one may succeed, or the same one a moment later.
 _TRANSIENT_CODES = {"unreachable", "not_ready", "overloaded", "too_many_connections", "outcome_unknown"}
-#: Errors of one node that time does not mend, apart from those with a status of 500 or more.
+#: Errors of one node that do not pass with time, apart from those with a status of 500 or more.
 _NODE_CODES = {"host_unknown", "tls_required", "untrusted_node"}
 #: Errors with a status of 500 or more that every node reports.
 _CLUSTER_CODES = {"disk_low", "quarantined"}
@@ -118,7 +119,7 @@ class Lease:
 
     def __init__(
         self, client: Client, answer: dict[str, Any], ttl: float, valid_until: float,
-        on_lost: Callable[[LeaseLostError], object] | None
+        on_lost: Callable[[LeaseLostError], object] | None, is_shared: bool = False
     ) -> None:
         #: The name of the lease.
         self.name: str = answer["name"]
@@ -132,6 +133,11 @@ class Lease:
         self.lost = threading.Event()
         #: Why the lease ended, such as `expired_locally`, `revoked` or `released`. None as long as it is held.
         self.reason: str | None = None
+        record = answer.get("record")
+        #: What an earlier holder has saved, or what this one has saved last. None if there is no record.
+        self.record = None if record is None else _content(record)
+        self._record_version: str | None = None if record is None else record["version"]
+        self._is_shared = is_shared
         self._client = client
         self._on_lost = on_lost
         self._lock = threading.Lock()
@@ -161,6 +167,22 @@ class Lease:
     def update(self, value: str) -> None:
         """Changes the text that others can read, at most 4 KiB."""
         self._client.call("POST", "update", {"name": self.name, "claim": self.claim, "value": value})
+
+    def save(self, content: str | bytes) -> None:
+        """Saves the record for the next holder, at most 16 KiB. The cluster refuses it if the lease is no longer held.
+
+        If another holder of a shared lease has saved meanwhile, the error has the code `version_mismatch`.
+        """
+        self.check()
+        data = content.encode() if isinstance(content, str) else content
+        headers = {"Leasehold-Claim": self.claim, "Content-Type": "application/octet-stream"}
+        if self._is_shared:
+            version = self._record_version
+            headers.update({"If-Match": f'"{version}"'} if version else {"If-None-Match": "*"})
+        answer, _ = self._client._request(
+            "PUT", "records/" + urllib.parse.quote(self.name), data, self._client.timeout, key=uuid.uuid4().hex,
+            fields=headers)
+        self.record, self._record_version = data, answer["version"]
 
     @property
     def _error(self) -> LeaseLostError:
@@ -327,14 +349,15 @@ class Client:
     # Requests
 
     def _request(
-        self, method: str, path: str, body: dict[str, Any] | None, timeout: float, wait: float = 0.0,
-        key: str | None = None, is_renewal: bool = False
+        self, method: str, path: str, body: dict[str, Any] | bytes | None, timeout: float, wait: float = 0.0,
+        key: str | None = None, is_renewal: bool = False, fields: dict[str, str] | None = None
     ) -> tuple[dict[str, Any], float]:
         """Returns a response, and when its request was sent. After a failure, tries the other endpoints.
 
         timeout: Seconds until it gives up. Time in the queue does not count.
         wait: How long the request may stay in the queue, in seconds.
         key: Lets the cluster recognize a repeated request.
+        fields: Further header fields.
         """
         started_at = self._clock.now()
         give_up_at = started_at + timeout
@@ -343,19 +366,19 @@ class Client:
         unusable: set[_Endpoint] = set()
         while True:
             endpoint = self._endpoints[self._current]
-            headers = {"Content-Type": "application/json", **self._credentials(endpoint)}
+            headers = {"Content-Type": "application/json", **self._credentials(endpoint), **(fields or {})}
             sent_at = self._clock.now()
             queue_time = wait
             if key and self._has_idempotency_keys:
                 headers["Idempotency-Key"] = key
-            elif body and 0 < wait < float("inf"):
+            elif isinstance(body, dict) and 0 < wait < float("inf"):
                 # A repeated request with a key must be the same. Without a key, shorten the wait.
                 queue_time = max(0.0, started_at + wait - sent_at)
                 body = {**body, "wait": _duration(queue_time)}
             # Limit the time for one node, so that some remains for the others.
             share = max(0.05, give_up_at - sent_at) / (1 if len(self._endpoints) == 1 else 3)
             limit = None if queue_time == float("inf") else queue_time + share
-            data = None if body is None else json.dumps(body).encode()
+            data = json.dumps(body).encode() if isinstance(body, dict) else body
             status = 0
             try:
                 status, text = self._transport(
@@ -424,7 +447,7 @@ class Client:
             # While this process waited, its clock and that of the node have drifted apart.
             elapsed = self._clock.now() - sent_at
             valid_until = sent_at + answer["valid_ms_from_request"] / 1000 - elapsed * _DRIFT
-            lease = Lease(self, answer, ttl, valid_until, on_lost)
+            lease = Lease(self, answer, ttl, valid_until, on_lost, is_shared=capacity != 1)
             if elapsed <= ttl or self._confirm(lease):
                 self._renewals.add(lease)
                 return lease
@@ -717,6 +740,11 @@ def _error(answer: dict[str, Any]) -> LeaseholdError:
     code = str(answer.get("error", "internal"))
     message = str(answer.get("message", "the node sent an unknown answer"))
     return (HeldError if code == "held" else LeaseholdError)(code, message, details)
+
+
+def _content(record: dict[str, Any]) -> bytes:
+    text: str | None = record["content"]
+    return base64.b64decode(record["content_base64"]) if text is None else text.encode()
 
 
 def _default_holder() -> str:

@@ -43,6 +43,26 @@ def work(lease):
 client.lead("python/leader", work, ttl=%s)
 """ % TTL
 
+#: Passes records from one holder to the next.
+RECORDS = """
+import sys
+import leasehold
+
+client = leasehold.Client(sys.argv[1])
+for before, content in ((None, "é"), ("é".encode(), bytes([255])), (bytes([255]), b""), (b"", "last")):
+    with client.lease("python/record") as lease:
+        assert lease.record == before, lease.record
+        lease.save(content)
+with client.lease("python/shared", capacity=2) as one, client.lease("python/shared", capacity=2) as two:
+    one.save("first")
+    one.save("second")
+    try:
+        two.save("stale")
+        sys.exit("a holder has overwritten the record of another")
+    except leasehold.LeaseholdError as error:
+        assert error.code == "version_mismatch", error
+"""
+
 
 class Worker:
     """A process that leads or waits."""
@@ -120,6 +140,9 @@ def python_client(stage):
     for (token, _, seen, _), (_, started, _, _) in zip(tenures, tenures[1:]):
         expect(seen < started, f"the holder of token {token} still worked when the next one began")
     say(f"SIGTERM: the next process leads after {milliseconds(took)}; no two ever led at the same time")
+    status, _, errors = processes.run(
+        [sys.executable, "-B", "-c", RECORDS, endpoints], 30, env=dict(os.environ, PYTHONPATH=str(CLIENT)))
+    expect_equal(status, 0, f"exit status of a program with records ({errors})")
 
 
 python_client.seconds = 90

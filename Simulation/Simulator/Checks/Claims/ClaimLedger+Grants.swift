@@ -73,10 +73,12 @@ extension ClaimLedger {
             return nil
         }
         checkRight(toAcquire: acquire, as: head.principal, entry, &findings)
-        // Principals may use the same request IDs. A key is remembered only for the retention time.
+        // Principals may use the same request IDs. Keys and the intruder repeat old IDs in new requests, which the
+        // cluster recognizes only for the retention time.
+        let repeatsIDs = head.request.sequence >= .keyed || head.principal == Intruder.principal
         let owned = ReferenceModel.OwnedRequest(request: head.request, principal: head.principal)
         if let servedAt = servedRequests.updateValue(entry.logTime, forKey: owned),
-            head.request.sequence < .keyed || servedAt >= retentionStart
+            !repeatsIDs || servedAt >= retentionStart
         {
             findings.add(
                 20, by: entry.label, "\(does) \(name) for request \(head.request)", "that request has a claim already")

@@ -15,7 +15,7 @@ public struct RefusalLog: Sendable {
             suppressedCount += count
             return nil
         }
-        let note = suppressedCount == 0 ? "" : " (\(suppressedCount) similar messages suppressed)"
+        let note = suppressedCount == 0 ? "" : " (\(suppressedCount) earlier refusals were not logged)"
         (nextLine, suppressedCount) = (now + .seconds(1), count - 1)
         return LogLine(.warning, "connection_refused", message + note)
     }

@@ -2,6 +2,8 @@ public import LeaseholdBase
 
 /// Copies entries to and from buffers. Their bytes are the same in the log, in the journal and in messages to peers:
 /// see ``EntryHeader`` for the layout.
+///
+/// Writes to the disk and to sockets get copies. They end after the turn, when the log may have reused its memory.
 public enum EntryCodec {
     /// The size of an entry without its payload, in bytes.
     public static let headerBytes = 40

@@ -5,7 +5,8 @@ package import LeaseholdWire
 
 /// Asks several nodes at once, each over its own connection, for their cluster or their status.
 ///
-/// The client core is no help here: it asks one node only, and what a node knows about the others may be outdated.
+/// The client core hides what a probe must report. It retries refusals, follows the leader, and refuses nodes of
+/// another cluster. A probe asks each node once, and tells a refusal from a closed connection and from silence.
 package struct ClusterProbe: ~Copyable {
     /// A node that reported its status.
     package struct FoundNode: Sendable {

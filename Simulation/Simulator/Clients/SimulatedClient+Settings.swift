@@ -33,30 +33,30 @@ extension SimulatedClient {
         }
     }
 
-    /// Removes all quotas and restores the default settings. Retries until it succeeds.
+    /// Restores the default settings, and removes all quotas. Retries until it succeeds.
+    ///
+    /// The settings come first, because only their change may exceed a low limit of stored requests.
     func restoreSettings(_ world: World) {
-        hasRestoredSettings = false
         let now = steadyNow(world)
-        let quotas = (workload.contention?.quotas ?? 0) > 0 ? ContentionPlan.quotaPrefixes : []
-        if removedQuotaCount < quotas.count {
-            let quota = Quota(prefix: quotas[removedQuotaCount], maxClaims: nil)
-            let request = submit("remove the quota of \(quota.prefix)", .settingsRestore) {
-                core throws(SubmissionError) in
-                try core.setQuota(quota, timeout: .seconds(10), now: now)
-            }
-            return request == nil ? retryRestoreSettings(world) : world.scheduleTurn(self)
-        }
         let keys = SettingKey.allCases.filter { key in
             world.plan.changes.contains { $0.settings.contains { $0.key == key.rawValue } }
         }
-        guard !keys.isEmpty else {
+        let quotas = (workload.contention?.quotas ?? 0) > 0 ? ContentionPlan.quotaPrefixes : []
+        let request: RequestHandle?
+        if !keys.isEmpty, !hasDefaultSettings {
+            let changes = keys.map { SettingChange($0, Settings.initial[$0]) }
+            request = submitRecorded(.changeSettings(changes), .settingsRestore, world) {
+                core throws(SubmissionError) in
+                try core.changeSettings(changes, timeout: .seconds(10), now: now)
+            }
+        } else if removedQuotaCount < quotas.count {
+            let quota = Quota(prefix: quotas[removedQuotaCount], maxClaims: nil)
+            request = submit("remove the quota of \(quota.prefix)", .settingsRestore) { core throws(SubmissionError) in
+                try core.setQuota(quota, timeout: .seconds(10), now: now)
+            }
+        } else {
             hasRestoredSettings = true
             return
-        }
-        let changes = keys.map { SettingChange($0, Settings.initial[$0]) }
-        let request = submitRecorded(.changeSettings(changes), .settingsRestore, world) {
-            core throws(SubmissionError) in
-            try core.changeSettings(changes, timeout: .seconds(10), now: now)
         }
         // The core refuses a request if too many are in flight.
         if request == nil { retryRestoreSettings(world) } else { world.scheduleTurn(self) }
@@ -64,13 +64,12 @@ extension SimulatedClient {
 
     func handleRestoreResult(_ result: RequestResult, _ world: World) {
         switch result {
-        case .done(.outcome(.settingsChanged)): hasRestoredSettings = true
-        case .done(.outcome(.quotaChanged)):
-            removedQuotaCount += 1
-            retryRestoreSettings(world)
-        // Not in the same turn: the core may be unable to send another request now.
-        default: retryRestoreSettings(world)
+        case .done(.outcome(.settingsChanged)): hasDefaultSettings = true
+        case .done(.outcome(.quotaChanged)): removedQuotaCount += 1
+        default: break
         }
+        // Not in the same turn: the core may be unable to send another request now.
+        retryRestoreSettings(world)
     }
 
     private func retryRestoreSettings(_ world: World) {

@@ -126,6 +126,8 @@ public final class SimulatedClient: SimulatedProcess {
     var bearerTokenChangesMade: UInt64 = 0
     var nextBearerTokenChangeAt = MonotonicTime.zero
     /// True once the default settings are restored.
+    var hasDefaultSettings = false
+    /// True once the quotas are removed as well.
     var hasRestoredSettings = false
     /// Number of prefixes whose quota was removed at the end.
     var removedQuotaCount = 0

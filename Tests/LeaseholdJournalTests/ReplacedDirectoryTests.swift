@@ -52,6 +52,23 @@ struct ReplacedDirectoryTests {
         #expect(failure(rig) == .replaced(.file))
     }
 
+    /// After a clean shutdown, a second process cannot tell a leftover from a snapshot that the node is about to
+    /// install.
+    @Test(arguments: [true, false]) func removalOfAnUninstalledSnapshotIsDetected(hasSnapshot: Bool) throws {
+        var rig = try initializedRig()
+        rig.stop()
+        try rig.reopen()
+        rig.journal.verifyDirectory(into: &rig.effects)
+        rig.performAll()
+        if hasSnapshot { try rig.disk.create("journal/0000000000000005.snap") }
+        var visitor = Recovered()
+        _ = try Journal.recover(
+            from: &rig.disk, node: Rig.node, configuration: rig.journal.configuration, seed: 1, visitor: &visitor)
+        rig.append(1)
+        rig.flush()
+        #expect(failure(rig) == (hasSnapshot ? .replaced(.file) : nil))
+    }
+
     @Test func journalWaitingForSpaceDetectsReplacement() throws {
         var rig = try initializedRig()
         rig.append(40, bytes: 100)

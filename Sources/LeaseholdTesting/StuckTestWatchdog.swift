@@ -22,7 +22,7 @@ enum StuckTestWatchdog {
     /// If an intervention does not help the test, the next one follows after twice the time, up to this number of
     /// looks.
     private static var maxRequiredLooks: Int { 1_280 }
-    /// The most time that one intervention advances, per look that preceded it: one minute after the first second. The
+    /// How far an intervention may advance the time, per preceding look: one minute after the first second. The
     /// limit exists because some tests wait for something that never happens.
     ///
     /// While a test polls, this is the step after each look. It is shorter than the usual timeout of a request, because

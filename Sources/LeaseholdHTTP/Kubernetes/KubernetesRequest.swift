@@ -57,7 +57,7 @@ package struct ObjectQuery: Sendable {
     let scope: WatchScope
     let selector: ObjectSelector
     let format: ObjectFormat
-    /// The version after which a watch begins, and the oldest one that a list may have. Zero: a watch begins with all
+    /// The version after which a watch begins, and the minimum version of a list. Zero: a watch begins with all
     /// objects.
     let version: UInt64
     /// The most objects in a list. Nil for all.

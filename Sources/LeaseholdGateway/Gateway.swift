@@ -171,7 +171,7 @@ package struct Gateway: ~Copyable {
     private mutating func check(_ now: MonotonicTime) {
         nextCheck = now + Self.checkInterval
         checkCount += 1
-        let isRare = checkCount % Self.checksPerHeartbeat == 0
+        let isHeartbeatDue = checkCount % Self.checksPerHeartbeat == 0
         reloadCertificate()
         removeIdleClients(now)
         for slot in connections.indices {
@@ -185,7 +185,7 @@ package struct Gateway: ~Copyable {
                 continue
             }
             if connections[slot].stream != nil {
-                if isRare { sendHeartbeat(to: id) }
+                if isHeartbeatDue { sendHeartbeat(to: id) }
             } else if !connections[slot].canBegin {
                 continue
             } else if let start = connections[slot].requestBeganAt {

@@ -29,7 +29,7 @@ struct RecoveryProbe {
     /// The first error.
     var failure: String?
     /// True if refusals because of low disk space can explain the failure.
-    var wasRefusedForDiskSpace = false
+    var mayBeCausedByLowDisk = false
     /// Start of the current step, on the client's clock.
     var startedAt = MonotonicTime.zero
     /// Duration of the slowest request.
@@ -48,14 +48,14 @@ struct RecoveryProbe {
     var claim: ClaimReference { heldClaim ?? ClaimReference(id: ClaimID(1), name: name) }
 
     /// The failure, unless low disk space explains it.
-    func failure(isDiskLow: Bool) -> String? { isDiskLow && wasRefusedForDiskSpace ? nil : failure }
+    func failure(isDiskLow: Bool) -> String? { isDiskLow && mayBeCausedByLowDisk ? nil : failure }
 
     var isFinished: Bool { remainingSteps.isEmpty || failure != nil }
 }
 
 extension SimulatedClient {
-    func startProbe(_ current: RecoveryProbe, _ world: World) {
-        self.probe = current
+    func startProbe(_ probe: RecoveryProbe, _ world: World) {
+        self.probe = probe
         world.scheduleTurn(self)
     }
 
@@ -139,10 +139,10 @@ extension SimulatedClient {
         guard isExpected(step, result, probe) else {
             self.probe?.failure = "\(label) tried to \(step.rawValue) \(probe.name): \(Self.describe(result))"
             if case .notDone(.refused(let refusal)) = result {
-                self.probe?.wasRefusedForDiskSpace = refusal.code == .diskLow
+                self.probe?.mayBeCausedByLowDisk = refusal.code == .diskLow
             }
             // If one attempt was lost, later refusals leave the outcome unknown.
-            if step == .acquire, result == .unknown { self.probe?.wasRefusedForDiskSpace = true }
+            if step == .acquire, result == .unknown { self.probe?.mayBeCausedByLowDisk = true }
             return
         }
         if step == .acquire, case .done(.acquired(let acquired)) = result {
@@ -159,7 +159,7 @@ extension SimulatedClient {
     }
 
     /// True if the result is the expected one.
-    private func isExpected(_ step: RecoveryProbe.Step, _ result: RequestResult, _ current: RecoveryProbe) -> Bool {
+    private func isExpected(_ step: RecoveryProbe.Step, _ result: RequestResult, _ probe: RecoveryProbe) -> Bool {
         // The client cancelled while it waited, so the outcome is unknown.
         if step == .wait { return result == .unknown }
         guard case .done(let answer) = result else { return false }
@@ -168,15 +168,15 @@ extension SimulatedClient {
             if case .holding = acquired.status { return true }
             return false
         case (.readFirst, .lease(let answer)), (.get, .lease(let answer)):
-            return answer.lease.holders.map(\.claimID) == (current.heldClaim.map { [$0.id] } ?? [])
+            return answer.lease.holders.map(\.claimID) == (probe.heldClaim.map { [$0.id] } ?? [])
         case (.list, .page(let answer)):
-            return answer.page.leases.map(\.name) == (current.heldClaim == nil ? [] : [current.name])
+            return answer.page.leases.map(\.name) == (probe.heldClaim == nil ? [] : [probe.name])
         case (.renew, .renewed(let range)):
             guard let status = core?.renewedClaims[range].first?.status else { return false }
-            if case .holding = status { return current.heldClaim != nil }
-            return current.heldClaim == nil
-        case (.release, .outcome(.released)): return current.heldClaim != nil
-        case (.release, .outcome(.refused)): return current.heldClaim == nil
+            if case .holding = status { return probe.heldClaim != nil }
+            return probe.heldClaim == nil
+        case (.release, .outcome(.released)): return probe.heldClaim != nil
+        case (.release, .outcome(.refused)): return probe.heldClaim == nil
         default: return false
         }
     }

@@ -158,9 +158,9 @@ extension SimulatedClient {
         guard case .get(let name, false, let committed, let sent) = call.purpose else { return }
         ReadCheck.checkFreshness(
             name, readAt: answer.metadata.index, committedAtRequest: committed, by: label, &world.findings)
-        let current = world.exclusion.token(of: name, heldFrom: sent, to: world.now)
+        let heldToken = world.exclusion.token(of: name, heldFrom: sent, to: world.now)
         ReadCheck.checkHolders(
-            name, observed: answer.lease.holders.map(\.token), expected: current, by: label, &world.findings)
+            name, observed: answer.lease.holders.map(\.token), expected: heldToken, by: label, &world.findings)
     }
 
     /// The first true time at which the client's clock shows the given reading.

@@ -29,7 +29,7 @@ public struct ClusterRights: Hashable, Sendable {
     private var exact: [Pattern] = []
     /// The patterns that end with `*`, without it, in byte order; and the lengths that occur.
     private var prefixPatterns: [Pattern] = []
-    private var beginningLengths: [Int] = []
+    private var prefixLengths: [Int] = []
     /// The hash of all rules and blocks. Zero if there have never been any. Stored, because each status contains it.
     private(set) var digest: UInt128 = 0
 
@@ -60,7 +60,7 @@ public struct ClusterRights: Hashable, Sendable {
                 Self.add(grant, to: text, in: &changed.exact)
             }
         }
-        changed.beginningLengths = Array(Set(changed.prefixPatterns.map(\.text.count))).sorted()
+        changed.prefixLengths = Array(Set(changed.prefixPatterns.map(\.text.count))).sorted()
         for pattern in changed.exact + changed.prefixPatterns {
             guard unsafe changed.ruleCount(matching: pattern.text.span.bytes) <= Limits.rulesPerPrincipal else {
                 return false
@@ -119,7 +119,7 @@ public struct ClusterRights: Hashable, Sendable {
         }
         guard right < .administer else { return false }
         if let pattern = Self.pattern(principal, in: exact), hasGrant(exact[pattern], right, matches) { return true }
-        for length in beginningLengths where length <= principal.byteCount {
+        for length in prefixLengths where length <= principal.byteCount {
             guard let pattern = Self.pattern(principal.extracting(0..<length), in: prefixPatterns) else { continue }
             if hasGrant(prefixPatterns[pattern], right, matches) { return true }
         }
@@ -130,7 +130,7 @@ public struct ClusterRights: Hashable, Sendable {
     /// none does. At most ``Limits/rulesPerPrincipal``.
     func readablePrefixes(of principal: RawSpan, within name: RawSpan) -> [String] {
         var prefixes = Self.pattern(principal, in: exact).map { exact[$0].grants.map(\.prefix) } ?? []
-        for length in beginningLengths where length <= principal.byteCount {
+        for length in prefixLengths where length <= principal.byteCount {
             guard let pattern = Self.pattern(principal.extracting(0..<length), in: prefixPatterns) else { continue }
             prefixes += prefixPatterns[pattern].grants.map(\.prefix)
         }
@@ -161,7 +161,7 @@ public struct ClusterRights: Hashable, Sendable {
     /// How many rules match a principal.
     private func ruleCount(matching principal: RawSpan) -> Int {
         var count = Self.pattern(principal, in: exact).map { exact[$0].grants.count } ?? 0
-        for length in beginningLengths where length <= principal.byteCount {
+        for length in prefixLengths where length <= principal.byteCount {
             if let pattern = Self.pattern(principal.extracting(0..<length), in: prefixPatterns) {
                 count += prefixPatterns[pattern].grants.count
             }
@@ -208,7 +208,7 @@ public struct ClusterRights: Hashable, Sendable {
 }
 
 extension RightsRule {
-    /// Whether the pattern and the prefix are valid, and the right is one that rules can grant.
+    /// Whether the pattern and the prefix are valid, and rules can grant the right.
     public var isValid: Bool {
         let (pattern, prefix) = (Array(principal.utf8), Array(prefix.utf8))
         let isPrintable = unsafe pattern.span.bytes.isPrintableText && prefix.span.bytes.isPrintableText

@@ -147,9 +147,9 @@ extension APIRoute {
 }
 
 extension APIParameter {
-    fileprivate func openAPI(in index: String) -> JSON {
+    fileprivate func openAPI(in location: String) -> JSON {
         .object(omittingNil: [
-            ("name", .string(name)), ("in", .string(index)), ("required", .bool(isRequired)),
+            ("name", .string(name)), ("in", .string(location)), ("required", .bool(isRequired)),
             ("description", .string(help)), ("allowEmptyValue", kind == .boolean ? .bool(true) : nil),
             ("schema", schema),
         ])

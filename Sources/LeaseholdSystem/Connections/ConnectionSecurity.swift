@@ -73,7 +73,7 @@ public enum UnexpectedProtocol: Hashable, Sendable {
     init?(firstBytes bytes: RawSpan) {
         if bytes[0] == 0x16, bytes[1] == 3, (1...4).contains(bytes[2]) {
             self = .tls
-        } else if Self.httpPrefixes.contains(where: { beginning in (0..<4).allSatisfy { beginning[$0] == bytes[$0] } }
+        } else if Self.httpPrefixes.contains(where: { prefix in (0..<4).allSatisfy { prefix[$0] == bytes[$0] } }
         ) {
             self = .http
         } else {

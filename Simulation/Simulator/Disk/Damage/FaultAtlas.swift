@@ -103,14 +103,14 @@ extension SimulatedDisk {
         guard let choice = chooser.choose(kind, allowsDataLoss: atlas.mayDamage(nodeIndex)) else { return false }
         let map = JournalMap(self)
         corrupt(choice.ranges, isVisible: isVisible)
-        for node in choice.ranges where !(choice.offsets[node.file] ?? []).isEmpty {
-            let ranges = choice.ranges.filter { $0.file == node.file }.map(\.range)
+        for damaged in choice.ranges where !(choice.offsets[damaged.file] ?? []).isEmpty {
+            let ranges = choice.ranges.filter { $0.file == damaged.file }.map(\.range)
             var mustBeNoticed = false
-            if case .detected = map.consequence(of: ranges, in: node.file, isIdle: isIdle) { mustBeNoticed = true }
+            if case .detected = map.consequence(of: ranges, in: damaged.file, isIdle: isIdle) { mustBeNoticed = true }
             atlas.record(
                 .init(
-                    nodeIndex: self.nodeIndex, kind: kind, file: node.file, ranges: [node.range],
-                    offsets: choice.offsets[node.file] ?? [], damagedAt: now, mustBeDetected: mustBeNoticed))
+                    nodeIndex: self.nodeIndex, kind: kind, file: damaged.file, ranges: [damaged.range],
+                    offsets: choice.offsets[damaged.file] ?? [], damagedAt: now, mustBeDetected: mustBeNoticed))
         }
         return true
     }

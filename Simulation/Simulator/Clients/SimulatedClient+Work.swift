@@ -250,6 +250,8 @@ extension SimulatedClient {
         guard !acquires.isEmpty else { return acquire(randomName(), isManaged: true, world, now) }
         let (request, name) = acquires[Int(random.below(UInt64(acquires.count)))]
         let cancel = Cancel(target: request, name: name)
+        // A client does not resume a registration that it has cancelled.
+        lapsedRegistrations.removeAll { $0.requestID == request }
         if let index = manualClaims.firstIndex(where: { $0.request == request }) { forgetManualClaim(index, world) }
         let timeout = randomTimeout()
         submitRecorded(.cancel(cancel), .other, world) { core throws(SubmissionError) in

@@ -12,7 +12,7 @@ extension Subcommand {
         parameters: [.required("NAME")],
         flags: [.stale, .boolean("details", "show the queue too; not with --stale")] + Flag.client,
         summary: "Show who holds a lease.",
-        details: "A lease that nobody holds is not an error: it has no holders.",
+        details: "A lease that nobody holds is not an error: it has no holders. A record is shown by its version.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold get jobs/nightly"
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -65,7 +65,7 @@ extension RaftNode {
     }
 
     /// Whether the disk has not completed a request within half an election timeout.
-    var isDiskStalled: Bool {
+    package var isDiskStalled: Bool {
         guard let oldest = persistQueue.oldestIssuedAt else { return false }
         return now - oldest >= configuration.electionTimeout / 2
     }

@@ -32,6 +32,21 @@ struct MembershipTests {
         world.scheduleTurn(client)
     }
 
+    @Test func learnerThatMovedBeforeFirstContactJoinsOnceItsAddressIsAnnounced() throws {
+        let (world, client) = world(4, founders: 3)
+        let learner = world.nodes[3]
+        let addition = world.membershipChange(for: MemberChange(at: 0, client: 0, kind: .add, node: 3))
+        world.crash(learner, losingPower: false)
+        world.relocate(learner)
+        try ask(addition, client, world)
+        world.start(learner)
+        world.run(for: .seconds(5))
+        #expect(world.hasMovedBeforeFirstContact(learner))
+        client.announceAddresses(of: learner, world)
+        #expect(world.run(for: .seconds(10)) { learner.replica?.raft.membershipRole == .learner })
+        #expect(world.violations == [])
+    }
+
     @Test func returningNodeInstallsASnapshot() throws {
         let (world, _) = world(3, founders: 3)
         let away = try #require(world.nodes.first { $0 !== world.leader })

@@ -63,6 +63,17 @@ struct StopAndWipeTests {
         #expect(world.violations == [])
     }
 
+    @Test func wipedNodeIsNotPartOfAHealthyMajority() {
+        let world = World(Plan(seed: 5))
+        world.startAll()
+        world.run(for: .seconds(5))
+        #expect(world.clusterHealth.healthyNodes == 0b111)
+        world.crash(world.nodes[0], losingPower: false)
+        world.wipe(world.nodes[0])
+        world.start(world.nodes[0])
+        #expect(world.nodes[0].isUp && world.clusterHealth.healthyNodes == 0b110)
+    }
+
     @Test(arguments: 1...3 as ClosedRange<UInt64>) func trap36_wipedMajorityCannotBootstrapAgain(seed: UInt64) {
         let world = World(Plan(seed: seed))
         world.startAll()

@@ -124,6 +124,10 @@ final class ClusterChecks {
             world.violate(
                 30, by: node.label, "is in term \(facts.term)", "only a node that was removed has sent such a term")
         }
+        // Such a leader must transfer its leadership, although no fault is active.
+        if facts.isLeader, world.plan.hasSlowBatches, replica.raft.isDiskStalled {
+            health.recordDisturbance(of: [node.processIndex], at: world.now)
+        }
         let before = nodeHistories.lastObservation(of: node.processIndex)
         nodeHistories.checkTurn(facts, node.label, &world.findings)
         leadershipTransfers.check(

@@ -34,6 +34,18 @@ extension SimulatedClient {
         }
     }
 
+    /// Asks the cluster to record the current addresses of a member.
+    func announceAddresses(of node: SimulatedNode, _ world: World) {
+        let change = MembershipChange.setAddresses(
+            node.id, peer: node.listing.peerAddress, client: node.listing.clientAddress)
+        let now = steadyNow(world)
+        submit("record the addresses of \(node.label)", .membershipChange) { core throws(SubmissionError) in
+            try core.changeMembers(
+                MembershipChangeRequest(change, supportedLevel: node.knownLevel), timeout: .seconds(5), now: now)
+        }
+        world.scheduleTurn(self)
+    }
+
     private func transferLeadership(to position: Int, _ now: MonotonicTime) {
         let target = position < 0 ? nil : NodeID(UInt64(position + 1))
         submit("transfer leadership to \(target?.description ?? "any node")", .membershipChange) {
@@ -73,6 +85,15 @@ extension World {
             if isNewer { (newest, found) = ((term, isLeader, index), raft.membership) }
         }
         return found
+    }
+
+    /// True if the node has moved after it was added, and before any member reached it. It then knows no member, and no
+    /// member knows its address.
+    func hasMovedBeforeFirstContact(_ node: SimulatedNode) -> Bool {
+        guard let member = membership.member(node.id), member.peerAddress != node.listing.peerAddress else {
+            return false
+        }
+        return node.running?.inPlace { $0.raft.lastIndex == .zero } ?? false
     }
 
     /// True if the node is a member. Until a membership is known, the founding nodes are.

@@ -40,7 +40,7 @@ struct RecoveryProbe {
     init(of client: String, allowsGrants: Bool) {
         // The name is sent to the nodes and therefore part of the hash of every seed. No client's name is a prefix of
         // another's.
-        name = "\(client)'s errand"
+        name = "\(client)'s probe"
         remainingSteps = Step.allCases.filter { allowsGrants || $0 != .acquire && $0 != .wait }
     }
 

@@ -119,8 +119,8 @@ extension SimulatedClient {
         case .expired:
             if endTenure(tenure, .expiredLocally, isRevoked: false, world) { counters.renewedAfterExpiration += 1 }
         case .lost(let reason):
-            let isNews = endTenure(tenure, reason, isRevoked: isTakenAway, world)
-            if isNews, reason == .workStalled { counters.lostToStalledWork += 1 }
+            let wasHeld = endTenure(tenure, reason, isRevoked: isTakenAway, world)
+            if wasHeld, reason == .workStalled { counters.lostToStalledWork += 1 }
         }
     }
 

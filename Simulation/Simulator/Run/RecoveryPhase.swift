@@ -14,6 +14,9 @@ struct RecoveryPhase {
     /// What did not happen in time.
     private(set) var livenessFailures: [String] = []
 
+    /// How often a moved learner reports its address. A request can fail while the leader changes.
+    private static let maxAnnouncements = 5
+
     init(world: World, stepTimeout: Nanoseconds) {
         self.world = world
         self.stepTimeout = stepTimeout
@@ -59,6 +62,7 @@ struct RecoveryPhase {
             operating.restoreRights(world)
             expect("the rights are not restored") { [world] in world.checks.claims.rights.areRestored }
         }
+        announceMovedLearners()
         // A client that stopped working loses its lease after one TTL.
         let work = SimulatedClient.Workload(world.plan.work)
         let longest = stepTimeout + work.hold.upperBound + work.ttl.upperBound
@@ -116,6 +120,19 @@ struct RecoveryPhase {
                 return false
             }
             return !running.inPlace { $0.journal.isDiskLow }
+        }
+    }
+
+    /// Reports the addresses of new members that no other member can find, as `leasehold serve --join` does.
+    private mutating func announceMovedLearners() {
+        guard let client = world.clients.first else { return }
+        for node in core {
+            let isReachable = { [world] in !world.hasMovedBeforeFirstContact(node) }
+            for _ in 0..<Self.maxAnnouncements where !isReachable() && world.violations.isEmpty {
+                client.announceAddresses(of: node, world)
+                _ = world.run(for: .seconds(6), until: isReachable)
+            }
+            expect("the new address of \(node.label) is not recorded", isReachable)
         }
     }
 

@@ -6,6 +6,11 @@ import Testing
 /// Histories that cannot have happened.
 struct ImpossibleHistoryTests {
     static let stories: [HistoryScenario] = [
+        HistoryScenario("a claim holds after its release found no claim") {
+            $0.grant(1, 5, 0, 10, until: 150)
+            $0.release(1, 5, 20, 30, nil)
+            $0.read(2, 5, of: 1, 40, 50)
+        },
         HistoryScenario("two holders at once") {
             $0.grant(1, 5, 0, 10)
             $0.grant(2, 8, 20, 30)

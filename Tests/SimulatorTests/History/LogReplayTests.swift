@@ -205,6 +205,27 @@ struct LogReplayTests {
         #expect(violated(rig.lastCall(says: .outcome(.refused(.claimUnknown))), rig) == [15])
     }
 
+    /// A blocked waiter ends in the same entry, and displaces the record of the revoked claim.
+    @Test func revocationReportsItsReasonEvenIfTheClaimIsForgotten() {
+        var rig = held()
+        func header(_ client: Int, _ principal: String) -> RequestHeader {
+            var header = rig.head(client)
+            header.principal = principal
+            return header
+        }
+        rig.commit(Settings.raiseLevel(to: Settings.knownLevel, newestSeen: rig.logTime))
+        rig.commit(.settings(header(1, ""), [SettingChange(.endedClaims, 1)]))
+        rig.wait(1)
+        rig.pulse()
+        rig.commit(.acquire(header(2, "client/b"), Acquire(name: "a", holder: "b", ttl: .seconds(1), wait: .forever)))
+        rig.commit(.changeRights(header(3, "admin/ana"), .block("client/b")))
+        let revocation = ForcedEnd(claim: ClaimReference(id: ClaimID(2), name: "a"), mode: .revokedNow, by: "ana")
+        let request = header(3, "admin/ana")
+        rig.call(3, .administer(revocation), .forceEnd(request, revocation), request.request)
+        #expect(rig.machine.status(of: ClaimID(2)) == .unknown)
+        #expect(violated(rig.history, rig) == [])
+    }
+
     @Test func renewalOfEndedClaimIsFound() {
         var rig = held()
         rig.wait(2_000)

@@ -119,6 +119,11 @@ struct PossibleHistoryTests {
             $0.release(1, 5, 130, 140, .expired)
             $0.held(3, by: 8, of: 2, 150, 160)
         },
+        HistoryScenario("a release whose retry no longer finds the claim") {
+            $0.grant(1, 5, 0, 10, until: 150)
+            $0.release(1, 5, 20, 30, nil)
+            $0.grant(2, 9, 40, 50)
+        },
         HistoryScenario("a release of an unknown claim") {
             $0.grant(1, 5, 0, 10)
             $0.release(2, 3, 20, 30, nil)

@@ -28,7 +28,7 @@ enum StallDiagnosis {
             lines.append(line)
         }
         let flying = world.workInFlight
-        if !flying.isEmpty { lines.append("active faults: " + flying.joined(separator: ", ")) }
+        if !flying.isEmpty { lines.append("in flight: " + flying.joined(separator: ", ")) }
         return lines
     }
 }

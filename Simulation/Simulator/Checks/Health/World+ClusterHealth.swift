@@ -61,6 +61,8 @@ extension World {
     }
 
     private func isHealthy(_ node: SimulatedNode) -> Bool {
+        // A node with an emptied data directory has the ID of a voter, but the others refuse it.
+        guard node.running?.inPlace({ $0.raft.membershipRole != .nonMember }) ?? false else { return false }
         // A node that ran out of disk space retries only after a while, even if space is available again.
         guard !(node.running?.inPlace { $0.journal.isDiskLow } ?? true) else { return false }
         return node.isUp && !node.isExiting && node.slowness == 0 && !node.isPaused(at: now) && !node.clock.hasFaultRate

@@ -57,8 +57,8 @@ struct LogClockCheck {
         }
         // A pulse that failed because the log was full or a transfer was in progress is retried after a heartbeat. A
         // pulse that just became due is sent in the next turn.
-        let isNews = clock.pulse < previousSamples[nodeIndex]?.pulse ?? .zero
-        if !clock.requiresPulses || isNews { pulsesRequiredSince[nodeIndex] = clock.logTime + maxStep }
+        let isPulseShorter = clock.pulse < previousSamples[nodeIndex]?.pulse ?? .zero
+        if !clock.requiresPulses || isPulseShorter { pulsesRequiredSince[nodeIndex] = clock.logTime + maxStep }
         let silence = clock.logTime - clock.lastEntryTime
         if clock.requiresPulses, clock.logTime >= pulsesRequiredSince[nodeIndex], silence > clock.pulse + maxStep {
             findings.add(

@@ -30,7 +30,10 @@ extension ReferenceModel {
         removeHolder(claim, mayDelete: true)
         if claim.grant == nil || administration.mode == .revokedNow {
             end(claim, reason, note: note)
-        } else if claim.scheduledEnd == nil {
+            // Waiters that end in the same entry may already have displaced the record of this claim.
+            return .endForced(claim: id, .ended(reason, note: note))
+        }
+        if claim.scheduledEnd == nil {
             claims[position].scheduledEnd = ScheduledEnd(reason: reason, note: note)
             if case .broken(let grace) = administration.mode {
                 claims[position].deadline = max(claim.deadline, logTime + grace)

@@ -163,7 +163,11 @@ struct LeaseHistory {
             endCounts[token, default: 0] += 1
             add(operation, number, .ended(token: token, isOnly: true))
         case .released: add(operation, number, .endedBefore(token: token))
-        case .refused(.claimUnknown): add(operation, number, .notHeld(token: token))
+        case .refused(.claimUnknown):
+            // An earlier attempt may have released the claim. At its limits the cluster stores no outcome for a
+            // release, and it may discard the ended claim before the retry arrives.
+            indeterminateEnds.append((token, operation.invokedAt))
+            add(operation, number, .notHeld(token: token))
         default: break
         }
     }

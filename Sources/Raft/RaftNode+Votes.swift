@@ -27,10 +27,11 @@ extension RaftNode {
     /// node with precedence gives up its own round. It also grants a pre-vote to a node without precedence, but
     /// continues its own round. If it refused, no node could win while messages pass in only one direction.
     mutating func handlePreVoteRequest(
-        for wanted: Term, lastIndex: LogIndex, lastTerm: Term, from sender: NodeID, into effects: inout [RaftEffect]
+        for requestedTerm: Term, lastIndex: LogIndex, lastTerm: Term, from sender: NodeID,
+        into effects: inout [RaftEffect]
     ) {
         let isUpToDate = isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm)
-        guard wanted > term, !hasLiveLeader, isCurrentIncarnation, isUpToDate else {
+        guard requestedTerm > term, !hasLiveLeader, isCurrentIncarnation, isUpToDate else {
             if hasLiveLeader {
                 marks.hit(.preVoteRefusedForLeader)
             } else if !isUpToDate {
@@ -48,7 +49,7 @@ extension RaftNode {
                 marks.hit(.preVoteGrantedByPreCandidate)
             }
         }
-        send(.preVoteResponse(granted: true), in: wanted, to: sender, into: &effects)
+        send(.preVoteResponse(granted: true), in: requestedTerm, to: sender, into: &effects)
     }
 
     /// Counts a pre-vote. A grant counts only for a pre-candidate, and only in the term that it asked about (trap 7).
@@ -76,16 +77,16 @@ extension RaftNode {
 
     /// Answers a vote request. A vote is granted once it is durable (trap 3).
     mutating func handleVoteRequest(
-        for wanted: Term, lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool, from sender: NodeID,
+        for requestedTerm: Term, lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool, from sender: NodeID,
         into effects: inout [RaftEffect]
     ) {
         // A node with a live leader ignores greater terms of candidates. Otherwise a node that was partitioned or
         // removed could depose the leader (thesis §4.2.3; trap 10). In a transfer, the leader itself asked for the
         // election.
-        if wanted > term {
-            if isTransfer || !hasLiveLeader { advanceTerm(to: wanted) } else { marks.hit(.voteRefusedForLeader) }
+        if requestedTerm > term {
+            if isTransfer || !hasLiveLeader { advanceTerm(to: requestedTerm) } else { marks.hit(.voteRefusedForLeader) }
         }
-        guard wanted == term, case .follower(var follower) = role else {
+        guard requestedTerm == term, case .follower(var follower) = role else {
             send(.voteResponse(granted: false), to: sender, into: &effects)
             return
         }

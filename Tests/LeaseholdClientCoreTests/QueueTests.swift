@@ -16,11 +16,11 @@ struct QueueTests {
     /// Queues an acquire.
     private func waiting(
         _ harness: inout ClientHarness, _ claim: UInt64 = 10, wait: Wait = .forever, ttl: Nanoseconds = .seconds(15),
-        keep: Bool = true, index: UInt32 = 2, timeout: Nanoseconds? = nil
+        keep: Bool = true, position: UInt32 = 2, timeout: Nanoseconds? = nil
     ) throws -> RequestHandle {
         let request = try harness.acquire("jobs/\(claim)", ttl: ttl, keep: keep, wait: wait, timeout: timeout)
         let sent = try #require(harness.takeRequests().last)
-        harness.answer(sent, .acquired(claim: ClaimID(claim), .waiting(position: index)))
+        harness.answer(sent, .acquired(claim: ClaimID(claim), .waiting(position: position)))
         return request
     }
 

@@ -68,22 +68,22 @@ struct TransferTests {
     @Test func administrationAndQuotasAreSentAsCommands() throws {
         var harness = ClientHarness(endpoints: ["n1:7401"]) { $0.connectsEagerly = true }
         _ = harness.lead()
-        let administration = ForcedEnd(
+        let forcedEnd = ForcedEnd(
             claim: ClaimReference(id: ClaimID(10), name: "jobs/a"), mode: .broken(grace: .seconds(5)), by: "ann")
-        _ = try harness.core.administer(administration, now: harness.now)
+        _ = try harness.core.forceEnd(forcedEnd, now: harness.now)
         _ = try harness.core.setQuota(Quota(prefix: "jobs/", maxClaims: 5), now: harness.now)
         harness.turn()
         let sent = harness.takeRequests()
-        guard case .forceEnd(_, administration) = sent.first?.command,
+        guard case .forceEnd(_, forcedEnd) = sent.first?.command,
             case .quota(_, Quota(prefix: "jobs/", maxClaims: 5)) = sent.last?.command
         else { throw ByteDecodingError.invalid }
         harness.answer(sent[0], .endForced(claim: ClaimID(10), .ending(.broken, validFor: .seconds(9))))
         harness.answer(sent[1], .quotaChanged)
         #expect(harness.results.count == 2)
         #expect(throws: SubmissionError.invalid(.malformed)) {
-            var verbose = administration
+            var verbose = forcedEnd
             verbose.by = String(repeating: "a", count: Limits.noteBytes + 1)
-            _ = try harness.core.administer(verbose, now: harness.now)
+            _ = try harness.core.forceEnd(verbose, now: harness.now)
         }
     }
 }

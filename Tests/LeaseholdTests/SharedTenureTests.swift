@@ -85,13 +85,13 @@ struct SharedTenureTests {
 
     @Test func trap52_onlyAStalledTenureReportsStalledWork() {
         let (stalled, now) = (tenure(heldFor: .zero, checkInterval: Nanoseconds(1)), SystemClocks.monotonic)
-        func update(_ tenure: SharedTenure, _ reason: LossReason) -> LeaseTransition {
+        func transition(_ tenure: SharedTenure, _ reason: LossReason) -> LeaseTransition {
             tenure.withValidity { validity, _ in validity.apply(.lost(reason), now: now + .seconds(1)) }
         }
-        #expect(update(stalled, .expiredLocally) == .lost(.workStalled))
-        #expect(update(stalled, .restored) == .lost(.restored))
+        #expect(transition(stalled, .expiredLocally) == .lost(.workStalled))
+        #expect(transition(stalled, .restored) == .lost(.restored))
         let busy = tenure(heldFor: .zero, checkInterval: .seconds(3_600))
-        #expect(update(busy, .expiredLocally) == .lost(.expiredLocally))
+        #expect(transition(busy, .expiredLocally) == .lost(.expiredLocally))
     }
 
     @Test func workBegunAfterTheEndIsCancelled() {

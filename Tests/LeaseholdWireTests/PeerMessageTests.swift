@@ -97,8 +97,8 @@ struct PeerMessageTests {
 
     @Test func impossibleEntryCountIsRejectedEarly() {
         var body = Self.append([(10, 2, [1])], behind: (9, 1))
-        let slot = PeerEnvelope.byteCount + 9 + 32
-        body.overwrite(uint32: .max, at: slot)
+        let offset = PeerEnvelope.byteCount + 9 + 32
+        body.overwrite(uint32: .max, at: offset)
         var batch = EntryBatch()
         #expect(throws: ByteDecodingError.truncated) { _ = try RaftMessageCodec.decode(body.span.bytes, into: &batch) }
     }

@@ -33,7 +33,7 @@ struct ClientStopTests {
             #expect(client.counters.stops == 1 && client.heldTenures.isEmpty && world.violations == [])
             guard client.counters.failedReleases == 0 else { continue }
             // Leases that it had no time to release have this reason.
-            let left = world.checks.claims.activeClaims.filter { claims.contains($0.tenure.claim) }
+            let left = world.checks.claims.activeClaims.filter { claims.contains($0.tracked.claim) }
             #expect(left.count <= client.counters.lost)
         }
     }

@@ -62,7 +62,7 @@ struct ClusterLifecycleTests {
 
         // Clients may still cancel and release. Nothing else may end a lease.
         let lost = tenures.compactMap { tenure -> LossReason? in
-            let status = tenure.withValidity { holding, now in holding.status(now: now) }
+            let status = tenure.withValidity { validity, now in validity.status(now: now) }
             guard case .ended(let reason) = status else { return nil }
             return [.cancelled, .released].contains(reason) ? nil : reason
         }

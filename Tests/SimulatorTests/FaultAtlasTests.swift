@@ -96,7 +96,7 @@ struct FaultAtlasTests {
                 try #require(!atlas.explains(error, of: 0))
             }
         }
-        #expect(reported > 40 && refused < 10, "\(reported) told, \(harmless) harmless, \(refused) refused")
+        #expect(reported > 40 && refused < 10, "\(reported) reported, \(harmless) harmless, \(refused) refused")
         #expect((harmless > 8) == (kind == .rot))
     }
 

@@ -28,7 +28,7 @@ struct TurnTests {
         }
     }
 
-    private func status() -> (World, Counting) {
+    private func makeWorld() -> (World, Counting) {
         let world = World(Plan(seed: 1))
         let process = Counting(
             processIndex: world.processes.count, label: "it", clock: SimulatedClock(rate: 0, initialReading: 0))
@@ -39,7 +39,7 @@ struct TurnTests {
     }
 
     @Test func healedProcessTakesItsScheduledTurn() {
-        let (world, process) = status()
+        let (world, process) = makeWorld()
         world.pause(process, for: .seconds(5))
         world.deliver(.stopRequested, to: process)
         world.run(for: .seconds(1))
@@ -102,7 +102,7 @@ struct TurnTests {
     }
 
     @Test func inputDoesNotEndAPause() {
-        let (world, process) = status()
+        let (world, process) = makeWorld()
         process.standsFor = 3_000_000_000
         world.deliver(.stopRequested, to: process)
         world.run(for: .seconds(2))

@@ -217,8 +217,8 @@ final class ClusterChecks {
             unsafe claims.apply(
                 entry.header, entry.payload.span.bytes, stampedAt: entry.mark.createdAt, &world.findings)
             if world.plan.watching != nil { watchLedger.recordEvents(claims.output, of: entry.header, &world.findings) }
-            for tenure in claims.revokedNow {
-                world.exclusion.recordRevocation(of: tenure.token, leaseName: tenure.name)
+            for revoked in claims.revokedNow {
+                world.exclusion.recordRevocation(of: revoked.token, leaseName: revoked.name)
             }
             claims.revokedNow.removeAll()
             if claims.bearerTokens.hasChanged {
@@ -254,12 +254,12 @@ final class ClusterChecks {
     }
 
     private func sampleHealth(_ world: World) {
-        let picture = world.clusterHealth
+        let clusterHealth = world.clusterHealth
         health.sample(
-            at: world.now, healthyNodes: picture.healthyNodes, reachableNodes: picture.reachableNodes,
-            leader: picture.leader, voterGroups: picture.voterGroups)
+            at: world.now, healthyNodes: clusterHealth.healthyNodes, reachableNodes: clusterHealth.reachableNodes,
+            leader: clusterHealth.leader, voterGroups: clusterHealth.voterGroups)
         clockDrift.sample(world.driftingLeader, &world.findings)
-        termGrowth.sample(healthySince: health.healthySince, newestTerm: picture.newestTerm, &world.findings)
+        termGrowth.sample(healthySince: health.healthySince, newestTerm: clusterHealth.newestTerm, &world.findings)
         let passed = min(world.now - lastHealthSampleAt, MajorityHealth.maxSampleGap)
         lastHealthSampleAt = world.now
         electionTimes.recordElectionCount(leaders.count, by: world.now)

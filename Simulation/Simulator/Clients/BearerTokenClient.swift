@@ -39,7 +39,7 @@ final class BearerTokenClient: SimulatedProcess {
     /// The delay of the next command through a revoked token.
     private var lateDelay = firstLateDelay
     /// Whether a token was created or revoked since the last action.
-    private var hasEvents = false
+    private var hasTokenChanged = false
     private var hasStopped = false
 
     private static let firstLateDelay = Nanoseconds.milliseconds(1)
@@ -64,7 +64,7 @@ final class BearerTokenClient: SimulatedProcess {
     /// A token was created or revoked.
     func handleTokenChange(_ world: World) {
         guard !hasStopped else { return }
-        (hasEvents, nextActionAt, lateDelay) = (true, .zero, Self.firstLateDelay)
+        (hasTokenChanged, nextActionAt, lateDelay) = (true, .zero, Self.firstLateDelay)
         world.scheduleTurn(self)
     }
 
@@ -83,7 +83,7 @@ final class BearerTokenClient: SimulatedProcess {
         random = choices.randomSource(.work, processIndex << 8 | 0xFE, choiceKey, actionCount)
         nextActionAt = now + .milliseconds(Int64(random.integer(in: 1...1_000)))
         act(world, now)
-        hasEvents = false
+        hasTokenChanged = false
     }
 
     private func act(_ world: World, _ now: MonotonicTime) {
@@ -94,7 +94,7 @@ final class BearerTokenClient: SimulatedProcess {
                 lateDelay = lateDelay * 2
                 return sendCommand(session, world)
             }
-            guard hasEvents || random.chance(1, in: 3) else {
+            guard hasTokenChanged || random.chance(1, in: 3) else {
                 if session.isOpen { sendCommand(session, world) }
                 return
             }
@@ -160,10 +160,10 @@ final class BearerTokenClient: SimulatedProcess {
             correlation: CorrelationID(actionCount), timeout: .seconds(1), operation: .command)
         let start = header.begin(in: &bytes, isForwardable: true)
         let request = RequestID(instance: Self.instance(for: session.token), sequence: RequestSequence(actionCount))
-        let head = RequestHeader(
+        let requestHeader = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: LogTime(world.checks.claims.logTime),
             principal: Self.principal)
-        Command.release(head, ClaimReference(id: ClaimID(1 << 50))).encode(into: &bytes)
+        Command.release(requestHeader, ClaimReference(id: ClaimID(1 << 50))).encode(into: &bytes)
         FrameWriter.finish(at: start, in: &bytes)
         world.send(from: processIndex, session.connection, bytes)
     }

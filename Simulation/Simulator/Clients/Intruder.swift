@@ -98,9 +98,9 @@ final class Intruder: SimulatedProcess {
                 request: request, lowestUnanswered: request.sequence, newestSeen: LogTime(world.checks.claims.logTime),
                 principal: principal)
         }
-        let claims = world.checks.claims.activeClaims.filter { $0.tenure.principal != Self.principal }
+        let claims = world.checks.claims.activeClaims.filter { $0.tracked.principal != Self.principal }
         let claim = claims.isEmpty ? nil : claims[random.integer(in: 0...claims.count - 1)]
-        let reference = claim.map { ClaimReference(id: $0.tenure.claim, name: $0.name) }
+        let reference = claim.map { ClaimReference(id: $0.tracked.claim, name: $0.name) }
         let principal = identities.principal(ofClient: victim.number).description
         // Below this level, all principals share their request IDs.
         let mayShareRequests = world.checks.claims.level < Settings.rightsLevel

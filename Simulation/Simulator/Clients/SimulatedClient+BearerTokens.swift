@@ -16,10 +16,10 @@ extension SimulatedClient {
         var random = randomSource(.bearerTokens, bearerTokenChangesMade)
         nextBearerTokenChangeAt = now + random.duration(in: .milliseconds(1)...(.milliseconds(2 * Int64(interval))))
         let valid = world.checks.claims.bearerTokens.tokens.filter { $0.revocation == nil }
-        let (words, change): (String, BearerTokenChange)
+        let (summary, change): (String, BearerTokenChange)
         if !valid.isEmpty, valid.count >= Self.maxBearerTokens || random.chance(1, in: 2) {
             let token = valid[random.integer(in: 0...valid.count - 1)].id
-            (words, change) = ("revoke bearer token \(token)", .revoke(token))
+            (summary, change) = ("revoke bearer token \(token)", .revoke(token))
         } else {
             var secret: [UInt8] = []
             for _ in 0..<BearerTokenHash.byteCount / 8 { secret.append(uint64: random.next()) }
@@ -27,9 +27,11 @@ extension SimulatedClient {
             let owner = identities.principal(ofClient: random.integer(in: 2...max(2, world.clients.count)))
             let principal =
                 owner == .anonymous || random.chance(1, in: 2) ? BearerTokenClient.principal : owner.description
-            (words, change) = ("create a bearer token for \(principal)", .create(hash, principal: principal, note: ""))
+            (summary, change) = (
+                "create a bearer token for \(principal)", .create(hash, principal: principal, note: "")
+            )
         }
-        submit(words, .other) { core throws(SubmissionError) in
+        submit(summary, .other) { core throws(SubmissionError) in
             try core.changeBearerTokens(change, timeout: .seconds(5), now: now)
         }
     }

@@ -11,7 +11,7 @@ extension SimulatedClient {
         var acquire = acquire
         var random = randomSource(.contention, operationCount)
         let waits = random.below(100) < UInt64(contention.waits)
-        let (isPatient, time) = (
+        let (waitsForever, time) = (
             random.chance(1, in: 2),
             random.duration(in: .milliseconds(1)...(.milliseconds(Int64(contention.waitAtMost))))
         )
@@ -20,7 +20,7 @@ extension SimulatedClient {
         // Occasionally the client assumes a wrong capacity. The cluster refuses that unless the lease is free.
         let (isMistaken, other) = (random.chance(1, in: 40), UInt32(1 + random.below(3)))
         acquire.capacity = isMistaken ? other : workload.capacity(of: acquire.name)
-        if waits { acquire.wait = isPatient ? .forever : .upTo(time) }
+        if waits { acquire.wait = waitsForever ? .forever : .upTo(time) }
         if isDelayed { acquire.lockDelay = delay }
         var period = randomSource(.period, operationCount)
         let isScheduled = period.below(100) < UInt64(contention.oncePer ?? 0)
@@ -38,12 +38,12 @@ extension SimulatedClient {
         ]
         let amount = amounts[Int(random.below(2))]
         let isOfTheDown = random.chance(1, in: 2)
-        let members = world.checks.claims.activeClaims.filter { $0.name == service && !$0.tenure.isWaiting }
+        let members = world.checks.claims.activeClaims.filter { $0.name == service && !$0.tracked.isWaiting }
         let (isNamed, index) = (random.chance(1, in: 2), random.below(UInt64(max(1, members.count))))
         guard service != name else { return nil }
         return BudgetRule(
             of: service, isOfTheDown ? .maxUnavailable(amount) : .minAvailable(amount),
-            member: isNamed && !members.isEmpty ? members[Int(index)].tenure.claim : nil)
+            member: isNamed && !members.isEmpty ? members[Int(index)].tracked.claim : nil)
     }
 
     /// True if the call is an acquire that waits in the queue.
@@ -111,9 +111,9 @@ extension SimulatedClient {
         // The history does not contain the intruder's leases.
         // The history contains neither the intruder's claims nor those that were made together with a record.
         let alive = world.checks.claims.activeClaims.filter {
-            $0.tenure.principal != Intruder.principal && $0.name.hasPrefix("name-")
+            $0.tracked.principal != Intruder.principal && $0.name.hasPrefix("name-")
         }
-        .map { ClaimReference(id: $0.tenure.claim, name: $0.name) }
+        .map { ClaimReference(id: $0.tracked.claim, name: $0.name) }
         let known = alive.isEmpty || random.chance(1, in: 8) ? endedClaims : alive
         guard !known.isEmpty else { return false }
         var claim = known[Int(random.below(UInt64(known.count)))]
@@ -124,8 +124,8 @@ extension SimulatedClient {
             claim: claim, mode: ends[Int(random.below(3))], by: label,
             note: random.chance(1, in: 2) ? "" : "maintenance \(operationCount)")
         let timeout = random.duration(in: .milliseconds(200)...(.seconds(8)))
-        submitRecorded(.administer(expected), .other, world) { core throws(SubmissionError) in
-            try core.administer(expected, timeout: timeout, now: now)
+        submitRecorded(.forceEnd(expected), .other, world) { core throws(SubmissionError) in
+            try core.forceEnd(expected, timeout: timeout, now: now)
         }
         return true
     }

@@ -38,11 +38,11 @@ extension SimulatedClient {
     /// The holder may rely on the lease until its deadline, even if another gateway learns of the break.
     private func breakKeyedLease(_ world: World, _ now: MonotonicTime) {
         let claims = world.checks.claims.activeClaims
-        guard let holder = claims.first(where: { $0.name == Self.keyedName && !$0.tenure.isWaiting }) else { return }
+        guard let holder = claims.first(where: { $0.name == Self.keyedName && !$0.tracked.isWaiting }) else { return }
         let end = ForcedEnd(
-            claim: ClaimReference(id: holder.tenure.claim, name: Self.keyedName),
+            claim: ClaimReference(id: holder.tracked.claim, name: Self.keyedName),
             mode: .broken(grace: random.duration(in: workload.ttl)), by: label)
-        submit("break \(Self.keyedName)", .other) { core throws(SubmissionError) in try core.administer(end, now: now) }
+        submit("break \(Self.keyedName)", .other) { core throws(SubmissionError) in try core.forceEnd(end, now: now) }
     }
 
     private func makeKeyedAcquire(_ world: World) -> KeyedAcquire {

@@ -8,10 +8,10 @@ extension SimulatedClient {
     @discardableResult
     func submitRecorded(
         _ input: Operation.Input, _ purpose: Purpose, _ world: World,
-        _ ask: (inout ClientCore) throws(SubmissionError) -> RequestHandle?
+        _ makeRequest: (inout ClientCore) throws(SubmissionError) -> RequestHandle?
     ) -> RequestHandle? {
         // A request that the core refuses immediately is not part of the history.
-        guard let handle = try? core?.perform(ask) else { return nil }
+        guard let handle = try? core?.perform(makeRequest) else { return nil }
         let number = world.history.recordInvocation(input, by: number, at: world.now)
         callsInFlight.append(Call(handle: handle, purpose: purpose, historyIndex: number, description: "\(input)"))
         return handle
@@ -20,11 +20,11 @@ extension SimulatedClient {
     /// Sends a request that is not part of the history.
     @discardableResult
     func submit(
-        _ words: String, _ purpose: Purpose,
-        _ ask: (inout ClientCore) throws(SubmissionError) -> RequestHandle?
+        _ summary: String, _ purpose: Purpose,
+        _ makeRequest: (inout ClientCore) throws(SubmissionError) -> RequestHandle?
     ) -> RequestHandle? {
-        guard let handle = try? core?.perform(ask) else { return nil }
-        callsInFlight.append(Call(handle: handle, purpose: purpose, historyIndex: nil, description: words))
+        guard let handle = try? core?.perform(makeRequest) else { return nil }
+        callsInFlight.append(Call(handle: handle, purpose: purpose, historyIndex: nil, description: summary))
         return handle
     }
 
@@ -32,10 +32,10 @@ extension SimulatedClient {
     func recordRequestIDs(_ world: World) {
         for index in callsInFlight.indices {
             let handle = callsInFlight[index].handle
-            if case .records(.write(let name, _), let asked) = callsInFlight[index].purpose,
+            if case .records(.write(let name, _), let invokedAt) = callsInFlight[index].purpose,
                 let request = core?.mutate({ $0.requestID(of: handle) })
             {
-                callsInFlight[index].purpose = .records(.write(name: name, request), asked: asked)
+                callsInFlight[index].purpose = .records(.write(name: name, request), invokedAt: invokedAt)
             }
             guard let number = callsInFlight[index].historyIndex,
                 let request = core?.mutate({ $0.requestID(of: handle) })
@@ -73,20 +73,20 @@ extension SimulatedClient {
 
     /// Records a change of a lease that the cluster reported.
     func recordNotification(_ state: LeaseState, of tenure: SimulatedTenure, _ world: World, _ now: MonotonicTime) {
-        let update: LeaseNotification.Event
+        let event: LeaseNotification.Event
         switch state {
-        case .held(let until): update = .held(until: validityEnd(until, world, now))
-        case .ending(.revoked, let until): update = .ending(.revoked, until: validityEnd(until, world, now))
-        case .ending(.broken, let until): update = .ending(.broken, until: validityEnd(until, world, now))
-        case .lost(.expired): update = .ended(.expired)
-        case .lost(.claimUnknown): update = .unknown
+        case .held(let until): event = .held(until: validityEnd(until, world, now))
+        case .ending(.revoked, let until): event = .ending(.revoked, until: validityEnd(until, world, now))
+        case .ending(.broken, let until): event = .ending(.broken, until: validityEnd(until, world, now))
+        case .lost(.expired): event = .ended(.expired)
+        case .lost(.claimUnknown): event = .unknown
         default: return
         }
         world.history.record(
             LeaseNotification(
                 client: number, receivedAt: world.now, name: tenure.name, token: tenure.token,
                 claim: tenure.details.claim,
-                event: update))
+                event: event))
     }
 
     private func validityEnd(_ until: MonotonicTime, _ world: World, _ now: MonotonicTime) -> UInt64 {
@@ -96,8 +96,8 @@ extension SimulatedClient {
 
 extension ClientCore {
     fileprivate mutating func perform(
-        _ ask: (inout ClientCore) throws(SubmissionError) -> RequestHandle?
+        _ makeRequest: (inout ClientCore) throws(SubmissionError) -> RequestHandle?
     ) throws(SubmissionError) -> RequestHandle? {
-        try ask(&self)
+        try makeRequest(&self)
     }
 }

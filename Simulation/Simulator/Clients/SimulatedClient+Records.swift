@@ -70,7 +70,7 @@ extension SimulatedClient {
         }
         if !name.contains("/"), random.chance(1, in: 4) { write.ttl = .seconds(Int64(random.below(3))) }
         let timeout = randomTimeout()
-        submit("\(write)", .records(.write(name: name, nil), asked: world.now)) { core throws(SubmissionError) in
+        submit("\(write)", .records(.write(name: name, nil), invokedAt: world.now)) { core throws(SubmissionError) in
             try core.writeRecord(write, timeout: timeout, now: now)
         }
     }
@@ -81,7 +81,7 @@ extension SimulatedClient {
             random.chance(1, in: 3)
             ? RecordsRequest(prefix: "") : RecordsRequest(name: names[random.integer(in: 0...4)])
         let timeout = randomTimeout()
-        submit("\(request)", .records(.read(request), asked: world.now)) { core throws(SubmissionError) in
+        submit("\(request)", .records(.read(request), invokedAt: world.now)) { core throws(SubmissionError) in
             try core.getRecords(request, timeout: timeout, now: now)
         }
     }
@@ -91,14 +91,14 @@ extension SimulatedClient {
         let end = ForcedEnd(
             claim: ClaimReference(id: claim, name: name), mode: random.chance(1, in: 2) ? .revoked : .revokedNow,
             by: label)
-        submit("revoke \(name)", .other) { core throws(SubmissionError) in try core.administer(end, now: now) }
+        submit("revoke \(name)", .other) { core throws(SubmissionError) in try core.forceEnd(end, now: now) }
     }
 
     /// Creates, renews or destroys the session, or locks a key with it.
     private func useSession(for key: String, ttl: Nanoseconds, _ world: World, _ now: MonotonicTime) {
         guard let session = records.session, !random.chance(1, in: 6) else {
             let acquire = Acquire(name: "consul-session/\(number)-\(random.below(4))", holder: label, ttl: ttl)
-            submit("create a session", .records(.createSession(name: acquire.name), asked: world.now)) {
+            submit("create a session", .records(.createSession(name: acquire.name), invokedAt: world.now)) {
                 core throws(SubmissionError) in try core.acquire(acquire, isManaged: false, now: now)
             }
             return
@@ -119,13 +119,13 @@ extension SimulatedClient {
     }
 
     /// Learns from an answer, and keeps it for the check at the end of the run.
-    func handleRecordResult(_ result: RequestResult, of call: RecordCall, asked: UInt64, _ world: World) {
+    func handleRecordResult(_ result: RequestResult, of call: RecordCall, invokedAt: UInt64, _ world: World) {
         guard case .done(let answer) = result else { return }
         switch (call, answer) {
         case (.createSession(let name), .acquired(let acquired)):
             records.session = ClaimReference(id: acquired.claim, name: name)
         case (.write(let name, let request), .outcome(let outcome)):
-            if let request { observe(.written(request, outcome), since: asked, world) }
+            if let request { observe(.written(request, outcome), since: invokedAt, world) }
             if case .refused(.versionMismatch(let current)) = outcome { records.versions[name] = current }
             guard case .recordWritten(let version, let claim, _) = outcome else { return }
             records.versions[name] = version
@@ -133,7 +133,7 @@ extension SimulatedClient {
         case (.read(let request), .records(let response)):
             observe(
                 .read(name: request.name, isPrefix: request.isPrefix, response.page, response.metadata.index),
-                since: asked, world)
+                since: invokedAt, world)
             for record in response.page.records { records.versions[record.name] = record.version }
         default: break
         }

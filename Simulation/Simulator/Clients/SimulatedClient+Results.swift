@@ -13,15 +13,15 @@ extension SimulatedClient {
         world.record(.client, self.processIndex, value: 0) { "\(call.description): \(Self.describe(result))" }
         recordResult(result, of: call, world)
         recordRights(learnedFrom: result, of: call, world)
-        if case .rightsChange(let change, let asked, let isRestore) = call.purpose {
-            handleRightsResult(change, asked: asked, isRestore: isRestore, result, world)
+        if case .rightsChange(let change, let invokedAt, let isRestore) = call.purpose {
+            handleRightsResult(change, invokedAt: invokedAt, isRestore: isRestore, result, world)
         }
         if case .acquire(let name) = call.purpose, let request = requestID(of: call, world) {
             recentAcquires.append((request, name))
             if recentAcquires.count > 6 { recentAcquires.removeFirst() }
         }
-        if case .records(let kind, let asked) = call.purpose {
-            handleRecordResult(result, of: kind, asked: asked, world)
+        if case .records(let kind, let invokedAt) = call.purpose {
+            handleRecordResult(result, of: kind, invokedAt: invokedAt, world)
         }
         if case .keyedAcquire(let httpCall) = call.purpose { handleKeyedResult(result, of: handle, httpCall, world) }
         if case .settingsRestore = call.purpose { handleRestoreResult(result, world) }
@@ -49,10 +49,10 @@ extension SimulatedClient {
             guard case .status(let node, let before) = call.purpose else { break }
             world.checks.checkStatus(status, requestedNode: node, before: before, by: label, &world.findings)
         case .done(.settings(let answer)):
-            guard case .settings(let asked) = call.purpose else { break }
+            guard case .settings(let invokedAt) = call.purpose else { break }
             world.settingsRead.append(
                 LogReplayChecker.SettingsRead(
-                    client: number, invokedAt: asked, completedAt: world.now, settings: answer.settings))
+                    client: number, invokedAt: invokedAt, completedAt: world.now, settings: answer.settings))
         case .done(.members(let list)):
             world.checks.memberships.checkMemberList(list, reportedTo: label, &world.findings)
         case .done(.token(let answer)):
@@ -69,11 +69,11 @@ extension SimulatedClient {
     private func recordLeaseQuery(
         _ call: Call, _ index: LogIndex, _ world: World, _ answer: (FencingToken) -> LeaseQuery.Answer
     ) {
-        guard case .leaseQuery(let name, let token, let asked) = call.purpose else { return }
+        guard case .leaseQuery(let name, let token, let invokedAt) = call.purpose else { return }
         counters.reads += 1
         world.leaseQueries.append(
             LeaseQuery(
-                client: number, invokedAt: asked, completedAt: world.now, name: name, index: index,
+                client: number, invokedAt: invokedAt, completedAt: world.now, name: name, index: index,
                 answer: answer(token)))
     }
 

@@ -19,7 +19,7 @@ extension SimulatedClient {
     private func requestRightsChange(
         _ change: RightsChange, isRestore: Bool, _ world: World, _ now: MonotonicTime
     ) {
-        let request = submit("\(change)", .rightsChange(change, asked: world.now, isRestore: isRestore)) {
+        let request = submit("\(change)", .rightsChange(change, invokedAt: world.now, isRestore: isRestore)) {
             core throws(SubmissionError) in
             try core.changeRights(change, timeout: .seconds(5), now: now)
         }
@@ -34,17 +34,17 @@ extension SimulatedClient {
     }
 
     private func retryRestoreRights(_ world: World) {
-        let life = startCount
+        let expectedStartCount = startCount
         world.schedule(after: .milliseconds(200)) { [unowned self, unowned world] in
-            if isUp, self.startCount == life { restoreRights(world) }
+            if isUp, self.startCount == expectedStartCount { restoreRights(world) }
         }
     }
 
     func handleRightsResult(
-        _ change: RightsChange, asked: UInt64, isRestore: Bool, _ result: RequestResult, _ world: World
+        _ change: RightsChange, invokedAt: UInt64, isRestore: Bool, _ result: RequestResult, _ world: World
     ) {
         if case .done(.outcome(.rightsChanged(let version))) = result {
-            recordRights(.changed(change, version: version), since: asked, world)
+            recordRights(.changed(change, version: version), since: invokedAt, world)
         }
         if isRestore { retryRestoreRights(world) }
     }

@@ -28,7 +28,7 @@ extension SimulatedClient {
     }
 
     func requestSettings(_ world: World, _ now: MonotonicTime) {
-        submit("settings", .settings(asked: world.now)) { core throws(SubmissionError) in
+        submit("settings", .settings(invokedAt: world.now)) { core throws(SubmissionError) in
             try core.getSettings(timeout: .seconds(2), now: now)
         }
     }
@@ -73,9 +73,9 @@ extension SimulatedClient {
     }
 
     private func retryRestoreSettings(_ world: World) {
-        let life = startCount
+        let expectedStartCount = startCount
         world.schedule(after: .milliseconds(200)) { [unowned self, unowned world] in
-            if isUp, self.startCount == life { restoreSettings(world) }
+            if isUp, self.startCount == expectedStartCount { restoreSettings(world) }
         }
     }
 }

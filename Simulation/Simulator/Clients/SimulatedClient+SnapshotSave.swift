@@ -40,8 +40,8 @@ extension SimulatedClient {
 
     /// Continues the download, or cancels it if the client stops.
     func continueSnapshotSave(_ world: World, _ now: MonotonicTime) {
-        guard let isOwed = snapshotSave?.mustComplete else { return }
-        guard isOwed || acceptsNewWork, !isStopping else {
+        guard let mustComplete = snapshotSave?.mustComplete else { return }
+        guard mustComplete || acceptsNewWork, !isStopping else {
             if let request = snapshotSave?.download.request { core?.abandon(request, now: now) }
             return snapshotSave = nil
         }
@@ -58,8 +58,8 @@ extension SimulatedClient {
         if snapshotSave != nil { world.scheduleTurn(self) }
     }
 
-    private func handleDownloadEvents(_ update: [SnapshotDownload.Event], _ world: World) {
-        for item in update {
+    private func handleDownloadEvents(_ events: [SnapshotDownload.Event], _ world: World) {
+        for item in events {
             switch item {
             case .began(let reference, _):
                 snapshotSave?.bytes = []
@@ -96,8 +96,8 @@ extension SimulatedClient {
             }
             world.statistics.detectedDamage += 1
             let now = steadyNow(world)
-            let update = snapshotSave?.download.rejectSnapshot(core, now: now) ?? []
-            handleDownloadEvents(update, world)
+            let events = snapshotSave?.download.rejectSnapshot(core, now: now) ?? []
+            handleDownloadEvents(events, world)
         }
     }
 }

@@ -148,10 +148,10 @@ extension SimulatedClient {
         for claim in tenureOutcomes.reportedTwice {
             world.violate(16, by: label, "has stopped", "it received two results for its claim \(claim)")
         }
-        for (name, tenure) in world.checks.claims.activeClaims where tenureOutcomes.released.contains(tenure.claim) {
+        for (name, tracked) in world.checks.claims.activeClaims where tenureOutcomes.released.contains(tracked.claim) {
             world.violate(
-                16, by: label, "has stopped, and was told that its claim \(tenure.claim) of \(name) has ended",
-                "it is valid until \(tenure.deadline) of log time")
+                16, by: label, "has stopped, and was told that its claim \(tracked.claim) of \(name) has ended",
+                "it is valid until \(tracked.deadline) of log time")
         }
     }
 

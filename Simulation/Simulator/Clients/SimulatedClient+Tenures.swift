@@ -105,8 +105,8 @@ extension SimulatedClient {
             if case .lost = state, case .ended = tenure.validity.status(now: now) { isTakenAway = false }
         }
         let change = core?.mutate { core in tenureManager.handleChange(of: lease, to: state, &core, now: turn.now) }
-        guard let (tenure, update) = change ?? nil else { return }
-        switch update {
+        guard let (tenure, transition) = change ?? nil else { return }
+        switch transition {
         case .atRisk: break
         case .renewed, .ending:
             tenure.isTransferring = false
@@ -115,7 +115,7 @@ extension SimulatedClient {
                 until: trueTime(of: tenure.validity.heldUntil, world),
                 capacity: world.checks.claims.capacity(of: tenure.name), &world.findings)
             // A grace period is not a renewal.
-            if case .renewed = update { checkWorkLimit(tenure, world) }
+            if case .renewed = transition { checkWorkLimit(tenure, world) }
         case .expired:
             if endTenure(tenure, .expiredLocally, isRevoked: false, world) { counters.renewedAfterExpiration += 1 }
         case .lost(let reason):
@@ -170,9 +170,9 @@ extension SimulatedClient {
 
     /// Schedules the next step of the work.
     private func scheduleWorkStep(_ tenure: SimulatedTenure, after delay: Nanoseconds, _ world: World) {
-        let life = startCount
+        let expectedStartCount = startCount
         world.schedule(after: delay) { [unowned self, unowned world] in
-            guard isUp, self.startCount == life else { return }
+            guard isUp, self.startCount == expectedStartCount else { return }
             performWorkStep(tenure, world)
         }
     }

@@ -49,9 +49,9 @@ extension SimulatedClient {
     /// Resumes a watch that was denied, until the client has the right to it.
     private func retryWatch(_ index: Int, _ world: World) {
         watches[index].handle = nil
-        let life = startCount
+        let expectedStartCount = startCount
         world.schedule(after: .milliseconds(500)) { [unowned self, unowned world] in
-            guard isUp, self.startCount == life, !isStopping, watches[index].handle == nil else { return }
+            guard isUp, self.startCount == expectedStartCount, !isStopping, watches[index].handle == nil else { return }
             let watcher = watches[index].check
             watches[index].handle = try? core?.watch(
                 watcher.scope, after: watcher.position, now: steadyNow(world))

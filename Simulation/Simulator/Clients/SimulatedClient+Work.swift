@@ -154,7 +154,7 @@ extension SimulatedClient {
         let (isOfToken, index) = (random.chance(1, in: 2), random.below(UInt64(max(1, tokens.count))))
         guard isOfToken, !tokens.isEmpty else {
             let (name, isQueueQuery) = (randomName(), random.chance(1, in: 2))
-            let purpose = Purpose.leaseQuery(name: name, token: FencingToken(0), asked: world.now)
+            let purpose = Purpose.leaseQuery(name: name, token: FencingToken(0), invokedAt: world.now)
             submit(isQueueQuery ? "queue of \(name)" : "history of \(name)", purpose) { core throws(SubmissionError) in
                 isQueueQuery
                     ? try core.getQueue(of: name, timeout: timeout, now: now)
@@ -163,7 +163,7 @@ extension SimulatedClient {
             return
         }
         let (name, token) = tokens[Int(index)]
-        submit("check \(token) of \(name)", .leaseQuery(name: name, token: token, asked: world.now)) {
+        submit("check \(token) of \(name)", .leaseQuery(name: name, token: token, invokedAt: world.now)) {
             core throws(SubmissionError) in
             try core.check(token, of: name, timeout: timeout, now: now)
         }

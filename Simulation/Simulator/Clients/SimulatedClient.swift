@@ -55,16 +55,16 @@ public final class SimulatedClient: SimulatedProcess {
         case renew([ClaimID])
         /// The status of one node, or of any, with the state of all nodes when it was requested.
         case status(of: NodeID?, before: [NodeObservation])
-        case settings(asked: UInt64)
+        case settings(invokedAt: UInt64)
         /// A token, past tenures or a queue.
-        case leaseQuery(name: String, token: FencingToken, asked: UInt64)
+        case leaseQuery(name: String, token: FencingToken, invokedAt: UInt64)
         case settingsChange
         case membershipChange
         case settingsRestore
-        case rightsChange(RightsChange, asked: UInt64, isRestore: Bool)
+        case rightsChange(RightsChange, invokedAt: UInt64, isRestore: Bool)
         case release(ClaimID, isAwaited: Bool)
         case transfer(ClaimID)
-        case records(RecordCall, asked: UInt64)
+        case records(RecordCall, invokedAt: UInt64)
         /// A step of the HTTP interface, for an acquire with a key.
         indirect case keyedAcquire(APICall)
         case other

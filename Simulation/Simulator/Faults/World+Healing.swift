@@ -46,9 +46,9 @@ extension World {
         manualBlocks = []
         for path in network.paths.indices { network.paths[path].cloggedUntil = 0 }
         updatePaths()
-        let strain = DegradedPhase.duration(for: plan)
+        let degradedDuration = DegradedPhase.duration(for: plan)
         for node in nodes where !core.contains(node.processIndex) {
-            isolate(node, Self.permanentIsolation(node.processIndex, choices), for: strain, isPermanent: true)
+            isolate(node, Self.permanentIsolation(node.processIndex, choices), for: degradedDuration, isPermanent: true)
         }
         for process in processes where core.contains(process.processIndex) || process.processIndex >= nodes.count {
             process.pausedUntil = min(process.pausedUntil, now)
@@ -67,10 +67,10 @@ extension World {
     /// Whether the bootstrap is final: an entry was committed, or every node has it on disk.
     var isBootstrapped: Bool { checks.committedIndex > .zero || checks.areFoundersInitialized }
 
-    private static func permanentIsolation(_ index: Int, _ values: SeededChoices) -> NodeIsolation {
+    private static func permanentIsolation(_ index: Int, _ choices: SeededChoices) -> NodeIsolation {
         // A disk is full only for a while, because a cluster cannot recover from it otherwise.
         let all = NodeIsolation.allCases.filter { $0 != .diskFull }
-        return all[Int(values.below(UInt64(all.count), .plan, index, 77))]
+        return all[Int(choices.below(UInt64(all.count), .plan, index, 77))]
     }
 
     /// Isolates a node from the other nodes. Clients still reach it.

@@ -25,12 +25,12 @@ extension World {
 
     /// Checks what clients observed, with and without the log.
     func checkHistory() {
-        let doubtful = history.indeterminateOperations(duplicates: duplicatePackets)
+        let indeterminate = history.indeterminateOperations(duplicates: duplicatePackets)
         let byLog = LogReplayChecker.check(
             history, committedLog, nodeLeases: nodeLeases, settings: settingsRead, queries: leaseQueries,
-            rights: rightsObservations, records: recordObservations, indeterminate: doubtful)
+            rights: rightsObservations, records: recordObservations, indeterminate: indeterminate)
         for violation in byLog.violations.prefix(3) { findings.add(violation) }
-        let linear = LinearizabilityChecker().check(history.markingIndeterminate(doubtful))
+        let linear = LinearizabilityChecker().check(history.markingIndeterminate(indeterminate))
         for violation in linear.violations.prefix(3) { findings.add(violation) }
         statistics.checkedOperations += UInt64(byLog.comparedCount + linear.checkedCalls)
         if let gap = byLog.firstMissingEntry {
@@ -62,9 +62,9 @@ extension History {
     }
 
     /// The history with these operations marked as unknown.
-    fileprivate func markingIndeterminate(_ doubtful: Set<Int>) -> History {
+    fileprivate func markingIndeterminate(_ indeterminate: Set<Int>) -> History {
         var history = self
-        for number in doubtful.sorted() {
+        for number in indeterminate.sorted() {
             history.recordCompletion(of: number, .unknown, at: operations[number].completedAt)
         }
         return history

@@ -390,7 +390,7 @@ public final class SimulatedNode: SimulatedProcess {
         // The node was removed before it had any part of the log.
         case .wrongIdentity where world.plan.listsAll == true && world.checks.memberships.hasEverIncluded(id): break
         case .programTooOld where isTooOld(world): break
-        case .journalCorrupt(let words) where world.atlas.explains(words, of: processIndex):
+        case .journalCorrupt(let message) where world.atlas.explains(message, of: processIndex):
             world.statistics.detectedDamage += 1
         default: world.violate(0, by: label, "stopped by itself: \(reason)", "there is no reason for it")
         }

@@ -64,12 +64,12 @@ extension Plan {
         var contention = ContentionPlan()
         // Draw the values even if they are not used, so that later draws stay the same.
         let waits = random.integer(in: 10...90)
-        let (isPatient, waitAtMost) = (random.chance(1, in: 3), random.integer(in: 200...30_000))
+        let (hasLongWaits, waitAtMost) = (random.chance(1, in: 3), random.integer(in: 200...30_000))
         let capacities = (0..<3).map { _ in random.chance(1, in: 2) ? 1 : random.integer(in: 0...4) }
         let (lockDelays, lockDelayAtMost) = (random.integer(in: 10...100), random.integer(in: 100...4_000))
         let (transfers, administrations) = (random.integer(in: 10...80), random.integer(in: 10...80))
         if random.chance(5, in: 6) { contention.waits = waits }
-        if isPatient { contention.waitAtMost = waitAtMost }
+        if hasLongWaits { contention.waitAtMost = waitAtMost }
         if random.chance(1, in: 2) { contention.capacities = capacities }
         if random.chance(1, in: 2) {
             (contention.lockDelays, contention.lockDelayAtMost) = (lockDelays, lockDelayAtMost)

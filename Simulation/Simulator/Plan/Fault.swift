@@ -65,7 +65,7 @@ public struct Fault: Codable, Hashable, Sendable {
     /// For example `#12 split at 4200 ms for 1500 ms: node 2 | nodes 1 3, client 4`. `nodes` is the size of the
     /// cluster.
     public func description(nodes: Int) -> String {
-        let whom =
+        let targetText =
             switch target {
             case .processIndices(let processIndices): Self.describe(processIndices, nodes)
             case .leader: "the leader"
@@ -73,7 +73,7 @@ public struct Fault: Codable, Hashable, Sendable {
             }
         let rest = others.isEmpty ? "" : " | " + Self.describe(others, nodes)
         let degree = kind.describe(strength: strength)
-        return "#\(number) \(kind.rawValue) at \(at) ms for \(lasts) ms: \(whom)\(rest)"
+        return "#\(number) \(kind.rawValue) at \(at) ms for \(lasts) ms: \(targetText)\(rest)"
             + (degree.isEmpty ? "" : ", \(degree)")
     }
 

@@ -41,9 +41,9 @@ extension Plan {
     /// Starts the cluster with some of the nodes. Operators add the others and remove some.
     mutating func drawMembers() {
         var random = choices.randomSource(.plan, 3)
-        let founding = random.chance(1, in: 8) ? 1 : random.chance(1, in: 4) ? 5 : 3
-        founders = founding
-        nodes = founding + random.integer(in: 1...(founding == 5 ? 2 : 3))
+        let founderCount = random.chance(1, in: 8) ? 1 : random.chance(1, in: 4) ? 5 : 3
+        founders = founderCount
+        nodes = founderCount + random.integer(in: 1...(founderCount == 5 ? 2 : 3))
         // The voters depend on the changes, so all nodes are healed at the end.
         core = Array(0..<nodes)
         guard clients > 0 else { return }
@@ -53,13 +53,13 @@ extension Plan {
             changes.append(
                 MemberChange(at: min(at, faultDuration), client: client, kind: kind, node: node, other: other))
         }
-        for spare in founding..<nodes {
+        for spare in founderCount..<nodes {
             let at = random.integer(in: 0...faultDuration * 2 / 3)
             note(at, .add, spare)
             let later = at + random.integer(in: 50...faultDuration / 4)
             switch random.below(4) {
             case 0: break
-            case 1: note(later, .replace, random.integer(in: 0...founding - 1), spare)
+            case 1: note(later, .replace, random.integer(in: 0...founderCount - 1), spare)
             default: note(later, .promote, spare)
             }
         }

@@ -137,10 +137,10 @@ extension Plan {
         var free = 0
         for second in 0..<faultDuration / 1_000 {
             // Use the same number of draws with and without a fault.
-            let (strikes, offset) = (random.below(1_000), random.integer(in: 0...999))
+            let (roll, offset) = (random.below(1_000), random.integer(in: 0...999))
             var own = random.fork()
             let at = second * 1_000 + offset
-            guard strikes < UInt64(rule.perThousandSeconds), at >= free else { continue }
+            guard roll < UInt64(rule.perThousandSeconds), at >= free else { continue }
             let lasts = Self.randomSkewed(rule.lastsAtLeast...max(rule.lastsAtLeast, rule.lastsAtMost), &own)
             let strength = own.integer(in: rule.strengthAtLeast...max(rule.strengthAtLeast, rule.strengthAtMost))
             var fault = Fault(

@@ -29,10 +29,10 @@ struct DegradedPhase {
         let lost = isolateMinority()
         let isLong = duration > Self.finalPeriod
         if isLong { world.run(for: duration - Self.finalPeriod) }
-        let (before, beginning) = (committedCommands, world.now)
+        let (before, start) = (committedCommands, world.now)
         world.run(for: isLong ? Self.finalPeriod : duration)
         let isWorking =
-            committedCommands > before || !isLong || !expectsProgress(since: beginning) || leavesNoQuorum(lost)
+            committedCommands > before || !isLong || !expectsProgress(since: start) || leavesNoQuorum(lost)
         if !lost.isEmpty { world.reconnect(lost) }
         return isWorking
     }
@@ -45,11 +45,11 @@ struct DegradedPhase {
 
     /// Whether clients can expect a command to succeed. Operators may have raised the minimum TTL above everything that
     /// clients ask for.
-    private func expectsProgress(since beginning: UInt64) -> Bool {
+    private func expectsProgress(since start: UInt64) -> Bool {
         guard !world.clients.isEmpty else { return false }
         let replicas = world.nodes.compactMap { $0.running?.replica }
         guard let newest = replicas.max(by: { $0.appliedIndex < $1.appliedIndex }) else { return true }
-        let commands = world.history.operations.reversed().prefix { $0.invokedAt >= beginning }.filter(\.isCommand)
+        let commands = world.history.operations.reversed().prefix { $0.invokedAt >= start }.filter(\.isCommand)
         return commands.isEmpty || !commands.allSatisfy { $0.isRejected(by: newest.machine.settings) }
     }
 
@@ -73,9 +73,9 @@ struct DegradedPhase {
         }
         let lost = (0..<count).map { nodes[(first + $0) % nodes.count] }
         for node in lost {
-            let ways = NodeIsolation.allCases
-            let way = ways[Int(world.choices.below(UInt64(ways.count), .plan, node.processIndex, 85))]
-            world.isolate(node, way, for: duration, isPermanent: false)
+            let isolations = NodeIsolation.allCases
+            let isolation = isolations[Int(world.choices.below(UInt64(isolations.count), .plan, node.processIndex, 85))]
+            world.isolate(node, isolation, for: duration, isPermanent: false)
         }
         return lost
     }

@@ -173,9 +173,9 @@ struct RecoveryPhase {
         }
         let before = client.counters.saves
         client.beginSnapshotSave(world, mustComplete: true)
-        let healing = self
+        let phase = self
         expect("no snapshot of the cluster can be saved", within: .seconds(90)) {
-            client.counters.saves > before || healing.isDiskLow
+            client.counters.saves > before || phase.isDiskLow
         }
     }
 
@@ -187,9 +187,9 @@ struct RecoveryPhase {
             let before = clients.map(\.counters.granted)
             for client in clients { client.acquireUntilStopped(world) }
             // The disk may become full meanwhile.
-            let healing = self
+            let phase = self
             expect("clients cannot acquire new leases") {
-                healing.isDiskLow || !zip(clients, before).contains { $0.counters.granted == $1 }
+                phase.isDiskLow || !zip(clients, before).contains { $0.counters.granted == $1 }
             }
         }
         guard livenessFailures.isEmpty, world.violations.isEmpty else { return }
@@ -197,8 +197,8 @@ struct RecoveryPhase {
         for client in clients { client.stop(world) }
         expect("clients do not stop") { !clients.contains { $0.isUp } }
         for (client, before) in zip(clients, failed) where client.counters.failedReleases > before {
-            let why = client.lastReleaseFailure.map { ": \($0)" } ?? ""
-            livenessFailures.append("\(client.label) could not release its leases when it was stopped\(why)")
+            let cause = client.lastReleaseFailure.map { ": \($0)" } ?? ""
+            livenessFailures.append("\(client.label) could not release its leases when it was stopped\(cause)")
         }
         let core = core
         expect("leases of stopped clients are still held") {
@@ -216,9 +216,9 @@ struct RecoveryPhase {
                 && core.allSatisfy { $0.running?.replica.appliedIndex == world.checks.committedIndex }
         }
         guard !world.run(for: stepTimeout, until: isQuiet), world.violations.isEmpty else { return }
-        let flying =
+        let unfinishedWork =
             world.workInFlight.isEmpty ? "the nodes have different states" : world.workInFlight.joined(separator: ", ")
-        world.violate(24, by: "the cluster", flying, "there were no requests for \(stepTimeout)")
+        world.violate(24, by: "the cluster", unfinishedWork, "there were no requests for \(stepTimeout)")
     }
 
     private mutating func expect(_ what: String, within time: Nanoseconds? = nil, _ condition: () -> Bool) {

@@ -46,13 +46,13 @@ public struct Run {
         world.addBearerTokenClient()
         world.run(for: .milliseconds(Int64(plan.faultDuration)))
         let backup = world.violations.isEmpty ? BackupCheck(world) : nil
-        var healing = RecoveryPhase(world: world, stepTimeout: stepTimeout)
-        if world.violations.isEmpty { healing.run() }
-        if world.violations.isEmpty, healing.livenessFailures.isEmpty { world.checks.checkAtEnd(of: world) }
+        var recovery = RecoveryPhase(world: world, stepTimeout: stepTimeout)
+        if world.violations.isEmpty { recovery.run() }
+        if world.violations.isEmpty, recovery.livenessFailures.isEmpty { world.checks.checkAtEnd(of: world) }
         if world.violations.isEmpty { backup?.checkAtEnd(of: world) }
         if backup != nil { world.statistics.backups += 1 }
         if world.violations.isEmpty { world.checkHistory() }
-        let report = report(of: world, stuck: healing.livenessFailures)
+        let report = report(of: world, stuck: recovery.livenessFailures)
         world.discardEvents()
         return (report, world.history)
     }

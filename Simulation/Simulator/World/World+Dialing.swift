@@ -43,15 +43,15 @@ extension World {
             return eventQueue.schedule(.dialTimeout(number), at: now)
         }
         let server = processes[listener.process]
-        let (forth, back) = (
+        let (forward, back) = (
             network.path(from: dialer.processIndex, to: server.processIndex),
             network.path(from: server.processIndex, to: dialer.processIndex)
         )
-        let clog = max(network.paths[forth].cloggedUntil, network.paths[back].cloggedUntil)
+        let clog = max(network.paths[forward].cloggedUntil, network.paths[back].cloggedUntil)
         if clog > now { return eventQueue.schedule(.dial(number, attempt: attempt), at: clog) }
         let isLost =
             dialer.isUnreachable || server.isUnreachable
-            || isPacketLost(forth, dialer.processIndex, server.processIndex)
+            || isPacketLost(forward, dialer.processIndex, server.processIndex)
             || isPacketLost(back, server.processIndex, dialer.processIndex) || isBacklogFull(server)
         if isLost {
             guard attempt < Self.retryDelays.count else { return }

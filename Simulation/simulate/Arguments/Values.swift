@@ -18,10 +18,10 @@ package func milliseconds(_ text: String) -> Int? {
     guard let whole = Int(parts[0]), parts.count == 1 || (1...7).contains(parts[1].count) else { return nil }
     var (sum, overflow) = whole.multipliedReportingOverflow(by: unit)
     if parts.count == 2 {
-        guard let processIndices = Int(parts[1]) else { return nil }
+        guard let fraction = Int(parts[1]) else { return nil }
         let scale = parts[1].reduce(1) { scale, _ in scale * 10 }
-        guard processIndices * unit % scale == 0, !overflow else { return nil }
-        (sum, overflow) = sum.addingReportingOverflow(processIndices * unit / scale)
+        guard fraction * unit % scale == 0, !overflow else { return nil }
+        (sum, overflow) = sum.addingReportingOverflow(fraction * unit / scale)
     }
     return overflow ? nil : sum
 }

@@ -74,11 +74,11 @@ final class ChildRunner {
 
     /// Reads available results. Also returns whether the process is alive.
     func readResults() -> (results: [SeedResult], isAlive: Bool) {
-        let said = Self.readAvailable(error)
-        crashOutput += said.bytes
+        let errorChunk = Self.readAvailable(error)
+        crashOutput += errorChunk.bytes
         if crashOutput.count > Self.maxCrashOutput { crashOutput.removeFirst(crashOutput.count - Self.maxCrashOutput) }
-        let heard = Self.readAvailable(output)
-        unread += heard.bytes
+        let outputChunk = Self.readAvailable(output)
+        unread += outputChunk.bytes
         var results: [SeedResult] = []
         while let end = unread.firstIndex(of: 0x0A) {
             let line = Data(unread[..<end])
@@ -88,7 +88,7 @@ final class ChildRunner {
                 job = nil
             }
         }
-        return (results, !heard.isEnded)
+        return (results, !outputChunk.isEnded)
     }
 
     private static func readAvailable(_ descriptor: Int32) -> (bytes: [UInt8], isEnded: Bool) {

@@ -48,7 +48,7 @@ package struct FleetRun {
         var again: [Job] = []
         var hashes: [Int: UInt64] = [:]
         var number = 0
-        var reported = 0
+        var reportCount = 0
         var results = FleetResults()
         try supervisor.run(
             next: {
@@ -59,7 +59,7 @@ package struct FleetRun {
                 number += 1
                 var job = Job(
                     number: number, seed: current, profile: profile(of: current), faultDuration: faultDuration)
-                job.wantsReport = reported < Self.maxReports
+                job.wantsReport = reportCount < Self.maxReports
                 return job
             },
             done: { job, ending, child in
@@ -80,7 +80,7 @@ package struct FleetRun {
                         again.append(second)
                     }
                 } else {
-                    reported += 1
+                    reportCount += 1
                     path = writeReplayFile(for: job, ending)
                     Terminal.clearProgress()
                     let again = path.map { "simulate replay \(shellQuoted($0))" } ?? job.command

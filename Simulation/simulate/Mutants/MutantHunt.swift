@@ -162,9 +162,9 @@ struct MutantHunt {
     /// The violated property of a seed, or another failure.
     private static func failure(of ending: JobResult) -> (property: Int?, what: String)? {
         switch ending {
-        case .crashed(let status, let words):
-            let said = words.first { $0.contains("atal error") } ?? words.last ?? ""
-            return (nil, "crash, \(status): \(said)")
+        case .crashed(let status, let errorLines):
+            let errorText = errorLines.first { $0.contains("atal error") } ?? errorLines.last ?? ""
+            return (nil, "crash, \(status): \(errorText)")
         case .timedOut: return (nil, "timeout")
         case .answered(let result):
             switch result.outcome {

@@ -10,7 +10,7 @@ extension PlantedBug {
         case .readIDReused: Self.delayedResponses(plan)
         case .tiesByInsertion: Self.equalDeadlines(plan)
         case .transferNeverEnds: Self.lostTransfer(plan)
-        case .deviatingClockKeepsLeading: Self.oddClock(plan)
+        case .deviatingClockKeepsLeading: Self.deviatingClock(plan)
         case .backupTakesUncommitted: Self.deposedLeader(plan)
         case .transferForgetsQueue: Self.queuedDrains(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
@@ -83,7 +83,7 @@ extension PlantedBug {
     }
 
     /// The leader's clock is far too fast or too slow. There are no other faults.
-    private static func oddClock(_ plan: Plan) -> Plan {
+    private static func deviatingClock(_ plan: Plan) -> Plan {
         var plan = plain(plan, nodes: 3)
         let strength = 150_000 + 50_000 * Int(plan.seed % 8)
         plan.faults.append(

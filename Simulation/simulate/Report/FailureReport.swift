@@ -47,11 +47,11 @@ package struct FailureReport {
     /// The contradicting facts, or what did not happen.
     package var contradiction: [String] {
         if let first = report.violations.first {
-            let head =
+            let heading =
                 "  property \(first.property), \(Property.name(of: first.property)), at "
                 + "\(seconds(first.detectedAt)), event "
                 + "\(first.event)"
-            return [truncated(head)] + wrapped("\(first.process) \(first.fact)", indent: "  ", maxLines: 3)
+            return [truncated(heading)] + wrapped("\(first.process) \(first.fact)", indent: "  ", maxLines: 3)
                 + (first.conflictingFact.isEmpty
                     ? [] : wrapped("but \(first.conflictingFact)", indent: "  ", maxLines: 3))
         }

@@ -49,15 +49,15 @@ package struct RecordedRun {
 
     /// Finds the event that traps with further child processes, and checks that the run ends normally before it.
     private static func findCrashEvent(_ job: Job, _ ending: JobResult, _ supervisor: Supervisor) throws -> Run.Abort {
-        guard case .crashed(let status, let words) = ending else { throw failure(job, ending) }
+        guard case .crashed(let status, let errorLines) = ending else { throw failure(job, ending) }
         var counted = job
         let path = FileManager.default.temporaryDirectory.path + "/simulate-\(getpid())-event"
         counted.eventFile = path
         defer { unlink(path) }
         _ = try supervisor.run(counted)
         guard let event = EventFile.read(path), event > 0 else { throw failure(job, ending) }
-        let said = words.isEmpty ? "" : ": " + words.prefix(2).joined(separator: ", ")
-        let abort = Run.Abort(event: event, reason: "was \(status) in this event\(said)")
+        let errorText = errorLines.isEmpty ? "" : ": " + errorLines.prefix(2).joined(separator: ", ")
+        let abort = Run.Abort(event: event, reason: "was \(status) in this event\(errorText)")
         var truncated = job
         truncated.abort = abort
         guard case .answered = try supervisor.run(truncated) else { throw failure(job, ending) }

@@ -11,9 +11,9 @@ package enum ReplayFile {
 
     /// Decodes a plan. `name` is used in error messages.
     package static func decode(_ data: Data, name: String) throws(CommandError) -> Plan {
-        struct Head: Decodable { var format: Int? }
+        struct Header: Decodable { var format: Int? }
         let decoder = JSONDecoder()
-        guard let head = try? decoder.decode(Head.self, from: data), let format = head.format else {
+        guard let header = try? decoder.decode(Header.self, from: data), let format = header.format else {
             throw CommandError("\(name) is not a replay file: it is not JSON with a format number")
         }
         guard 1...Plan.format ~= format else {

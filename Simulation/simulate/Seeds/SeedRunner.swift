@@ -36,8 +36,9 @@ enum SeedRunner {
         run.abort = job.abort
         let report = run.run(recorder: recorder)
         var result = SeedResult(number: job.number, outcome: Outcome(report.verdict))
-        let took = began.duration(to: .now)
-        result.micros = Int(took.components.seconds) * 1_000_000 + Int(took.components.attoseconds / 1_000_000_000_000)
+        let elapsed = began.duration(to: .now)
+        result.micros =
+            Int(elapsed.components.seconds) * 1_000_000 + Int(elapsed.components.attoseconds / 1_000_000_000_000)
         result.cpuMicros = Int(clock() - cpuBegan)
         result.property = report.violations.first?.property
         result.violatedAt = report.violations.first?.detectedAt

@@ -1,10 +1,10 @@
 /// The HTML page that shows a run. It needs no other files and no network.
 package enum Page {
     /// The complete HTML text.
-    package static func text(_ picture: Timeline) -> String {
+    package static func text(_ timeline: Timeline) -> String {
         // The data must not contain a closing script tag. JSON allows escaped slashes.
-        let data = JSONText.line(picture).replacing("</", with: "<\\/")
-        let title = "\(picture.verdict) - seed \(picture.seed) \(picture.profile)"
+        let data = JSONText.line(timeline).replacing("</", with: "<\\/")
+        let title = "\(timeline.verdict) - seed \(timeline.seed) \(timeline.profile)"
         return """
             <!doctype html>
             <html lang="en">

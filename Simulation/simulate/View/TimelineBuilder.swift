@@ -160,15 +160,15 @@ package struct TimelineBuilder {
             if case .processIndices(let processIndices) = fault.target { lanes = processIndices }
             group = fault.kind.category
         }
-        let groupPlace: Int
+        let groupIndex: Int
         if let position = timeline.groups.firstIndex(of: group) {
-            groupPlace = position
+            groupIndex = position
         } else {
-            groupPlace = timeline.groups.count
+            groupIndex = timeline.groups.count
             timeline.groups.append(group)
         }
         faultIndices[number] = timeline.faults.count
-        timeline.faults.append([number, at, timeline.end, textIndex(of: text), groupPlace] + lanes.filter(hasLane))
+        timeline.faults.append([number, at, timeline.end, textIndex(of: text), groupIndex] + lanes.filter(hasLane))
     }
 
     /// Records that a client no longer holds a lease, because it was notified or the validity has ended.

@@ -5,7 +5,7 @@ extension Command {
     /// characters.
     public init(decoding bytes: RawSpan) throws(ByteDecodingError) {
         let view = try CommandView(bytes)
-        let head = RequestHeader(
+        let header = RequestHeader(
             request: view.request, lowestUnanswered: view.lowestUnanswered, newestSeen: view.newestSeen,
             principal: Text.string(view.principal))
         let reference = ClaimReference(id: view.claimID, name: Text.string(view.name))
@@ -19,7 +19,7 @@ extension Command {
                     budget: view.budget.map { BudgetRule($0, of: Text.string(view.service)) },
                     oncePer: view.oncePer > 0 ? Nanoseconds(Int64(clamping: view.oncePer)) : nil)
             acquire.wantsRecord = view.wantedRecordCount > 0
-            self = .acquire(head, acquire)
+            self = .acquire(header, acquire)
         case .renew:
             var renewals: [Renewal] = []
             var reader = ByteReader(view.items)
@@ -31,9 +31,9 @@ extension Command {
             }
             for position in 0..<view.wantedRecordCount { renewals[position].wantsRecord = true }
             self = .renew(renewals)
-        case .release: self = .release(head, reference)
-        case .cancel: self = .cancel(head, Cancel(target: view.target, name: reference.name))
-        case .update: self = .update(head, Update(claim: reference, value: view.value.array))
+        case .release: self = .release(header, reference)
+        case .cancel: self = .cancel(header, Cancel(target: view.target, name: reference.name))
+        case .update: self = .update(header, Update(claim: reference, value: view.value.array))
         case .settings:
             var changes: [SettingChange] = []
             var reader = ByteReader(view.items)
@@ -41,33 +41,33 @@ extension Command {
                 let key = try reader.uint16()
                 changes.append(SettingChange(key: key, value: try reader.uint64()))
             }
-            self = .settings(head, changes)
+            self = .settings(header, changes)
         case .forceEnd:
             self = .forceEnd(
-                head,
+                header,
                 ForcedEnd(
                     claim: reference, mode: view.endMode, by: Text.string(view.holder), note: Text.string(view.note)))
-        case .transfer: self = .transfer(head, LeaseTransfer(claim: reference, successor: view.successor))
+        case .transfer: self = .transfer(header, LeaseTransfer(claim: reference, successor: view.successor))
         case .quota:
             let limit = view.maxClaims == .max ? nil : UInt32(clamping: view.maxClaims)
-            self = .quota(head, Quota(prefix: reference.name, maxClaims: limit))
-        case .complete: self = .complete(head, reference)
-        case .endQuarantine: self = .endQuarantine(head)
+            self = .quota(header, Quota(prefix: reference.name, maxClaims: limit))
+        case .complete: self = .complete(header, reference)
+        case .endQuarantine: self = .endQuarantine(header)
         case .changeRights:
             switch view.rightsAction {
             case .setRules:
                 guard let rules = view.rules else { throw .invalid }
-                self = .changeRights(head, .setRules(rules, replacing: view.rightsVersion))
-            case .block: self = .changeRights(head, .block(reference.name))
-            case .unblock: self = .changeRights(head, .unblock(reference.name))
+                self = .changeRights(header, .setRules(rules, replacing: view.rightsVersion))
+            case .block: self = .changeRights(header, .block(reference.name))
+            case .unblock: self = .changeRights(header, .unblock(reference.name))
             }
-        case .writeRecord: self = .writeRecord(head, RecordWrite(view))
+        case .writeRecord: self = .writeRecord(header, RecordWrite(view))
         case .changeBearerTokens:
             if let hash = BearerTokenHash(view.value) {
                 self = .changeBearerTokens(
-                    head, .create(hash, principal: reference.name, note: Text.string(view.note)))
+                    header, .create(hash, principal: reference.name, note: Text.string(view.note)))
             } else {
-                self = .changeBearerTokens(head, .revoke(view.bearerTokenID))
+                self = .changeBearerTokens(header, .revoke(view.bearerTokenID))
             }
         }
     }

@@ -53,24 +53,24 @@ extension Command {
         let wantedRecordCount = self.wantedRecordCount
         bytes.append(uint16: wantedRecordCount > 0 ? 2 : 0)
         switch self {
-        case .acquire(let head, let acquire):
-            head.encode(into: &bytes)
+        case .acquire(let header, let acquire):
+            header.encode(into: &bytes)
             if let period = acquire.oncePer { bytes.append(uint64: UInt64(max(0, period.rawValue))) }
             acquire.encode(into: &bytes)
         case .renew(let renewals):
             bytes.append(uint16: UInt16(clamping: renewals.count))
             for renewal in renewals.prefix(Int(UInt16.max)) { renewal.encode(into: &bytes) }
-        case .release(let head, let claim), .complete(let head, let claim):
-            head.encode(into: &bytes)
+        case .release(let header, let claim), .complete(let header, let claim):
+            header.encode(into: &bytes)
             bytes.append(uint64: claim.id.rawValue)
             bytes.append(shortText: claim.name)
-        case .cancel(let head, let cancel):
-            head.encode(into: &bytes)
+        case .cancel(let header, let cancel):
+            header.encode(into: &bytes)
             bytes.append(uint64: cancel.target.instance.rawValue)
             bytes.append(uint64: cancel.target.sequence.rawValue)
             bytes.append(shortText: cancel.name)
-        case .update(let head, let update):
-            head.encode(into: &bytes)
+        case .update(let header, let update):
+            header.encode(into: &bytes)
             bytes.append(uint64: update.claim.id.rawValue)
             let name = update.claim.name.utf8.prefix(Int(UInt16.max))
             let value = update.value.prefix(Int(UInt16.max))
@@ -78,34 +78,34 @@ extension Command {
             bytes.append(uint32: UInt32(value.count))
             bytes.append(contentsOf: name)
             bytes.append(contentsOf: value)
-        case .settings(let head, let changes):
-            head.encode(into: &bytes)
+        case .settings(let header, let changes):
+            header.encode(into: &bytes)
             bytes.append(uint16: UInt16(clamping: changes.count))
             for change in changes.prefix(Int(UInt16.max)) {
                 bytes.append(uint16: change.key)
                 bytes.append(uint64: change.value)
             }
-        case .forceEnd(let head, let administration):
-            head.encode(into: &bytes)
-            administration.encode(into: &bytes)
-        case .transfer(let head, let transfer):
-            head.encode(into: &bytes)
+        case .forceEnd(let header, let forcedEnd):
+            header.encode(into: &bytes)
+            forcedEnd.encode(into: &bytes)
+        case .transfer(let header, let transfer):
+            header.encode(into: &bytes)
             bytes.append(uint64: transfer.claim.id.rawValue)
             bytes.append(uint64: transfer.successor.rawValue)
             bytes.append(shortText: transfer.claim.name)
-        case .quota(let head, let quota):
-            head.encode(into: &bytes)
+        case .quota(let header, let quota):
+            header.encode(into: &bytes)
             bytes.append(uint64: quota.maxClaims.map(UInt64.init) ?? .max)
             bytes.append(shortText: quota.prefix)
-        case .endQuarantine(let head): head.encode(into: &bytes)
-        case .changeRights(let head, let change):
-            head.encode(into: &bytes)
+        case .endQuarantine(let header): header.encode(into: &bytes)
+        case .changeRights(let header, let change):
+            header.encode(into: &bytes)
             change.encode(into: &bytes)
-        case .changeBearerTokens(let head, let change):
-            head.encode(into: &bytes)
+        case .changeBearerTokens(let header, let change):
+            header.encode(into: &bytes)
             change.encode(into: &bytes)
-        case .writeRecord(let head, let write):
-            head.encode(into: &bytes)
+        case .writeRecord(let header, let write):
+            header.encode(into: &bytes)
             write.encode(into: &bytes)
         }
         if wantedRecordCount > 0 { bytes.append(uint16: UInt16(clamping: wantedRecordCount)) }

@@ -51,10 +51,10 @@ public struct ClusterRights: Hashable, Sendable {
         var changed = self
         (changed.rules, changed.version, changed.exact, changed.prefixPatterns) = (new, version, [], [])
         for rule in new {
-            let isBeginning = rule.principal.utf8.last == UInt8(ascii: "*")
-            let text = Array(isBeginning ? rule.principal.utf8.dropLast() : rule.principal.utf8[...])
+            let isPrefix = rule.principal.utf8.last == UInt8(ascii: "*")
+            let text = Array(isPrefix ? rule.principal.utf8.dropLast() : rule.principal.utf8[...])
             let grant = Grant(right: rule.right, prefix: Array(rule.prefix.utf8))
-            if isBeginning {
+            if isPrefix {
                 Self.add(grant, to: text, in: &changed.prefixPatterns)
             } else {
                 Self.add(grant, to: text, in: &changed.exact)

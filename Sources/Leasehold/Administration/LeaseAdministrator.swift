@@ -67,8 +67,8 @@ public struct LeaseAdministrator: Sendable {
         // An empty name would match the claim of any lease.
         guard !lease.isEmpty else { throw LeaseholdError.refused(.nameInvalid) }
         let reference = ClaimReference(id: ClaimID(claim.rawValue), name: lease)
-        let administration = ForcedEnd(claim: reference, mode: end, by: name, note: note)
-        let answer = try await client.thread.call(.administer(administration), timeout: timeout)
+        let forcedEnd = ForcedEnd(claim: reference, mode: end, by: name, note: note)
+        let answer = try await client.thread.call(.forceEnd(forcedEnd), timeout: timeout)
         guard case .administered(let status) = answer else { throw LeaseholdError.refused(.malformed) }
         guard case .ending(_, let validFor, _) = status else { return .zero }
         return Duration(validFor)

@@ -9,7 +9,7 @@ enum CallRequest: Sendable {
     case release(SharedTenure)
     case update(SharedTenure, [UInt8])
     case transfer(SharedTenure, to: ClaimID)
-    case administer(ForcedEnd)
+    case forceEnd(ForcedEnd)
     case quota(Quota)
     case writeRecord(RecordWrite)
     case records(RecordsRequest)
@@ -29,7 +29,7 @@ enum CallRequest: Sendable {
     var continuesWhenAbandoned: Bool {
         switch self {
         case .release, .transfer: true
-        case .acquire, .update, .administer, .quota, .get, .list, .check, .history, .queue, .quotas, .writeRecord,
+        case .acquire, .update, .forceEnd, .quota, .get, .list, .check, .history, .queue, .quotas, .writeRecord,
             .records, .pause, .drain:
             false
         }
@@ -58,7 +58,7 @@ enum CallRequest: Sendable {
         case .release: .release
         case .update: .update
         case .transfer: .transfer
-        case .administer: .administer
+        case .forceEnd: .administer
         case .quota, .quotas: .quota
         case .writeRecord, .records: .record
         case .get: .get

@@ -116,8 +116,8 @@ extension ClientEngine {
             let request = try tenures.transfer(tenure, to: successor, timeout: timeout, &loop.cores[0], now: now)
             guard let request else { throw .invalid(.ended(.expired)) }
             return request
-        case .administer(let administration):
-            return try loop.cores[0].administer(administration, timeout: timeout, now: now)
+        case .forceEnd(let forcedEnd):
+            return try loop.cores[0].forceEnd(forcedEnd, timeout: timeout, now: now)
         case .quota(let quota): return try loop.cores[0].setQuota(quota, timeout: timeout, now: now)
         case .writeRecord(let write): return try loop.cores[0].writeRecord(write, timeout: timeout, now: now)
         case .records(let request): return try loop.cores[0].getRecords(request, timeout: timeout, now: now)

@@ -49,7 +49,7 @@ extension ClientCore {
         case .renew, .release, .update, .transferLease, .writeRecord:
             // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.
             complete(index, with: .notDone(.declined(.ended(.restored))))
-        case .changeSettings, .administer, .quota, .endQuarantine, .changeRights, .changeBearerTokens,
+        case .changeSettings, .forceEnd, .quota, .endQuarantine, .changeRights, .changeBearerTokens,
             .transferLeadership, .changeMembers, .snapshot:
             // An operator's request is meant for one cluster only.
             complete(index, with: .notDone(.unreachable(.wrongCluster)))

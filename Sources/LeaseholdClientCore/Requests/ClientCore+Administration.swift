@@ -7,14 +7,14 @@ extension ClientCore {
     /// Ends a claim of any client. A managed lease of this client learns of it by its next renewal, like any other.
     ///
     /// A client with an identity may leave out who ends the claim.
-    public mutating func administer(
-        _ administration: ForcedEnd, timeout: Nanoseconds? = nil, now: MonotonicTime
+    public mutating func forceEnd(
+        _ forcedEnd: ForcedEnd, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        guard administration.claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        guard administration.by.utf8.count <= Limits.noteBytes,
-            administration.note.utf8.count <= Limits.noteBytes
+        guard forcedEnd.claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
+        guard forcedEnd.by.utf8.count <= Limits.noteBytes,
+            forcedEnd.note.utf8.count <= Limits.noteBytes
         else { throw .invalid(.malformed) }
-        return try submit(.administer, .administer(administration), timeout: timeout, now: now)
+        return try submit(.forceEnd, .forceEnd(forcedEnd), timeout: timeout, now: now)
     }
 
     /// Limits the number of claims under a prefix of names, or removes the limit.

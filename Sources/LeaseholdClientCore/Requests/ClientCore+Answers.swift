@@ -8,11 +8,11 @@ extension ClientCore {
     mutating func handleAnswer(
         _ answer: ClientResponseView, from endpoint: Int, over connection: ConnectionID
     ) throws(ByteDecodingError) {
-        let head = answer.header
+        let header = answer.header
         connections.recordAnswer(from: endpoint)
-        cluster.recordLogTime(head.logTime)
-        leases.requestedRenewalInterval = head.minRenewalInterval
-        let correlation = head.correlation.rawValue
+        cluster.recordLogTime(header.logTime)
+        leases.requestedRenewalInterval = header.minRenewalInterval
+        let correlation = header.correlation.rawValue
         let index = Int(correlation & 0xFFFF)
         if index == ClientContext.CorrelationSlot.watch {
             return try watches.handleAnswer(answer, from: endpoint, &context)
@@ -29,13 +29,13 @@ extension ClientCore {
         var attempt = requests[index].attempts[position]
         #if PLANTED_BUGS
         if planted(.validityFromForwarding), attempt.isForwarded {
-            attempt.sentAt = context.now - head.minRenewalInterval
+            attempt.sentAt = context.now - header.minRenewalInterval
         }
         #endif
         // Only the newest attempt decides whether the request is sent again.
         let isNewest =
             position == requests[index].attempts.count - 1 && requests[index].phase == .inFlight
-        switch head.kind {
+        switch header.kind {
         case .notLeader:
             let hint = try LeaderHint(decoding: answer.body)
             requests[index].resolveAttempt(at: position)
@@ -59,7 +59,7 @@ extension ClientCore {
             return
         default: connections.recordUsefulAnswer(from: endpoint)
         }
-        switch head.kind {
+        switch header.kind {
         case .outcome:
             var reader = ByteReader(answer.body)
             let outcome = try Outcome(decoding: &reader, statuses: &context.statuses)

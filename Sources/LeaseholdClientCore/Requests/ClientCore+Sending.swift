@@ -88,10 +88,10 @@ extension ClientCore {
         guard let connection = connections.endpoints[endpoint].openConnection else { return }
         let correlation = context.nextCorrelation(slot: index)
         let start = context.outgoing.count
-        let head = ClientRequestHeader(
+        let header = ClientRequestHeader(
             correlation: CorrelationID(correlation), timeout: requests[index].deadline - context.now,
             operation: requests[index].operation)
-        _ = head.begin(in: &context.outgoing, isForwardable: isForwarded)
+        _ = header.begin(in: &context.outgoing, isForwardable: isForwarded)
         context.outgoing.append(contentsOf: requests[index].body)
         // The largest request, a renewal of 1,000 claims, is half as long as a frame may be.
         FrameWriter.finish(at: start, in: &context.outgoing)

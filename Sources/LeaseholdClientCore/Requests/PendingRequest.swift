@@ -43,7 +43,7 @@ struct PendingRequest: Sendable {
         case update(Update)
         case settings([SettingChange])
         case transfer(LeaseTransfer)
-        case administer(ForcedEnd)
+        case forceEnd(ForcedEnd)
         case quota(Quota)
         case endQuarantine
         case changeRights(RightsChange)

@@ -1,7 +1,7 @@
 /// What a request asks for, and which limits apply to it.
 enum RequestKind: Sendable {
     case acquire, renew, release, update, cancel, changeSettings, writeRecord
-    case transferLease, administer, quota, endQuarantine, changeRights, changeBearerTokens
+    case transferLease, forceEnd, quota, endQuarantine, changeRights, changeBearerTokens
     case get, list, token, history, queue, status, settings, rights, bearerTokens, checkCaller, records
     /// Moves the leadership to another node.
     case transferLeadership
@@ -16,7 +16,7 @@ enum RequestKind: Sendable {
     /// Whether the command carries a request ID, under which the cluster executes it once.
     var hasRequestID: Bool {
         switch self {
-        case .acquire, .release, .update, .cancel, .changeSettings, .transferLease, .administer, .quota, .endQuarantine,
+        case .acquire, .release, .update, .cancel, .changeSettings, .transferLease, .forceEnd, .quota, .endQuarantine,
             .changeRights, .changeBearerTokens, .writeRecord, .undo:
             true
         case .renew, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller,
@@ -29,7 +29,7 @@ enum RequestKind: Sendable {
     var isExemptFromLimits: Bool {
         switch self {
         case .renew, .release, .cancel, .transferLease, .keepAlive, .undo: true
-        case .acquire, .update, .changeSettings, .administer, .quota, .endQuarantine, .changeRights,
+        case .acquire, .update, .changeSettings, .forceEnd, .quota, .endQuarantine, .changeRights,
             .changeBearerTokens, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens,
             .checkCaller, .transferLeadership, .changeMembers, .members, .snapshot, .writeRecord, .records:
             false
@@ -42,7 +42,7 @@ enum RequestKind: Sendable {
         case .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller, .members,
             .snapshot, .records:
             true
-        case .acquire, .renew, .release, .update, .cancel, .changeSettings, .transferLease, .administer, .quota,
+        case .acquire, .renew, .release, .update, .cancel, .changeSettings, .transferLease, .forceEnd, .quota,
             .endQuarantine, .changeRights, .changeBearerTokens, .transferLeadership, .changeMembers, .writeRecord,
             .keepAlive, .undo:
             false

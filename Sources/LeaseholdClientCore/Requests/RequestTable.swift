@@ -231,28 +231,28 @@ struct RequestTable: Sendable {
         }
         guard let sequence = key == nil ? sequences.allocate() : .keyed else { return }
         slots[index].sequence = sequence
-        let head = RequestHeader(
+        let header = RequestHeader(
             request: RequestID(instance: key ?? instance, sequence: sequence),
             lowestUnanswered: key == nil ? sequences.lowestUnanswered : sequence, newestSeen: newestLogTime,
             principal: principal)
         let command: Command
         switch slots[index].command {
         case .none, .renew: return
-        case .acquire(let acquire): command = .acquire(head, acquire)
-        case .release(let claim): command = .release(head, claim)
-        case .complete(let claim): command = .complete(head, claim)
-        case .cancel(let cancel): command = .cancel(head, cancel)
-        case .update(let update): command = .update(head, update)
-        case .settings(let changes): command = .settings(head, changes)
-        case .transfer(let transfer): command = .transfer(head, transfer)
-        case .administer(var administration):
-            if administration.by.isEmpty { administration.by = principal }
-            command = .forceEnd(head, administration)
-        case .quota(let quota): command = .quota(head, quota)
-        case .endQuarantine: command = .endQuarantine(head)
-        case .changeRights(let change): command = .changeRights(head, change)
-        case .changeBearerTokens(let change): command = .changeBearerTokens(head, change)
-        case .writeRecord(let write): command = .writeRecord(head, write)
+        case .acquire(let acquire): command = .acquire(header, acquire)
+        case .release(let claim): command = .release(header, claim)
+        case .complete(let claim): command = .complete(header, claim)
+        case .cancel(let cancel): command = .cancel(header, cancel)
+        case .update(let update): command = .update(header, update)
+        case .settings(let changes): command = .settings(header, changes)
+        case .transfer(let transfer): command = .transfer(header, transfer)
+        case .forceEnd(var forcedEnd):
+            if forcedEnd.by.isEmpty { forcedEnd.by = principal }
+            command = .forceEnd(header, forcedEnd)
+        case .quota(let quota): command = .quota(header, quota)
+        case .endQuarantine: command = .endQuarantine(header)
+        case .changeRights(let change): command = .changeRights(header, change)
+        case .changeBearerTokens(let change): command = .changeBearerTokens(header, change)
+        case .writeRecord(let write): command = .writeRecord(header, write)
         }
         command.encode(into: &slots[index].body)
     }

@@ -206,9 +206,9 @@ struct WatchTable: Sendable {
         guard let watch = watches[slot] else { return }
         let correlation = context.nextCorrelation(slot: ClientContext.CorrelationSlot.watch)
         let start = context.outgoing.count
-        let head = ClientRequestHeader(
+        let header = ClientRequestHeader(
             correlation: CorrelationID(correlation), timeout: configuration.watchTimeout, operation: .watch)
-        _ = head.begin(in: &context.outgoing)
+        _ = header.begin(in: &context.outgoing)
         WatchRequest.encode(watch.scope, after: watch.position, into: &context.outgoing)
         FrameWriter.finish(at: start, in: &context.outgoing)
         connections.queueSend(from: start, to: endpoint, &context)
@@ -226,9 +226,9 @@ struct WatchTable: Sendable {
         guard let server, connections.endpoints[server.endpoint].openConnection != nil else { return }
         let start = context.outgoing.count
         let correlation = context.nextCorrelation(slot: ClientContext.CorrelationSlot.watch)
-        let head = ClientRequestHeader(
+        let header = ClientRequestHeader(
             correlation: CorrelationID(correlation), timeout: .zero, operation: .cancelWatch)
-        _ = head.begin(in: &context.outgoing)
+        _ = header.begin(in: &context.outgoing)
         CancelWatchRequest(watch: CorrelationID(watch.correlation)).encode(into: &context.outgoing)
         FrameWriter.finish(at: start, in: &context.outgoing)
         connections.queueSend(from: start, to: server.endpoint, &context)

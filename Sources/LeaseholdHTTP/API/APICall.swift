@@ -110,7 +110,7 @@ package struct APICall: HTTPCall {
         case .writeRecord(let write): return try core.writeRecord(write, timeout: timeout, now: now)
         case .forceEnd(let end) where end.claim.id.rawValue == 0:
             return try core.get(name: end.claim.name, timeout: timeout, now: now)
-        case .forceEnd(let end): return try core.administer(end, timeout: timeout, now: now)
+        case .forceEnd(let end): return try core.forceEnd(end, timeout: timeout, now: now)
         case .status: return try core.getStatus(timeout: timeout, now: now)
         // The gateway answers these itself.
         case .openAPI, .live, .ready, .page, .watch, .metrics: throw .invalid(.notSupported)
@@ -302,7 +302,7 @@ package struct APICall: HTTPCall {
         var order = end
         order.claim.id = holder.claimID
         try submit(&core) { (core, timeout) throws(SubmissionError) in
-            try core.administer(order, timeout: timeout, now: now)
+            try core.forceEnd(order, timeout: timeout, now: now)
         }
         return nil
     }

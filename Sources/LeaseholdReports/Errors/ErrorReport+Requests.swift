@@ -16,38 +16,38 @@ extension ErrorReport {
     }
 
     private init(_ refusal: Refusal, asking list: String, within timeout: Nanoseconds) {
-        let describe = refusal.message.isEmpty ? "" : ": \(refusal.message)"
+        let detail = refusal.message.isEmpty ? "" : ": \(refusal.message)"
         switch refusal.code {
         case .overloaded: self = .overloaded
         case .diskLow:
             self.init(
                 "disk_low",
-                "nothing was done: the disk space reserved for the journal is nearly used up\(describe); "
+                "nothing was done: the disk space reserved for the journal is nearly used up\(detail); "
                     + "renewals and releases still work")
         case .notReady, .shuttingDown, .deadlinePassed: self = .noLeader(list, timeout)
         case .memberUnknown:
-            self.init("member_unknown", "nothing was done\(describe); leasehold member list shows the members")
+            self.init("member_unknown", "nothing was done\(detail); leasehold member list shows the members")
         case .transferFailed:
             self.init(
                 "transfer_failed",
-                "the old leader is still leading\(describe); the transfer may still complete, and leasehold status shows "
+                "the old leader is still leading\(detail); the transfer may still complete, and leasehold status shows "
                     + "who leads")
-        case .memberRefused: self.init("member_refused", "nothing was done\(describe)")
-        case .levelUnsupported: self.init("level_unsupported", "nothing was done\(describe)")
+        case .memberRefused: self.init("member_refused", "nothing was done\(detail)")
+        case .levelUnsupported: self.init("level_unsupported", "nothing was done\(detail)")
         case .losesQuorum:
             self.init(
                 "loses_quorum",
-                "nothing was done\(describe); --force does it anyway, and the cluster then stops until a majority is back"
+                "nothing was done\(detail); --force does it anyway, and the cluster then stops until a majority is back"
             )
-        case .tooManyWatches: self.init("overloaded", "nothing was done\(describe)")
-        case .notCaughtUp: self.init("not_caught_up", "nothing was done\(describe); try again later")
-        case .changeInProgress: self.init("change_in_progress", "nothing was done\(describe); try again later")
-        case .snapshotGone: self.init("snapshot_gone", "nothing was saved\(describe); try again")
-        case .snapshotInProgress: self.init("snapshot_in_progress", "nothing was saved\(describe); try again later")
-        case .denied: self.init("denied", "the cluster does not allow this\(describe)")
-        case .unauthenticated: self.init("unauthenticated", "the cluster does not know who you are\(describe)")
-        case .notSupported: self.init("not_supported", "the cluster does not support this yet\(describe)")
-        case .malformed, .internalError: self.init("internal", "the node refused the request\(describe)")
+        case .tooManyWatches: self.init("overloaded", "nothing was done\(detail)")
+        case .notCaughtUp: self.init("not_caught_up", "nothing was done\(detail); try again later")
+        case .changeInProgress: self.init("change_in_progress", "nothing was done\(detail); try again later")
+        case .snapshotGone: self.init("snapshot_gone", "nothing was saved\(detail); try again")
+        case .snapshotInProgress: self.init("snapshot_in_progress", "nothing was saved\(detail); try again later")
+        case .denied: self.init("denied", "the cluster does not allow this\(detail)")
+        case .unauthenticated: self.init("unauthenticated", "the cluster does not know who you are\(detail)")
+        case .notSupported: self.init("not_supported", "the cluster does not support this yet\(detail)")
+        case .malformed, .internalError: self.init("internal", "the node refused the request\(detail)")
         }
     }
 

@@ -9,7 +9,7 @@ import Testing
 @Suite(.enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/openssl")))
 struct AuthorityFolderTests {
     /// A temporary directory that is removed at the end of the test.
-    private final class Place {
+    private final class TemporaryDirectory {
         let path = NSTemporaryDirectory() + "leasehold-cert-\(UUID().uuidString)"
         init() throws { try FileSystem.makeDirectory(path) }
         deinit { try? FileSystem.removeTree(path) }
@@ -43,30 +43,30 @@ struct AuthorityFolderTests {
     }
 
     @Test func certificatesHaveTheNecessaryExtensions() throws {
-        let position = try Place()
-        let folder = try position.create()
+        let directory = try TemporaryDirectory()
+        let folder = try directory.create()
         #expect(try folder.identities().map(\.identity.principal) == ["admin/ana", "node/1", "node/2", "node/3"])
-        let authority = try #require(try position.openssl("x509", "-in", "certs/ca.crt", "-noout", "-text"))
+        let authority = try #require(try directory.openssl("x509", "-in", "certs/ca.crt", "-noout", "-text"))
         #expect(authority.contains("CA:TRUE, pathlen:0") && authority.contains("URI:leasehold:authority"))
-        let node = try #require(try position.openssl("x509", "-in", "certs/node-2/tls.crt", "-noout", "-text"))
+        let node = try #require(try directory.openssl("x509", "-in", "certs/node-2/tls.crt", "-noout", "-text"))
         #expect(node.contains("CA:FALSE") && node.contains("prime256v1") && node.contains("ecdsa-with-SHA256"))
         #expect(
             node.contains(
                 "URI:leasehold:node/2, DNS:localhost, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1, "
                     + "DNS:leases.example.com"))
-        #expect(try position.verifies("node-2") && position.verifies("node-2", for: "sslserver"))
-        #expect(try position.verifies("admin-ana") && !position.verifies("admin-ana", for: "sslserver"))
-        #expect(try position.openssl("pkey", "-in", "certs/node-2/tls.key", "-noout", "-check") != nil)
+        #expect(try directory.verifies("node-2") && directory.verifies("node-2", for: "sslserver"))
+        #expect(try directory.verifies("admin-ana") && !directory.verifies("admin-ana", for: "sslserver"))
+        #expect(try directory.openssl("pkey", "-in", "certs/node-2/tls.key", "-noout", "-check") != nil)
         for file in ["ca.key", "node-1/tls.key"] {
             let attributes = try FileManager.default.attributesOfItem(atPath: "\(folder.path)/\(file)")
             #expect(attributes[.posixPermissions] as? Int == 0o600)
         }
-        #expect(try FileSystem.list(position.path) == ["certs"], "nothing temporary is left")
+        #expect(try FileSystem.list(directory.path) == ["certs"], "nothing temporary is left")
     }
 
     @Test func nodesExpireOneAfterAnother() throws {
-        let position = try Place()
-        let nodes = try position.create(nodes: 1...9).identities().filter { $0.identity.kind == .node }
+        let directory = try TemporaryDirectory()
+        let nodes = try directory.create(nodes: 1...9).identities().filter { $0.identity.kind == .node }
         for (index, node) in nodes.enumerated() {
             let remaining = node.certificate.validUntil - SystemClocks.wall
             let days: Int64 = 5 * 365 - 30 * Int64(index + 1)
@@ -76,9 +76,9 @@ struct AuthorityFolderTests {
     }
 
     @Test func existingFilesAreNotReplaced() throws {
-        let position = try Place()
-        let folder = try position.create()
-        #expect(throws: CommandError.self) { _ = try position.create() }
+        let directory = try TemporaryDirectory()
+        let folder = try directory.create()
+        #expect(throws: CommandError.self) { _ = try directory.create() }
         let worker = try CertificateIdentity(.client, "team/worker")
         #expect(try folder.issue(worker, lifetime: 10).hasSuffix("/certs/client-team-worker"))
         #expect(throws: CommandError.self) { try folder.issue(worker, lifetime: nil) }
@@ -92,22 +92,22 @@ struct AuthorityFolderTests {
     }
 
     @Test func authorityIsReplacedInSteps() throws {
-        let position = try Place()
-        let folder = try position.create()
+        let directory = try TemporaryDirectory()
+        let folder = try directory.create()
         let old = try FileSystem.readAll("\(folder.path)/node-1/ca.crt")
         try folder.addNextAuthority()
         #expect(throws: CommandError.self) { try folder.addNextAuthority() }
         #expect(throws: CommandError.self, "no certificate is signed by the next CA") { try folder.dropOldAuthority() }
         // Until the renewal, the old CA signs, because not all machines know the next one.
         _ = try folder.issue(try CertificateIdentity(.client, "early"), lifetime: nil)
-        try FileSystem.writeAll(old, to: "\(position.path)/old.crt")
-        #expect(try position.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt") != nil)
+        try FileSystem.writeAll(old, to: "\(directory.path)/old.crt")
+        #expect(try directory.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt") != nil)
         #expect(try folder.renew(lifetime: nil).count == 5)
-        #expect(try position.verifies("client-early") && position.verifies("node-1", by: "client-early"))
-        #expect(try position.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt") == nil)
+        #expect(try directory.verifies("client-early") && directory.verifies("node-1", by: "client-early"))
+        #expect(try directory.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt") == nil)
         try folder.dropOldAuthority()
-        #expect(try position.verifies("node-3") && position.verifies("admin-ana"))
-        #expect(try position.openssl("verify", "-CAfile", "certs/ca.crt", "certs/node-1/tls.crt") != nil)
+        #expect(try directory.verifies("node-3") && directory.verifies("admin-ana"))
+        #expect(try directory.openssl("verify", "-CAfile", "certs/ca.crt", "certs/node-1/tls.crt") != nil)
         #expect(throws: CommandError.self) { try folder.dropOldAuthority() }
     }
 }

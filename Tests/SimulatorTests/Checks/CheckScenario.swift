@@ -128,7 +128,7 @@ struct ClaimFixture {
         _ findings: inout Findings
     ) { ledger.checkEnd(ClaimID(claim), reason, Self.entry(index, time), command, &findings) }
 
-    static func administer(_ claim: UInt64, _ end: ForcedEndMode) -> Command {
+    static func forceEnd(_ claim: UInt64, _ end: ForcedEndMode) -> Command {
         let reference = ClaimReference(id: ClaimID(claim), name: "a")
         return .forceEnd(head(99), ForcedEnd(claim: reference, mode: end, by: "op"))
     }

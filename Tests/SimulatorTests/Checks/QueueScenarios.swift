@@ -172,8 +172,8 @@ enum QueueScenarios {
             bench.end(5, .broken, 8, 3_100, &$0)
             bench.grant(9, 3_600, lockDelay: 500, &$0)
             bench.queue(10, 3_610, &$0)
-            bench.end(10, .revoked, 11, 3_620, by: ClaimFixture.administer(10, .revoked), &$0)
-            bench.end(9, .revoked, 12, 3_630, by: ClaimFixture.administer(9, .revokedNow), &$0)
+            bench.end(10, .revoked, 11, 3_620, by: ClaimFixture.forceEnd(10, .revoked), &$0)
+            bench.end(9, .revoked, 12, 3_630, by: ClaimFixture.forceEnd(9, .revokedNow), &$0)
             bench.grant(13, 3_640, &$0)
         },
     ]

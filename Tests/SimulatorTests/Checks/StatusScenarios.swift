@@ -8,7 +8,7 @@ import Raft
 /// Statuses of nodes compared with their known state.
 extension ClaimScenarios {
     /// Node 2 follows node 1 in term 4. It went from entry 8 to 12 between request and response.
-    private static func reported(
+    private static func checkStatus(
         _ change: (inout NodeStatus, inout StatusCheck) -> Void, _ findings: inout Findings
     ) {
         var (before, after) = (
@@ -32,38 +32,38 @@ extension ClaimScenarios {
     }
 
     static let statuses: [CheckScenario] = [
-        .init(nil, "a status is correct") { reported({ _, _ in }, &$0) },
+        .init(nil, "a status is correct") { checkStatus({ _, _ in }, &$0) },
         .init(nil, "a status after a restart is lower") {
-            reported(
+            checkStatus(
                 { status, rule in
                     (status.commit, status.applied, status.term) = (LogIndex(1), LogIndex(1), Term(2))
                     rule.after.startCount = 4
                 }, &$0)
         },
-        .init(18, "another node answers") { reported({ _, rule in rule.requestedNode = NodeID(3) }, &$0) },
+        .init(18, "another node answers") { checkStatus({ _, rule in rule.requestedNode = NodeID(3) }, &$0) },
         .init(18, "a status is older than the request") {
-            reported({ status, _ in (status.commit, status.applied) = (LogIndex(7), LogIndex(7)) }, &$0)
+            checkStatus({ status, _ in (status.commit, status.applied) = (LogIndex(7), LogIndex(7)) }, &$0)
         },
         .init(18, "a status has a term that has not started") {
-            reported({ status, _ in status.term = Term(5) }, &$0)
+            checkStatus({ status, _ in status.term = Term(5) }, &$0)
         },
         .init(18, "a status has a higher commit index than any node") {
-            reported(
+            checkStatus(
                 { status, rule in
                     status.commit = LogIndex(14)
                     rule.after.startCount = 4
                 }, &$0)
         },
         .init(18, "a status has a higher applied index than commit index") {
-            reported({ status, _ in status.applied = LogIndex(12) }, &$0)
+            checkStatus({ status, _ in status.applied = LogIndex(12) }, &$0)
         },
-        .init(18, "a follower claims to lead") { reported({ status, _ in status.role = .leader }, &$0) },
+        .init(18, "a follower claims to lead") { checkStatus({ status, _ in status.role = .leader }, &$0) },
         .init(18, "a status names another node as the leader") {
-            reported({ status, _ in status.leader = NodeID(3) }, &$0)
+            checkStatus({ status, _ in status.leader = NodeID(3) }, &$0)
         },
         .init(18, "a status has the wrong state digest") {
-            reported({ status, _ in status.digestLow = 8 }, &$0)
+            checkStatus({ status, _ in status.digestLow = 8 }, &$0)
         },
-        .init(18, "a status omits a member") { reported({ status, _ in status.members.removeLast() }, &$0) },
+        .init(18, "a status omits a member") { checkStatus({ status, _ in status.members.removeLast() }, &$0) },
     ]
 }

@@ -97,7 +97,7 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
     mutating func revoke(_ client: Int, _ token: UInt64, _ from: UInt64, _ to: UInt64) {
         let claim = ClaimReference(id: ClaimID(token), name: "a")
         add(
-            client, .administer(ForcedEnd(claim: claim, mode: .revokedNow, by: "c\(client)", note: "")), from, to,
+            client, .forceEnd(ForcedEnd(claim: claim, mode: .revokedNow, by: "c\(client)", note: "")), from, to,
             .done(.outcome(.endForced(claim: claim.id, .ended(.revoked)))))
     }
 
@@ -105,10 +105,10 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
     mutating func renew(_ client: Int, _ token: UInt64, _ from: UInt64, _ to: UInt64, _ status: ClaimStatus? = nil) {
         let holding = ClaimStatus.holding(token: FencingToken(token), validFor: Nanoseconds(100))
         let status = status ?? holding
-        let heldLease = if case .holding = status { from + 100 } else { 0 as UInt64 }
+        let validUntil = if case .holding = status { from + 100 } else { 0 as UInt64 }
         add(
             client, .renew([Renewal(claimID: ClaimID(token), name: "a")]), from, to, .done(.renewed([status])),
-            validUntil: [heldLease])
+            validUntil: [validUntil])
     }
 
     /// An update of the value.

@@ -29,9 +29,9 @@ struct LogReplayTests {
         let changes = [SettingChange(.endedClaims, 7)]
         rig.call(1, .changeSettings(changes), .settings(head, changes), head.request)
         let after = rig.now
-        func judged(_ asked: UInt64, _ reported: UInt64, _ settings: Settings) -> [Int] {
+        func judged(_ asked: UInt64, _ completedAt: UInt64, _ settings: Settings) -> [Int] {
             let read = LogReplayChecker.SettingsRead(
-                client: 1, invokedAt: asked, completedAt: reported, settings: settings)
+                client: 1, invokedAt: asked, completedAt: completedAt, settings: settings)
             return LogReplayChecker.check(rig.history, rig.log, settings: [read]).violations.map(\.property)
         }
         #expect(judged(0, 1, .initial) == [] && judged(0, after, .initial) == [])
@@ -221,7 +221,7 @@ struct LogReplayTests {
         rig.commit(.changeRights(header(3, "admin/ana"), .block("client/b")))
         let revocation = ForcedEnd(claim: ClaimReference(id: ClaimID(2), name: "a"), mode: .revokedNow, by: "ana")
         let request = header(3, "admin/ana")
-        rig.call(3, .administer(revocation), .forceEnd(request, revocation), request.request)
+        rig.call(3, .forceEnd(revocation), .forceEnd(request, revocation), request.request)
         #expect(rig.machine.status(of: ClaimID(2)) == .unknown)
         #expect(violated(rig.history, rig) == [])
     }
@@ -283,13 +283,13 @@ struct LogReplayTests {
     @Test func readFromTheFutureIsFound() {
         var rig = held()
         let number = rig.begin(2, .get(name: "b", isStale: true))
-        let reported = rig.now
+        let completedAt = rig.now
         rig.wait(1)
         rig.acquire(1, "b")
         let metadata = ReadMetadata(index: rig.machine.appliedIndex)
         rig.history.recordCompletion(
             of: number, .done(.lease(LeaseResponse(metadata: metadata, lease: rig.machine.lease(named: "b")))),
-            at: reported)
+            at: completedAt)
         #expect(violated(rig.history, rig) == [18])
     }
 
@@ -348,15 +348,15 @@ struct LogReplayTests {
     @Test func notificationWithoutRenewalIsFound() {
         var rig = held()
         rig.renew(1, [Renewal(claimID: ClaimID(2), name: "a")])
-        func reported(_ change: LeaseNotification.Event) -> [Int] {
+        func violatedProperties(_ change: LeaseNotification.Event) -> [Int] {
             var history = rig.history
             history.record(
                 LeaseNotification(client: 1, receivedAt: rig.now, name: "a", token: FencingToken(2), event: change))
             return violated(history, rig)
         }
-        #expect(reported(.held(until: rig.now + 5)) == [])
-        #expect(reported(.ended(.expired)) == [15])
-        #expect(reported(.unknown) == [15])
+        #expect(violatedProperties(.held(until: rig.now + 5)) == [])
+        #expect(violatedProperties(.ended(.expired)) == [15])
+        #expect(violatedProperties(.unknown) == [15])
     }
 
     @Test func differentNodeStateIsFound() {

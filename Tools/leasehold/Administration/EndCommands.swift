@@ -13,7 +13,7 @@ extension Subcommand {
         parameters: [.required("NAME")],
         flags: [
             .value("grace", "TIME", "the shortest time that the holder gets to stop (default 0s)")
-        ] + Flag.administration + Flag.client,
+        ] + Flag.forcedEnd + Flag.client,
         summary: "End another client's lease after a grace period, so that the holder can stop its work.",
         details: """
             The lease is no longer renewed. It ends at its deadline, or after the grace period if that is later. The
@@ -30,7 +30,7 @@ extension Subcommand {
         guard grace <= Limits.ttl.upperBound else {
             throw CommandError(.usage, "--grace can be at most \(formatDuration(Limits.ttl.upperBound))")
         }
-        return try administer(.broken(grace: grace), arguments)
+        return try forceEnd(.broken(grace: grace), arguments)
     }
 
     /// Ends a claim at its deadline or immediately.
@@ -39,7 +39,7 @@ extension Subcommand {
         parameters: [.required("NAME")],
         flags: [
             .boolean("now", "free the lease immediately, although its holder may still be working")
-        ] + Flag.administration + Flag.client,
+        ] + Flag.forcedEnd + Flag.client,
         summary: "End another client's lease: it is no longer renewed.",
         details: """
             The lease ends at its deadline, and no other client gets it before. With --now it is free immediately. Until
@@ -52,13 +52,13 @@ extension Subcommand {
             leasehold revoke jobs/orphan --now --note "its machine was replaced"
             """
     ) { (arguments) throws(CommandError) -> Int32 in
-        try administer(arguments.has("now") ? .revokedNow : .revoked, arguments)
+        try forceEnd(arguments.has("now") ? .revokedNow : .revoked, arguments)
     }
 }
 
 extension Flag {
     /// Which claim to end, who ends it, and why.
-    fileprivate static let administration: [Flag] = [
+    fileprivate static let forcedEnd: [Flag] = [
         .value("claim", "CLAIM", "the claim ID; required if several clients hold the lease"),
         .value("by", "WHO", "who you are (default: your identity, or HOST:PID without TLS)"),
         .value("note", "TEXT", "the reason, shown to the holder and in the history"),
@@ -66,7 +66,7 @@ extension Flag {
 }
 
 /// Ends the given claim, or the only one that holds the lease.
-private func administer(_ end: ForcedEndMode, _ arguments: Arguments) throws(CommandError) -> Int32 {
+private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(CommandError) -> Int32 {
     let name = arguments.positionals[0]
     // The client fills in its identity, if it has one.
     let process = DialCredentials.folder == nil ? "\(CurrentProcess.hostName):\(CurrentProcess.id)" : ""
@@ -83,13 +83,13 @@ private func administer(_ end: ForcedEndMode, _ arguments: Arguments) throws(Com
     let claim = if let named { named } else { try onlyHolder(of: name, &session) }
     let order = ForcedEnd(
         claim: ClaimReference(id: claim, name: name), mode: end, by: by, note: note)
-    let answer = try session.perform { (core, now) throws(SubmissionError) in try core.administer(order, now: now) }
+    let answer = try session.perform { (core, now) throws(SubmissionError) in try core.forceEnd(order, now: now) }
     guard case .outcome(.endForced(_, let status)) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
     let remaining = status.remainingAfterForcedEnd
     let result = JSON.endForced(order.claim, remaining: remaining)
-    let words = remaining > .zero ? "in \(formatRemaining(remaining)) at the latest" : "now"
-    try arguments.output.write(result, done: "claim \(claim) of \(name) ends \(words)") {
-        fieldTable([("name", name), ("claim", "\(claim)"), ("ends", words)])
+    let endText = remaining > .zero ? "in \(formatRemaining(remaining)) at the latest" : "now"
+    try arguments.output.write(result, done: "claim \(claim) of \(name) ends \(endText)") {
+        fieldTable([("name", name), ("claim", "\(claim)"), ("ends", endText)])
     }
     return 0
 }

@@ -44,25 +44,26 @@ package struct RightsFile: Hashable, Sendable {
                 }
                 continue
             }
-            let index = "\(path), line \(number + 1)"
+            let location = "\(path), line \(number + 1)"
             guard words.count > 1 else {
                 throw CommandError(
-                    .usage, "\(index): a rule needs a principal, a right and the beginning of the lease names")
+                    .usage, "\(location): a rule needs a principal, a right and the beginning of the lease names")
             }
             var prefix = words.count > 2 ? words[2].drop { $0 == " " || $0 == "\t" } : ""
             while let last = prefix.last, last == " " || last == "\t" || last == "\r" { prefix.removeLast() }
             let right: Right
             do { right = try parseRight(String(words[1])) } catch {
-                throw CommandError(.usage, "\(index): \(error.message)")
+                throw CommandError(.usage, "\(location): \(error.message)")
             }
             let rule = RightsRule(principal: String(principal), right: right, prefix: String(prefix))
             guard rule.isValid else {
                 throw CommandError(
-                    .usage, "\(index): names have up to 255 bytes without control characters, and * only at their end")
+                    .usage,
+                    "\(location): names have up to 255 bytes without control characters, and * only at their end")
             }
             guard namesKind(principal) else {
                 throw CommandError(
-                    .usage, "\(index): no client is called '\(principal)'; did you mean client/\(principal)?")
+                    .usage, "\(location): no client is called '\(principal)'; did you mean client/\(principal)?")
             }
             rules.append(rule)
         }

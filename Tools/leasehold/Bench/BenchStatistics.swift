@@ -96,14 +96,14 @@ package struct BenchReport: Sendable {
 
     /// The form for people.
     package var table: String {
-        func words(_ time: Nanoseconds?) -> String { time.map { "\($0.rawValue / 1_000)us" } ?? "" }
+        func formatLatency(_ time: Nanoseconds?) -> String { time.map { "\($0.rawValue / 1_000)us" } ?? "" }
         let what = workload == .failover ? "gap" : "latency"
         return fieldTable([
             ("workload", workload.rawValue), ("connections", "\(connections)"), ("depth", "\(depth)"),
             ("ops", "\(operations)"), ("errors", "\(errors)"), ("unknown", "\(unknown)"),
             ("seconds", JSON.thousandths(thousandthsOfSeconds).text),
-            ("per second", "\(thousandthsPerSecond / 1_000)"), ("\(what) p50", words(p50)),
-            ("\(what) p99", words(p99)), ("\(what) p99.9", words(p999)),
+            ("per second", "\(thousandthsPerSecond / 1_000)"), ("\(what) p50", formatLatency(p50)),
+            ("\(what) p99", formatLatency(p99)), ("\(what) p99.9", formatLatency(p999)),
             ("longest gap", "\(longestGap.milliseconds)ms"),
         ])
     }

@@ -224,7 +224,7 @@ extension CommandError {
         switch error {
         case .refused(let refusal): code = CommandErrorCode(rawValue: refusal.code) ?? .usage
         // Errors of the client itself have no code in the cluster.
-        case .notDone(let obstacle): code = CommandErrorCode(rawValue: obstacle.code) ?? .unreachable
+        case .notDone(let reason): code = CommandErrorCode(rawValue: reason.code) ?? .unreachable
         case .unknown: code = .outcomeUnknown
         }
         self.init(code, "\(error)")

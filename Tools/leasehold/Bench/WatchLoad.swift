@@ -129,7 +129,7 @@ struct WatchLoad: ~Copyable {
         var (receivedCount, errorCount) = (0, 0)
         for receiver in receivers.receivers {
             receivedCount += receiver.updates
-            errorCount += abs(receiver.updates - updateCount) + receiver.disordered
+            errorCount += abs(receiver.updates - updateCount) + receiver.outOfOrder
         }
         let latencies = receivers.latencies
         return BenchReport(

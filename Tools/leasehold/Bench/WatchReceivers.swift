@@ -20,7 +20,7 @@ struct WatchReceivers: ~Copyable {
         /// The number of received updates.
         var updates = 0
         /// The number of events that came twice or in the wrong order.
-        var disordered = 0
+        var outOfOrder = 0
         /// Received bytes of events.
         var receivedBytes: UInt64 = 0
         /// The part of them that the node knows to have arrived.
@@ -156,7 +156,7 @@ struct WatchReceivers: ~Copyable {
             consumed += length
             do throws(ByteDecodingError) {
                 switch header.kind {
-                case .serverHello: ask(for: receiver, prefix, &outgoing)
+                case .serverHello: requestWatch(for: receiver, prefix, &outgoing)
                 case .response:
                     let answer = try ClientResponseView(decoding: body)
                     guard answer.header.kind == .watchStarted else { return nil }
@@ -187,9 +187,9 @@ struct WatchReceivers: ~Copyable {
         return consumed
     }
 
-    private static func ask(for receiver: Receiver, _ prefix: String, _ outgoing: inout [UInt8]) {
-        let head = ClientRequestHeader(correlation: CorrelationID(1), timeout: .seconds(10), operation: .watch)
-        let start = head.begin(in: &outgoing)
+    private static func requestWatch(for receiver: Receiver, _ prefix: String, _ outgoing: inout [UInt8]) {
+        let header = ClientRequestHeader(correlation: CorrelationID(1), timeout: .seconds(10), operation: .watch)
+        let start = header.begin(in: &outgoing)
         WatchRequest.encode(.prefix(prefix), after: receiver.position, into: &outgoing)
         FrameWriter.finish(at: start, in: &outgoing)
     }
@@ -204,7 +204,7 @@ struct WatchReceivers: ~Copyable {
         while rest.remaining > 0 {
             let event = try WatchedEvent.nextEvent(in: &rest)
             let index = WatchedEvent.position(of: event)
-            if index <= last || index > events.through { receiver.disordered += 1 }
+            if index <= last || index > events.through { receiver.outOfOrder += 1 }
             last = index
             guard index > position, let sent = WatchedEvent.updatedNumber(in: event) else { continue }
             receiver.updates += 1

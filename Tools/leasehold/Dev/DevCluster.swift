@@ -162,16 +162,16 @@ struct DevCluster: ~Copyable {
         try loop.wait(until: deadline, into: &events)
         var isStopRequested = false
         while let signal = try signals.next() {
-            if signal == .child { try reapChildren(saying: true) } else { isStopRequested = true }
+            if signal == .child { try reapChildren(reportingExits: true) } else { isStopRequested = true }
         }
         return isStopRequested
     }
 
-    private mutating func reapChildren(saying isSaying: Bool) throws(SystemError) {
+    private mutating func reapChildren(reportingExits reportsExits: Bool) throws(SystemError) {
         for index in nodes.indices where nodes[index].isRunning {
             guard let status = try nodes[index].process.poll() else { continue }
             nodes[index].isRunning = false
-            if isSaying { printText(exitReport(nodes[index], status)) }
+            if reportsExits { printText(exitReport(nodes[index], status)) }
         }
     }
 
@@ -202,7 +202,7 @@ struct DevCluster: ~Copyable {
             try loop.wait(until: deadline, into: &events)
             var isKillRequested = false
             while let signal = try signals.next() { isKillRequested = isKillRequested || signal != .child }
-            try reapChildren(saying: false)
+            try reapChildren(reportingExits: false)
             if isKillRequested { break }
         }
         for node in nodes where node.isRunning {

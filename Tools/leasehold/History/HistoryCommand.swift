@@ -49,13 +49,13 @@ extension HistoryReport {
         for tenure in tenures {
             var cells = [calendarTime(tenure.grantedAt), formatRemaining(lasted(tenure)), tenure.holder]
             if hasPrincipals { cells.append(tenure.principal) }
-            cells += ["\(tenure.token)", Self.words(tenure)]
+            cells += ["\(tenure.token)", Self.describeEnd(tenure)]
             table.append(cells)
         }
         return table.text
     }
 
-    private static func words(_ tenure: TenureView) -> String {
+    private static func describeEnd(_ tenure: TenureView) -> String {
         guard let note = tenure.note else { return "\(tenure.reason.code)" }
         if note == .succeeded { return "\(tenure.reason.code), succeeded" }
         if note.successor.rawValue > 0 { return "\(tenure.reason.code) to claim \(note.successor)" }

@@ -82,16 +82,16 @@ package enum JournalFormatter {
         do throws(ByteDecodingError) {
             switch kind {
             case .empty: return "empty"
-            case .command: return words(try unsafe Command(decoding: payload.span.bytes))
+            case .command: return describe(try unsafe Command(decoding: payload.span.bytes))
             case .membership:
                 let requester = unsafe Membership.requester(inEntry: payload.span.bytes)
-                return words(try unsafe Membership(payload: payload.span.bytes))
+                return describe(try unsafe Membership(payload: payload.span.bytes))
                     + (requester.isEmpty ? "" : "; requested by \(requester)")
             }
         } catch { return "\(payload.count) bytes that this version cannot decode" }
     }
 
-    private static func words(_ membership: Membership) -> String {
+    private static func describe(_ membership: Membership) -> String {
         let members = membership.members.map { member in
             "\(member.id)=\(member.peerAddress)/\(member.clientAddress) incarnation "
                 + hexadecimal(member.incarnation.rawValue)
@@ -107,40 +107,40 @@ package enum JournalFormatter {
         return "membership of cluster \(membership.clusterID): \(roles); " + members.joined(separator: ", ")
     }
 
-    private static func words(_ command: Command) -> String {
+    private static func describe(_ command: Command) -> String {
         switch command {
-        case .acquire(let head, let acquire):
+        case .acquire(let header, let acquire):
             "acquire \(acquire.name) for \(acquire.holder) ttl \(formatDuration(acquire.ttl)) value "
                 + "\(acquire.value.count) bytes"
-                + (acquire.oncePer.map { " once per \(formatDuration($0))" } ?? "") + " request \(head.request)"
+                + (acquire.oncePer.map { " once per \(formatDuration($0))" } ?? "") + " request \(header.request)"
         case .renew(let items): "renew " + items.map { "\($0.name) claim \($0.claimID)" }.joined(separator: ", ")
-        case .release(let head, let claim): "release \(claim.name) claim \(claim.id) request \(head.request)"
-        case .cancel(let head, let cancel): "cancel \(cancel.name) of \(cancel.target) request \(head.request)"
-        case .update(let head, let update):
+        case .release(let header, let claim): "release \(claim.name) claim \(claim.id) request \(header.request)"
+        case .cancel(let header, let cancel): "cancel \(cancel.name) of \(cancel.target) request \(header.request)"
+        case .update(let header, let update):
             "update \(update.claim.name) claim \(update.claim.id) value \(update.value.count) bytes"
-                + " request \(head.request)"
-        case .settings(let head, let changes):
-            "settings " + changes.map { "\($0.key)=\($0.value)" }.joined(separator: " ") + " request \(head.request)"
-        case .forceEnd(let head, let order):
+                + " request \(header.request)"
+        case .settings(let header, let changes):
+            "settings " + changes.map { "\($0.key)=\($0.value)" }.joined(separator: " ") + " request \(header.request)"
+        case .forceEnd(let header, let order):
             "administer \(order.claim.name) claim \(order.claim.id) \(order.mode) by \(order.by) request "
-                + "\(head.request)"
-        case .transfer(let head, let order):
-            "hand over \(order.claim.name) claim \(order.claim.id) to \(order.successor) request \(head.request)"
-        case .quota(let head, let quota):
+                + "\(header.request)"
+        case .transfer(let header, let order):
+            "hand over \(order.claim.name) claim \(order.claim.id) to \(order.successor) request \(header.request)"
+        case .quota(let header, let quota):
             "quota \(quota.prefix) " + (quota.maxClaims.map { "\($0) claims" } ?? "without limit")
-                + " request \(head.request)"
-        case .complete(let head, let claim):
-            "complete \(claim.name) claim \(claim.id) request \(head.request)"
-        case .writeRecord(let head, let write):
+                + " request \(header.request)"
+        case .complete(let header, let claim):
+            "complete \(claim.name) claim \(claim.id) request \(header.request)"
+        case .writeRecord(let header, let write):
             (write.content.map { "write \($0.count) bytes to" } ?? "delete") + " the record of \(write.name)"
-                + (write.version.map { " version \($0)" } ?? "") + " claim \(write.claim) request \(head.request)"
-        case .endQuarantine(let head): "end the quarantine, request \(head.request)"
-        case .changeRights(let head, .setRules(let rules, _)): "set \(rules.count) rules, request \(head.request)"
-        case .changeRights(let head, .block(let principal)): "block \(principal), request \(head.request)"
-        case .changeRights(let head, .unblock(let principal)): "unblock \(principal), request \(head.request)"
-        case .changeBearerTokens(let head, .create(_, let principal, _)):
-            "create a bearer token for \(principal), request \(head.request)"
-        case .changeBearerTokens(let head, .revoke(let id)): "revoke bearer token \(id), request \(head.request)"
+                + (write.version.map { " version \($0)" } ?? "") + " claim \(write.claim) request \(header.request)"
+        case .endQuarantine(let header): "end the quarantine, request \(header.request)"
+        case .changeRights(let header, .setRules(let rules, _)): "set \(rules.count) rules, request \(header.request)"
+        case .changeRights(let header, .block(let principal)): "block \(principal), request \(header.request)"
+        case .changeRights(let header, .unblock(let principal)): "unblock \(principal), request \(header.request)"
+        case .changeBearerTokens(let header, .create(_, let principal, _)):
+            "create a bearer token for \(principal), request \(header.request)"
+        case .changeBearerTokens(let header, .revoke(let id)): "revoke bearer token \(id), request \(header.request)"
         }
     }
 }

@@ -69,10 +69,10 @@ package struct JournalReportWriter: Sendable {
     private enum Level { case segment, batch }
 
     private mutating func open(
-        _ members: [JSON.Member], into list: String, isFirst: Bool, words: () -> String
+        _ members: [JSON.Member], into list: String, isFirst: Bool, tableText: () -> String
     ) {
         switch format {
-        case .table: text += words()
+        case .table: text += tableText()
         case .json: text += (isFirst ? "" : ", ") + JSON.object(members).text.dropLast() + ", \"\(list)\": ["
         case .jsonl: text += JSON.object(members).text + "\n"
         }

@@ -86,20 +86,20 @@ package struct JournalSummary: Sendable {
 
     /// The form for people.
     package var table: String {
-        var words: [(key: String, value: String)] = []
-        words.append(("node", owner?.node.description ?? ""))
-        words.append(("incarnation", owner.map { hexadecimal($0.incarnation.rawValue) } ?? ""))
-        words.append(("cluster", cluster == .uninitialized ? "" : cluster.description))
-        words.append(("term", term.description))
-        words.append(("voted for", votedFor?.description ?? ""))
-        words.append(("last", last.description))
-        words.append(("commit", commit.description))
-        words.append(("segments", String(segments)))
-        words.append(("batches", String(batches)))
-        words.append(("entries", String(entries)))
-        if let torn { words.append(("torn", "\(torn.file) at offset \(torn.offset); the next start removes it")) }
-        words.append(("first damage", damage.map { "\($0.file) at offset \($0.offset): \($0.reason)" } ?? "none"))
-        return fieldTable(words)
+        var rows: [(key: String, value: String)] = []
+        rows.append(("node", owner?.node.description ?? ""))
+        rows.append(("incarnation", owner.map { hexadecimal($0.incarnation.rawValue) } ?? ""))
+        rows.append(("cluster", cluster == .uninitialized ? "" : cluster.description))
+        rows.append(("term", term.description))
+        rows.append(("voted for", votedFor?.description ?? ""))
+        rows.append(("last", last.description))
+        rows.append(("commit", commit.description))
+        rows.append(("segments", String(segments)))
+        rows.append(("batches", String(batches)))
+        rows.append(("entries", String(entries)))
+        if let torn { rows.append(("torn", "\(torn.file) at offset \(torn.offset); the next start removes it")) }
+        rows.append(("first damage", damage.map { "\($0.file) at offset \($0.offset): \($0.reason)" } ?? "none"))
+        return fieldTable(rows)
     }
 }
 

@@ -105,14 +105,14 @@ extension ClientSession {
     /// abandoned claim blocks the lease (trap 66).
     mutating func unknownAcquireError(_ name: String) -> CommandError {
         let request = lastRequestID?.description
-        let words =
+        let advice =
             waitForCancellations()
             ? "it has been cancelled, and holds nothing"
             : "the cancellation was not answered either, so it may hold the lease until its TTL has passed"
                 + (request.map { "; once the cluster answers: leasehold cancel \(shellQuoted(name)) --request \($0)" }
                     ?? "")
         return CommandError(
-            .outcomeUnknown, "the acquire was not answered in time; \(words)",
+            .outcomeUnknown, "the acquire was not answered in time; \(advice)",
             details: [("name", .string(name)), ("request", .nullable(request.map(JSON.string)))])
     }
 

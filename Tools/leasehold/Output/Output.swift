@@ -37,8 +37,8 @@ package struct Output: Sendable {
     ) throws(CommandError) {
         do throws(SystemError) { try stream.writeAll(Array(text.utf8)) } catch {
             if error.code == .brokenPipe, done.isEmpty { return }
-            let words = "the result cannot be written to standard output: \(error.code)"
-            throw CommandError(.ioError, done.isEmpty ? words : "\(done), but \(words)", details: details)
+            let message = "the result cannot be written to standard output: \(error.code)"
+            throw CommandError(.ioError, done.isEmpty ? message : "\(done), but \(message)", details: details)
         }
     }
 

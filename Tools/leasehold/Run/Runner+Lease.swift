@@ -34,7 +34,7 @@ extension Runner {
         defer { line.clear() }
         while true {
             let failure: CommandError
-            do throws(CommandError) { return try ask(until: end, &line) } catch { failure = error }
+            do throws(CommandError) { return try attemptAcquire(until: end, &line) } catch { failure = error }
             guard failure.code.isTransient, SystemClocks.monotonic < end else { throw failure }
             failures += 1
             let next = min(SystemClocks.monotonic + backoff.delay(afterFailures: failures, &random), end)
@@ -46,7 +46,7 @@ extension Runner {
     }
 
     /// Requests the lease, and waits in the queue until `end`.
-    private mutating func ask(
+    private mutating func attemptAcquire(
         until end: MonotonicTime, _ line: inout StatusLine
     ) throws(CommandError) -> Acquisition {
         session.resetDeadline()
@@ -129,9 +129,9 @@ extension Runner {
     ///   work.
     mutating func release(_ handle: LeaseHandle, _ lease: HeldLease, recordsSuccess: Bool = false) {
         session.resetDeadline()
-        let isKept = session.loop.cores[session.coreIndex].lease(handle) != nil
+        let isManaged = session.loop.cores[session.coreIndex].lease(handle) != nil
         let limit = hasTerminationSignal ? Self.shortReleaseTimeout : session.remaining
-        let timeout = min(limit, isKept ? lease.ttl : .seconds(1))
+        let timeout = min(limit, isManaged ? lease.ttl : .seconds(1))
         let answer = try? session.submitAndWait { (core, now) throws(SubmissionError) in
             try core.release(
                 ClaimReference(id: lease.claim, name: lease.name), hasSucceeded: recordsSuccess, timeout: timeout,
@@ -142,7 +142,7 @@ extension Runner {
                 "the command has succeeded, but this could not be recorded for \(printable(lease.name)); another "
                     + "machine may run it again")
         }
-        if isKept, ReleaseFailure(answer ?? .unknown) != nil {
+        if isManaged, ReleaseFailure(answer ?? .unknown) != nil {
             Self.warn("\(printable(lease.name)) could not be released; it becomes free when its TTL has passed")
         }
     }
@@ -174,8 +174,8 @@ extension Runner {
         case .leaseLost(let reason): throw Self.lost(lease.name, lease.token, reason)
         case .leaseLostBeforeStart(let reason): throw CommandError.lostBeforeStart(lease.name, reason)
         case .executionFailed(let code):
-            let words = "\(String(decoding: plan.command[0], as: UTF8.self)) cannot be run: \(code)"
-            throw CommandError(code == .notFound ? .commandNotFound : .commandNotRunnable, words)
+            let message = "\(String(decoding: plan.command[0], as: UTF8.self)) cannot be run: \(code)"
+            throw CommandError(code == .notFound ? .commandNotFound : .commandNotRunnable, message)
         }
     }
 
@@ -183,9 +183,9 @@ extension Runner {
         let word = reason?.code ?? LossReason.expiredLocally.code
         let (by, note) = reason?.administrator ?? ("", "")
         let who = (by.isEmpty ? "" : " by \(printable(by))") + (note.isEmpty ? "" : ": \(printable(note))")
-        let why = reason == nil ? "was not renewed in time" : "was lost (\(word)\(who))"
+        let cause = reason == nil ? "was not renewed in time" : "was lost (\(word)\(who))"
         return CommandError(
-            .ended, "the command was ended because \(name), held under token \(token), \(why)",
+            .ended, "the command was ended because \(name), held under token \(token), \(cause)",
             details: [
                 ("reason", .string(word)), ("by", by.isEmpty ? .null : .string(by)),
                 ("note", note.isEmpty ? .null : .string(note)),

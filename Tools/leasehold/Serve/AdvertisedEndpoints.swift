@@ -17,13 +17,13 @@ package struct AdvertisedEndpoints: Hashable, Sendable {
 
     private static func address(_ kind: String, _ arguments: Arguments) throws(CommandError) -> Endpoint {
         let (listen, advertise) = ("listen-\(kind)", "advertise-\(kind)")
-        if let reported = try arguments.endpoint(advertise) {
-            guard reported.isAdvertisable else {
+        if let advertised = try arguments.endpoint(advertise) {
+            guard advertised.isAdvertisable else {
                 throw CommandError(
                     .usage,
-                    "--\(advertise) takes an address of this machine that others can connect to, not \(reported)")
+                    "--\(advertise) takes an address of this machine that others can connect to, not \(advertised)")
             }
-            return reported
+            return advertised
         }
         guard let own = try arguments.endpoint(listen) else { throw CommandError(.usage, "--\(listen) is missing") }
         guard own.isAdvertisable else {

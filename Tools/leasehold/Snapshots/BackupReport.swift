@@ -45,7 +45,7 @@ package struct BackupReport {
 
     /// The form for people.
     package var table: String {
-        var words: [(key: String, value: String)] = [
+        var rows: [(key: String, value: String)] = [
             ("file", path), ("bytes", "\(id.byteCount)"), ("checksum", checksum),
             ("cluster", backup.header.cluster.description),
             ("last entry", "\(backup.header.lastIndex) of term \(backup.header.lastTerm)"),
@@ -54,10 +54,10 @@ package struct BackupReport {
             ("clients", "\(backup.machine.instanceCount)"), ("digest", backup.machine.digest.description),
         ]
         if backup.quarantineRemaining > .zero {
-            words.append(
+            rows.append(
                 ("quarantine", "no leases are granted for another \(formatRemaining(backup.quarantineRemaining))"))
         }
-        words.append(("if restored", QuarantineProposal(backup).summary))
+        rows.append(("if restored", QuarantineProposal(backup).summary))
         var members = Table([.number("id"), .text("votes"), .text("peer"), .text("client"), .text("incarnation")])
         for member in backup.membership.members {
             members.append([
@@ -65,7 +65,7 @@ package struct BackupReport {
                 member.clientAddress, hexadecimal(member.incarnation.rawValue),
             ])
         }
-        return fieldTable(words) + "\n" + members.text
+        return fieldTable(rows) + "\n" + members.text
     }
 
     private var checksum: String { String(hexadecimal(UInt64(id.checksum)).suffix(8)) }

@@ -243,7 +243,7 @@ package struct RestoredNode {
         let quarantine =
             plan.quarantine > .zero
             ? "no leases for the first \(formatRemaining(plan.quarantine))" : "none: only fencing tokens protect"
-        let words = [
+        let rows = [
             ("data", directory), ("node", "\(plan.identity.node)"),
             ("incarnation", hexadecimal(plan.identity.incarnation.rawValue)),
             ("cluster", plan.header.cluster.description), ("first index", "\(plan.firstIndex)"),
@@ -255,7 +255,7 @@ package struct RestoredNode {
         let advice =
             proposal.duration < plan.quarantine
             ? "\n\(proposal.advice)\n" : proposal.duration > plan.quarantine ? "\n\(proposal.warning)\n" : ""
-        return fieldTable(words.map { (key: $0.0, value: $0.1) }) + advice + rightsText + """
+        return fieldTable(rows.map { (key: $0.0, value: $0.1) }) + advice + rightsText + """
 
             Start the node:
               \(serve)

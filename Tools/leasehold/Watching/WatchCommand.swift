@@ -74,8 +74,8 @@ extension ClientSession {
             do throws(SystemError) {
                 try loop.runTurn(until: isServed ? .never : SystemClocks.monotonic + max(remaining, .milliseconds(1)))
             } catch { throw CommandError(error) }
-            for update in loop.coreEvents {
-                guard case .watchUpdated(watch, let update) = update.effect else { continue }
+            for coreEvent in loop.coreEvents {
+                guard case .watchUpdated(watch, let update) = coreEvent.effect else { continue }
                 guard try body(update, loop.cores[coreIndex].watchedEvents) else { return }
             }
             // The bearer token was revoked, or the principal blocked. No other node would serve the watch.

@@ -85,15 +85,15 @@ struct BackupCheck {
     /// quarantine: a renewal extends a claim by its TTL at most.
     private func checkQuarantineProposal(_ world: World) {
         guard let proposal = backup.machine.suggestedQuarantine else { return }
-        for (name, tenure) in world.checks.claims.activeClaims
-        where tenure.claim.rawValue <= backup.header.lastIndex.rawValue {
+        for (name, tracked) in world.checks.claims.activeClaims
+        where tracked.claim.rawValue <= backup.header.lastIndex.rawValue {
             // A lease with unlimited capacity excludes nobody.
-            guard tenure.administrativeEnd == nil, world.checks.claims.capacity(of: name) != Limits.unlimited,
-                tenure.ttl + tenure.lockDelay > UInt64(proposal.rawValue)
+            guard tracked.administrativeEnd == nil, world.checks.claims.capacity(of: name) != Limits.unlimited,
+                tracked.ttl + tracked.lockDelay > UInt64(proposal.rawValue)
             else { continue }
             world.violate(
                 11, by: label, "its backup proposes a quarantine of \(proposal)",
-                "the client of claim \(tenure.claim) of \(name) may rely on it for \(seconds(tenure.ttl))")
+                "the client of claim \(tracked.claim) of \(name) may rely on it for \(seconds(tracked.ttl))")
         }
     }
 
@@ -131,11 +131,11 @@ struct BackupCheck {
     /// Starts a node in the restored directory. It must have every lease, without claims that could be renewed.
     private func checkRestoredCluster(_ restoration: Restoration, _ world: World) {
         var disk = SimulatedDisk()
-        var making = restoration
+        var mutableRestoration = restoration
         do throws(JournalError) {
             var configuration = JournalConfiguration(budgetBytes: world.plan.disk.journalBytes)
             configuration.segmentBytes = world.plan.disk.segmentBytes
-            try making.make(on: &disk, configuration: configuration)
+            try mutableRestoration.make(on: &disk, configuration: configuration)
             var running = ReplicaConfiguration(id: Self.restoredNode.id, listed: [Self.restoredNode])
             running.segmentBytes = configuration.segmentBytes
             running.knownLevel = world.knownLevel

@@ -42,8 +42,8 @@ struct BearerTokenLedger {
     }
 
     /// Checks that a leader has accepted a command only through a valid token (property 33).
-    func checkCommand(of head: RequestHeader, _ entry: ClaimLedger.StampedEntry, _ findings: inout Findings) {
-        guard let id = BearerTokenClient.bearerToken(of: head.request.instance) else { return }
+    func checkCommand(of header: RequestHeader, _ entry: ClaimLedger.StampedEntry, _ findings: inout Findings) {
+        guard let id = BearerTokenClient.bearerToken(of: header.request.instance) else { return }
         guard let token = self[id] else {
             return findings.add(
                 33, by: entry.label, "contains a command of a client with an unknown bearer token",

@@ -35,13 +35,13 @@ extension ClaimLedger {
         _ item: Renewal, _ status: ClaimStatus, _ entry: StampedEntry, _ findings: inout Findings
     ) {
         let found = locate(item.claimID)
-        let tenure = found.map { leases[$0.lease].claims[$0.claimIndex] }
+        let tracked = found.map { leases[$0.lease].claims[$0.claimIndex] }
         let name = found.map { leases[$0.lease].name }
         let isNamed = name == nil || item.name.isEmpty || name == item.name
         switch status {
         case .holding, .waiting, .ending:
-            guard let (lease, claimIndex) = found, let tenure, tenure.endsAt > entry.logTime else {
-                let end = tenure.map { "it expired at \(seconds($0.endsAt)) of log time, and now it is " }
+            guard let (lease, claimIndex) = found, let tracked, tracked.endsAt > entry.logTime else {
+                let end = tracked.map { "it expired at \(seconds($0.endsAt)) of log time, and now it is " }
                 return findings.add(
                     15, by: entry.label, "renews claim \(item.claimID)",
                     end.map { $0 + seconds(entry.logTime) } ?? "that claim has ended or never existed")
@@ -52,34 +52,34 @@ extension ClaimLedger {
                     "that claim belongs to \(leases[lease].name)")
             }
             if case .ending = status {
-                guard tenure.administrativeEnd == nil,
-                    !rights.deniesHolding(leases[lease].name, by: tenure.principal)
+                guard tracked.administrativeEnd == nil,
+                    !rights.deniesHolding(leases[lease].name, by: tracked.principal)
                 else { return }
                 return findings.add(
                     15, by: entry.label, "refuses to renew claim \(item.claimID)", "no administrator has ended it")
             }
-            guard tenure.administrativeEnd == nil else {
+            guard tracked.administrativeEnd == nil else {
                 return findings.add(
                     15, by: entry.label, "renews claim \(item.claimID)", "an administrator has set its end")
             }
-            checkOwner(of: tenure, item.principal, entry, "renews", &findings)
-            if rights.deniesHolding(leases[lease].name, by: tenure.principal) {
+            checkOwner(of: tracked, item.principal, entry, "renews", &findings)
+            if rights.deniesHolding(leases[lease].name, by: tracked.principal) {
                 checkRight(
-                    of: tenure.principal, .hold, leases[lease].name, entry, "renews claim \(item.claimID)", &findings)
+                    of: tracked.principal, .hold, leases[lease].name, entry, "renews claim \(item.claimID)", &findings)
             }
-            if tenure.deadline < entry.logTime + tenure.ttl {
-                extendKeys(of: tenure.claim, to: entry.logTime + tenure.ttl, entry)
+            if tracked.deadline < entry.logTime + tracked.ttl {
+                extendKeys(of: tracked.claim, to: entry.logTime + tracked.ttl, entry)
             }
-            leases[lease].claims[claimIndex].deadline = entry.logTime + tenure.ttl
+            leases[lease].claims[claimIndex].deadline = entry.logTime + tracked.ttl
             leases[lease].claims[claimIndex].renewedAt = entry.stampedAt
             leases[lease].claims[claimIndex].renewedAtLogTime = entry.logTime
         case .ended, .unknown:
-            guard let tenure, isNamed, item.principal == tenure.principal else { return }
+            guard let tracked, isNamed, item.principal == tracked.principal else { return }
             // A later entry records the expiration.
-            if case .ended = status, tenure.endsAt <= entry.logTime { return }
+            if case .ended = status, tracked.endsAt <= entry.logTime { return }
             findings.add(
                 15, by: entry.label, "refuses to renew claim \(item.claimID)",
-                "it is valid until \(seconds(tenure.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
+                "it is valid until \(seconds(tracked.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
         }
     }
 
@@ -90,14 +90,14 @@ extension ClaimLedger {
             return findings.add(15, by: entry.label, "ends claim \(claim)", "it ended before or never existed")
         }
         leaseIndexByClaim[claim.rawValue] = nil
-        let tenure = leases[lease].claims.remove(at: claimIndex)
+        let tracked = leases[lease].claims.remove(at: claimIndex)
         let name = leases[lease].name
         if [.released, .transferred].contains(reason) {
-            checkOwner(of: tenure, command?.header?.principal, entry, "ends", &findings)
+            checkOwner(of: tracked, command?.header?.principal, entry, "ends", &findings)
         }
-        if isEndedByRecord(tenure, reason, entry, command, &findings) { return }
+        if isEndedByRecord(tracked, reason, entry, command, &findings) { return }
         switch reason {
-        case .expired: checkExpiration(tenure, entry, &findings)
+        case .expired: checkExpiration(tracked, entry, &findings)
         case .released:
             if case .release(_, let released) = command, released.id == claim,
                 released.name.isEmpty || released.name == name
@@ -108,29 +108,29 @@ extension ClaimLedger {
             findings.add(
                 15, by: entry.label, "ends claim \(claim) as released", "the command does not release that claim")
         case .cancelled:
-            if case .cancel(_, let cancel) = command, cancel.target == tenure.request { return }
-            if tenure.isWaiting, tenure.waitsUntil <= entry.logTime { return }
-            if case .complete = command, tenure.isWaiting, tenure.isOncePerPeriod { return }
+            if case .cancel(_, let cancel) = command, cancel.target == tracked.request { return }
+            if tracked.isWaiting, tracked.waitsUntil <= entry.logTime { return }
+            if case .complete = command, tracked.isWaiting, tracked.isOncePerPeriod { return }
             findings.add(
                 15, by: entry.label, "ends claim \(claim) as cancelled", "the command does not cancel that acquire")
         case .revoked, .broken:
-            if case .forceEnd(_, let administration) = command, administration.claim.id == claim,
-                tenure.isWaiting || administration.mode == .revokedNow
+            if case .forceEnd(_, let forcedEnd) = command, forcedEnd.claim.id == claim,
+                tracked.isWaiting || forcedEnd.mode == .revokedNow
             {
                 checkRight(of: command?.header?.principal, .manage, name, entry, "ends claim \(claim)", &findings)
-                if !tenure.isWaiting { revokedNow.append(LeaseToken(token: tenure.token, name: name)) }
+                if !tracked.isWaiting { revokedNow.append(LeaseToken(token: tracked.token, name: name)) }
                 return
             }
             // A waiter that has lost its right leaves the queue.
-            if tenure.isWaiting, rights.deniesHolding(name, by: tenure.principal) { return }
-            guard tenure.administrativeEnd == reason else {
+            if tracked.isWaiting, rights.deniesHolding(name, by: tracked.principal) { return }
+            guard tracked.administrativeEnd == reason else {
                 return findings.add(
                     15, by: entry.label, "ends claim \(claim) as \(reason)", "no administrator requested that")
             }
-            checkExpiration(tenure, entry, &findings)
+            checkExpiration(tracked, entry, &findings)
         case .transferred:
-            if case .transfer(let head, let transfer) = command, transfer.claim.id == claim {
-                return checkRight(of: head.principal, .hold, name, entry, "transfers claim \(claim)", &findings)
+            if case .transfer(let header, let transfer) = command, transfer.claim.id == claim {
+                return checkRight(of: header.principal, .hold, name, entry, "transfers claim \(claim)", &findings)
             }
             findings.add(15, by: entry.label, "ends claim \(claim) as transferred", "its holder did not request that")
         case .restored: break
@@ -138,32 +138,34 @@ extension ClaimLedger {
     }
 
     /// Checks a claim that ended because its deadline passed or its wait timed out.
-    private func checkExpiration(_ tenure: TrackedClaim, _ entry: StampedEntry, _ findings: inout Findings) {
-        if !tenure.isWaiting {
+    private func checkExpiration(_ tracked: TrackedClaim, _ entry: StampedEntry, _ findings: inout Findings) {
+        if !tracked.isWaiting {
             expirations += 1
-            if let healthyPeriod { pendingDeadlines.append(latestEnd(of: tenure, in: healthyPeriod)) }
-            if tenure.lockDelay > 0, leases[tenure.leaseIndex].capacity != Limits.unlimited {
-                let delay = TrackedClaim.minTrueTime(for: tenure.lockDelay, drift: Self.maxDriftPPM)
-                leases[tenure.leaseIndex].delayedSlots.append(
+            if let healthyPeriod { pendingDeadlines.append(latestEnd(of: tracked, in: healthyPeriod)) }
+            if tracked.lockDelay > 0, leases[tracked.leaseIndex].capacity != Limits.unlimited {
+                let delay = TrackedClaim.minTrueTime(for: tracked.lockDelay, drift: Self.maxDriftPPM)
+                leases[tracked.leaseIndex].delayedSlots.append(
                     DelayedSlot(
-                        claim: tenure.claim, until: tenure.deadline + tenure.lockDelay,
-                        earliestEnd: tenure.earliestEnd(drift: Self.maxDriftPPM) + delay, renewedAt: tenure.renewedAt))
+                        claim: tracked.claim, until: tracked.deadline + tracked.lockDelay,
+                        earliestEnd: tracked.earliestEnd(drift: Self.maxDriftPPM) + delay, renewedAt: tracked.renewedAt)
+                )
             }
         }
-        let name = leases[tenure.leaseIndex].name
-        if entry.logTime < tenure.endsAt {
+        let name = leases[tracked.leaseIndex].name
+        if entry.logTime < tracked.endsAt {
             findings.add(
                 12, by: entry.label,
-                "ends claim \(tenure.claim) of \(name) at \(seconds(entry.logTime)) of log time",
-                "its deadline is \(seconds(tenure.endsAt))")
+                "ends claim \(tracked.claim) of \(name) at \(seconds(entry.logTime)) of log time",
+                "its deadline is \(seconds(tracked.endsAt))")
         }
-        guard clocksWrongUntil == 0 || tenure.renewedAt > clocksWrongUntil else { return }
-        let end = tenure.earliestEnd(drift: Self.maxDriftPPM)
+        guard clocksWrongUntil == 0 || tracked.renewedAt > clocksWrongUntil else { return }
+        let end = tracked.earliestEnd(drift: Self.maxDriftPPM)
         guard entry.stampedAt < end else { return }
-        let life = tenure.endsAt - min(tenure.endsAt, tenure.renewedAtLogTime)
+        let lifetime = tracked.endsAt - min(tracked.endsAt, tracked.renewedAtLogTime)
         findings.add(
             12, by: entry.label,
-            "ends claim \(tenure.claim) of \(name) with an entry stamped \(seconds(entry.stampedAt))",
-            "it is valid from \(seconds(tenure.renewedAt)) for \(seconds(life)), so at least until \(seconds(end))")
+            "ends claim \(tracked.claim) of \(name) with an entry stamped \(seconds(entry.stampedAt))",
+            "it is valid from \(seconds(tracked.renewedAt)) for \(seconds(lifetime)), so at least until \(seconds(end))"
+        )
     }
 }

@@ -26,40 +26,40 @@ extension ClaimLedger {
         let open = pendingDeadlines.count
         pendingDeadlines.removeAll { $0 < findings.now }
         checkedExpirations += UInt64(open - pendingDeadlines.count)
-        for claimIndex in leases.indices {
-            for tenure in leases[claimIndex].claims {
-                let limit = latestEnd(of: tenure, in: time)
+        for leaseIndex in leases.indices {
+            for tracked in leases[leaseIndex].claims {
+                let limit = latestEnd(of: tracked, in: time)
                 guard findings.now > limit else { continue }
-                let changes = leaderChanges(max(healthySince, tenure.renewedAt))
+                let changes = leaderChanges(max(healthySince, tracked.renewedAt))
                 let due = limit + changes * bounds.leaderChangeAllowance
                 guard findings.now > due else { continue }
                 findings.add(
-                    16, by: "claim \(tenure.claim)",
-                    "still \(tenure.isWaiting ? "waits for" : "holds") \(leases[claimIndex].name)",
-                    "it was last renewed at \(seconds(tenure.renewedAt)) with a TTL of "
-                        + "\(seconds(tenure.ttl)), and a majority is "
+                    16, by: "claim \(tracked.claim)",
+                    "still \(tracked.isWaiting ? "waits for" : "holds") \(leases[leaseIndex].name)",
+                    "it was last renewed at \(seconds(tracked.renewedAt)) with a TTL of "
+                        + "\(seconds(tracked.ttl)), and a majority is "
                         + "healthy since \(seconds(healthySince)) with \(changes) elections, so it had to "
                         + "end by \(seconds(due))"
                 )
             }
-            checkQueueHead(claimIndex, healthySince: healthySince, bounds, &findings, leaderChanges: leaderChanges)
+            checkQueueHead(leaseIndex, healthySince: healthySince, bounds, &findings, leaderChanges: leaderChanges)
         }
     }
 
     /// Reports a first waiter that is not granted although a slot is free.
     private func checkQueueHead(
-        _ claimIndex: Int, healthySince: UInt64, _ bounds: DelayBounds, _ findings: inout Findings,
+        _ leaseIndex: Int, healthySince: UInt64, _ bounds: DelayBounds, _ findings: inout Findings,
         leaderChanges: (UInt64) -> UInt64
     ) {
-        let lease = leases[claimIndex]
+        let lease = leases[leaseIndex]
         let waiting = lease.claims.first { $0.isWaiting && $0.endsAt > logTime }
         let taken = lease.claims.count { !$0.isWaiting } + lease.delayedSlots.count { $0.until > logTime }
         guard let waiting, !waiting.hasBudget, taken < Int(lease.capacity) else {
-            leases[claimIndex].grantableSince = nil
+            leases[leaseIndex].grantableSince = nil
             return
         }
         let openSince = lease.grantableSince ?? findings.now
-        leases[claimIndex].grantableSince = openSince
+        leases[leaseIndex].grantableSince = openSince
         let start = max(openSince, healthySince)
         let limit = start + bounds.electionAllowance + bounds.commitAllowance
         guard findings.now > limit else { return }
@@ -79,14 +79,14 @@ extension ClaimLedger {
     }
 
     /// The latest true time at which a claim may end if nobody renews it, not counting leader changes.
-    func latestEnd(of tenure: TrackedClaim, in time: HealthyPeriod) -> UInt64 {
-        let isRenewedSince = tenure.renewedAt >= time.since
-        let start = isRenewedSince ? tenure.renewedAt : time.since
-        let clock = isRenewedSince ? tenure.renewedAtLogTime : time.logTimeAtStart
-        let left = tenure.endsAt > clock ? tenure.endsAt - clock : 0
+    func latestEnd(of tracked: TrackedClaim, in time: HealthyPeriod) -> UInt64 {
+        let isRenewedSince = tracked.renewedAt >= time.since
+        let start = isRenewedSince ? tracked.renewedAt : time.since
+        let clock = isRenewedSince ? tracked.renewedAtLogTime : time.logTimeAtStart
+        let left = tracked.endsAt > clock ? tracked.endsAt - clock : 0
         // A client that renewed after this allowance has already found a leader.
         let settling =
-            tenure.renewedAt >= time.since + time.bounds.electionAllowance ? 0 : time.bounds.electionAllowance
+            tracked.renewedAt >= time.since + time.bounds.electionAllowance ? 0 : time.bounds.electionAllowance
         return start + left + left / 1_000_000 * 2 * Self.maxDriftPPM + settling + time.bounds.commitAllowance
     }
 

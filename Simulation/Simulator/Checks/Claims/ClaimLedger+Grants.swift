@@ -7,12 +7,12 @@ extension ClaimLedger {
     func checkQueued(
         _ claim: ClaimID, _ name: String, _ entry: StampedEntry, _ command: Command?, _ findings: inout Findings
     ) {
-        let claimIndex = leaseIndex(of: name)
-        guard let tenure = makeTrackedClaim(claim, name, claimIndex, entry, command, "queues", &findings) else {
+        let leasePosition = leaseIndex(of: name)
+        guard let tracked = makeTrackedClaim(claim, name, leasePosition, entry, command, "queues", &findings) else {
             return
         }
-        leases[claimIndex].claims.append(tenure)
-        leaseIndexByClaim[claim.rawValue] = claimIndex
+        leases[leasePosition].claims.append(tracked)
+        leaseIndexByClaim[claim.rawValue] = leasePosition
     }
 
     /// Checks a grant, either to the claim of this entry or to a waiter.
@@ -20,32 +20,32 @@ extension ClaimLedger {
         _ claim: ClaimID, _ token: FencingToken, _ name: String, _ entry: StampedEntry, _ command: Command?,
         _ findings: inout Findings
     ) {
-        let claimIndex = leaseIndex(of: name)
+        let leasePosition = leaseIndex(of: name)
         grants += 1
-        checkToken(token, of: name, leases[claimIndex].highestToken, entry, &findings)
-        leases[claimIndex].highestToken = max(leases[claimIndex].highestToken, token)
-        var tenure: TrackedClaim
-        if let waiting = leases[claimIndex].claims.firstIndex(where: { $0.claim == claim && $0.isWaiting }) {
-            tenure = leases[claimIndex].claims[waiting]
-            checkRight(of: tenure.principal, .hold, name, entry, "grants \(name) to claim \(claim)", &findings)
-            checkGrantOrder(of: tenure, leases[claimIndex], entry, command, &findings)
+        checkToken(token, of: name, leases[leasePosition].highestToken, entry, &findings)
+        leases[leasePosition].highestToken = max(leases[leasePosition].highestToken, token)
+        var tracked: TrackedClaim
+        if let waiting = leases[leasePosition].claims.firstIndex(where: { $0.claim == claim && $0.isWaiting }) {
+            tracked = leases[leasePosition].claims[waiting]
+            checkRight(of: tracked.principal, .hold, name, entry, "grants \(name) to claim \(claim)", &findings)
+            checkGrantOrder(of: tracked, leases[leasePosition], entry, command, &findings)
             queuedGrants += 1
-            leases[claimIndex].claims.remove(at: waiting)
+            leases[leasePosition].claims.remove(at: waiting)
         } else {
-            guard let new = makeTrackedClaim(claim, name, claimIndex, entry, command, "grants", &findings) else {
+            guard let new = makeTrackedClaim(claim, name, leasePosition, entry, command, "grants", &findings) else {
                 return
             }
-            tenure = new
-            checkGrantOrder(of: tenure, leases[claimIndex], entry, command, &findings)
+            tracked = new
+            checkGrantOrder(of: tracked, leases[leasePosition], entry, command, &findings)
         }
-        checkCapacity(for: claim, claimIndex, entry, &findings)
-        leases[claimIndex].tenureCount += 1
-        tenure.token = token
-        tenure.tenureNumber = leases[claimIndex].tenureCount
-        tenureNumbers[LeaseToken(token: token, name: name)] = tenure.tenureNumber
-        let next = leases[claimIndex].claims.firstIndex { $0.claim > claim } ?? leases[claimIndex].claims.count
-        leases[claimIndex].claims.insert(tenure, at: next)
-        leaseIndexByClaim[claim.rawValue] = claimIndex
+        checkCapacity(for: claim, leasePosition, entry, &findings)
+        leases[leasePosition].tenureCount += 1
+        tracked.token = token
+        tracked.tenureNumber = leases[leasePosition].tenureCount
+        tenureNumbers[LeaseToken(token: token, name: name)] = tracked.tenureNumber
+        let next = leases[leasePosition].claims.firstIndex { $0.claim > claim } ?? leases[leasePosition].claims.count
+        leases[leasePosition].claims.insert(tracked, at: next)
+        leaseIndexByClaim[claim.rawValue] = leasePosition
     }
 
     private func checkToken(
@@ -64,52 +64,54 @@ extension ClaimLedger {
 
     /// Creates the record of the claim that the entry requests. Each request may create one claim.
     private func makeTrackedClaim(
-        _ claim: ClaimID, _ name: String, _ claimIndex: Int, _ entry: StampedEntry, _ command: Command?, _ does: String,
+        _ claim: ClaimID, _ name: String, _ leasePosition: Int, _ entry: StampedEntry, _ command: Command?,
+        _ action: String,
         _ findings: inout Findings
     ) -> TrackedClaim? {
-        guard let (head, acquire, session) = acquire(in: command) else {
+        guard let (header, acquire, session) = acquire(in: command) else {
             findings.add(
-                15, by: entry.label, "\(does) \(name) to claim \(claim)", "the command does not acquire a lease")
+                15, by: entry.label, "\(action) \(name) to claim \(claim)", "the command does not acquire a lease")
             return nil
         }
-        checkRight(toAcquire: acquire, as: head.principal, entry, &findings)
+        checkRight(toAcquire: acquire, as: header.principal, entry, &findings)
         // Principals may use the same request IDs. Keys and the intruder repeat old IDs in new requests, which the
         // cluster recognizes only for the retention time.
-        let repeatsIDs = head.request.sequence >= .keyed || head.principal == Intruder.principal
-        let owned = ReferenceModel.OwnedRequest(request: head.request, principal: head.principal)
+        let repeatsIDs = header.request.sequence >= .keyed || header.principal == Intruder.principal
+        let owned = ReferenceModel.OwnedRequest(request: header.request, principal: header.principal)
         if let servedAt = servedRequests.updateValue(entry.logTime, forKey: owned),
             !repeatsIDs || servedAt >= retentionStart
         {
             findings.add(
-                20, by: entry.label, "\(does) \(name) for request \(head.request)", "that request has a claim already")
+                20, by: entry.label, "\(action) \(name) for request \(header.request)",
+                "that request has a claim already")
         }
-        leases[claimIndex].capacity = acquire.capacity
+        leases[leasePosition].capacity = acquire.capacity
         func length(_ time: Nanoseconds) -> UInt64 { UInt64(max(0, time.rawValue)) }
-        var tenure = TrackedClaim(
-            claim: claim, token: FencingToken(0), leaseIndex: claimIndex, request: head.request,
-            principal: head.principal,
+        var tracked = TrackedClaim(
+            claim: claim, token: FencingToken(0), leaseIndex: leasePosition, request: header.request,
+            principal: header.principal,
             ttl: length(acquire.ttl), deadline: entry.logTime + length(acquire.ttl), renewedAt: entry.stampedAt,
             renewedAtLogTime: entry.logTime,
             lockDelay: length(acquire.lockDelay), hasBudget: acquire.budget != nil,
             isOncePerPeriod: acquire.oncePer != nil)
-        tenure.session = session
-        if case .upTo(let time) = acquire.wait { tenure.waitsUntil = entry.logTime + length(time) }
-        return tenure
+        tracked.session = session
+        if case .upTo(let time) = acquire.wait { tracked.waitsUntil = entry.logTime + length(time) }
+        return tracked
     }
 
     /// Waiters are granted in the order of their claims, before newcomers; only a transfer may skip the order. Expired
     /// waiters are never granted (property 25).
     private func checkGrantOrder(
-        of tenure: TrackedClaim, _ lease: Lease, _ entry: StampedEntry, _ command: Command?, _ findings: inout Findings
+        of tracked: TrackedClaim, _ lease: Lease, _ entry: StampedEntry, _ command: Command?, _ findings: inout Findings
     ) {
-        let what = "grants \(lease.name) to claim \(tenure.claim)"
-        if tenure.endsAt <= entry.logTime {
+        let what = "grants \(lease.name) to claim \(tracked.claim)"
+        if tracked.endsAt <= entry.logTime {
             findings.add(
                 25, by: entry.label, what,
-                "it expired at \(seconds(tenure.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
+                "it expired at \(seconds(tracked.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
         }
-        if case .transfer(_, let transfer) = command, transfer.successor == tenure.claim { return }
-        let first = lease.claims.first { $0.isWaiting && $0.claim < tenure.claim && $0.endsAt > entry.logTime }
+        if case .transfer(_, let transfer) = command, transfer.successor == tracked.claim { return }
+        let first = lease.claims.first { $0.isWaiting && $0.claim < tracked.claim && $0.endsAt > entry.logTime }
         guard let first, lease.capacity != Limits.unlimited else { return }
         findings.add(
             25, by: entry.label, what, "claim \(first.claim) is waiting for it since \(seconds(first.renewedAt))")
@@ -118,9 +120,9 @@ extension ClaimLedger {
     /// A lease never has more holders than its capacity. A slot stays occupied until the lock-delay of its last holder
     /// is over (property 12).
     private func checkCapacity(
-        for claim: ClaimID, _ claimIndex: Int, _ entry: StampedEntry, _ findings: inout Findings
+        for claim: ClaimID, _ leasePosition: Int, _ entry: StampedEntry, _ findings: inout Findings
     ) {
-        let lease = leases[claimIndex]
+        let lease = leases[leasePosition]
         guard lease.capacity != Limits.unlimited else { return }
         let what = "grants \(lease.name) to claim \(claim)"
         for slot in lease.delayedSlots where slot.until <= entry.logTime {
@@ -131,9 +133,9 @@ extension ClaimLedger {
                 12, by: entry.label, what + " with an entry stamped \(seconds(entry.stampedAt))",
                 "the lock-delay of claim \(slot.claim) lasts at least until \(seconds(slot.earliestEnd))")
         }
-        leases[claimIndex].delayedSlots.removeAll { $0.until <= entry.logTime }
+        leases[leasePosition].delayedSlots.removeAll { $0.until <= entry.logTime }
         let holders = lease.claims.filter { !$0.isWaiting }
-        let taken = leases[claimIndex].delayedSlots
+        let taken = leases[leasePosition].delayedSlots
         guard holders.count + taken.count >= Int(lease.capacity) else { return }
         let other =
             holders.last.map { "claim \($0.claim) has not ended and is valid until \(seconds($0.deadline))" }

@@ -4,27 +4,27 @@ import LeaseholdBase
 /// Checks that only the right clients write records (property 35), and that keys follow their sessions (36).
 extension ClaimLedger {
     /// Checks a write that has succeeded, before the ledger has seen what it did to claims.
-    func checkWrite(_ write: RecordWrite, _ head: RequestHeader, _ entry: StampedEntry, _ findings: inout Findings) {
-        let does = "writes the record of \(write.name)"
-        checkRight(of: head.principal, .hold, write.name, entry, does, &findings)
+    func checkWrite(_ write: RecordWrite, _ header: RequestHeader, _ entry: StampedEntry, _ findings: inout Findings) {
+        let action = "writes the record of \(write.name)"
+        checkRight(of: header.principal, .hold, write.name, entry, action, &findings)
         let version = recordVersions[write.name] ?? 0
         // An expiration in the same entry may have deleted a key.
         let mayBeDeleted = write.version == 0 && write.name.hasPrefix("consul/") && output.events.count > 1
         if let expected = write.version, expected != version, !mayBeDeleted {
-            findings.add(35, by: entry.label, "\(does) as version \(expected)", "it has version \(version)")
+            findings.add(35, by: entry.label, "\(action) as version \(expected)", "it has version \(version)")
         }
         if let named = write.namedClaim {
             guard let (lease, claimIndex) = locate(named.id), leases[lease].name == named.name,
                 case let claim = leases[lease].claims[claimIndex], !claim.isWaiting, claim.deadline > entry.logTime
-            else { return findings.add(35, by: entry.label, "\(does) for claim \(named.id)", "it is not a holder") }
-            return checkOwner(of: claim, head.principal, entry, "\(does) for", &findings)
+            else { return findings.add(35, by: entry.label, "\(action) for claim \(named.id)", "it is not a holder") }
+            return checkOwner(of: claim, header.principal, entry, "\(action) for", &findings)
         }
         guard !write.name.hasPrefix("k8s/"), !write.name.hasPrefix("consul/"),
             let holder = leases[leaseIndex(of: write.name)].claims.first(where: {
                 !$0.isWaiting && $0.deadline > entry.logTime
             })
         else { return }
-        findings.add(35, by: entry.label, "\(does) without a claim", "claim \(holder.claim) holds the lease")
+        findings.add(35, by: entry.label, "\(action) without a claim", "claim \(holder.claim) holds the lease")
     }
 
     /// Records how a write has extended claims.
@@ -88,28 +88,28 @@ extension ClaimLedger {
                     renewedAt: entry.stampedAt))
             return true
         }
-        guard case .writeRecord(let head, let write) = command, write.name == name else { return false }
+        guard case .writeRecord(let header, let write) = command, write.name == name else { return false }
         if write.claim == .release(claim.claim) || write.claim == .complete(claim.claim) { return reason == .released }
         if case .complete = write.claim { return reason == .cancelled && claim.isWaiting && claim.isOncePerPeriod }
         guard write.content == nil, claim.session != nil, claim.administrativeEnd == nil else { return false }
         if reason == .revoked {
-            checkRight(of: head.principal, .manage, name, entry, "deletes a locked key", &findings)
+            checkRight(of: header.principal, .manage, name, entry, "deletes a locked key", &findings)
         }
         return reason == .revoked || reason == .released
     }
 
     /// The acquire that a command is or contains, and the session that it is for.
-    func acquire(in command: Command?) -> (head: RequestHeader, acquire: Acquire, session: ClaimID?)? {
-        if case .acquire(let head, let acquire) = command { return (head, acquire, nil) }
-        guard case .writeRecord(let head, let write) = command else { return nil }
+    func acquire(in command: Command?) -> (header: RequestHeader, acquire: Acquire, session: ClaimID?)? {
+        if case .acquire(let header, let acquire) = command { return (header, acquire, nil) }
+        guard case .writeRecord(let header, let write) = command else { return nil }
         if case .acquire(let holder, let ttl) = write.claim {
-            return (head, Acquire(name: write.name, holder: holder, ttl: ttl), nil)
+            return (header, Acquire(name: write.name, holder: holder, ttl: ttl), nil)
         }
         guard case .lock(let session, let delay, _) = write.claim, let (lease, claimIndex) = locate(session.id) else {
             return nil
         }
         let ttl = Nanoseconds(Int64(leases[lease].claims[claimIndex].ttl))
-        return (head, Acquire(name: write.name, holder: session.name, ttl: ttl, lockDelay: delay), session.id)
+        return (header, Acquire(name: write.name, holder: session.name, ttl: ttl, lockDelay: delay), session.id)
     }
 }
 

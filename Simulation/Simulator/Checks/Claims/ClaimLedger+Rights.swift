@@ -5,12 +5,13 @@ import LeaseholdBase
 extension ClaimLedger {
     /// Checks that a principal has the right to do something with a lease.
     func checkRight(
-        of principal: String?, _ right: Right, _ name: String, _ entry: StampedEntry, _ does: @autoclosure () -> String,
+        of principal: String?, _ right: Right, _ name: String, _ entry: StampedEntry,
+        _ action: @autoclosure () -> String,
         _ findings: inout Findings
     ) {
         guard let principal, !rights.allows(principal, right, name) else { return }
         findings.add(
-            31, by: entry.label, "\(does()) for '\(principal)'",
+            31, by: entry.label, "\(action()) for '\(principal)'",
             "the rules of version \(rights.version) do not allow it to \(right.name) '\(name)'")
     }
 
@@ -29,16 +30,18 @@ extension ClaimLedger {
         _ command: Command, _ former: Settings, _ current: (settings: Settings, rights: ClusterRights),
         _ entry: StampedEntry, _ findings: inout Findings
     ) {
-        guard let head = command.header, !head.principal.isEmpty || !head.request.instance.isReserved else { return }
+        guard let header = command.header, !header.principal.isEmpty || !header.request.instance.isReserved else {
+            return
+        }
         if current.settings != former {
-            checkRight(of: head.principal, .administer, "", entry, "changes the settings", &findings)
+            checkRight(of: header.principal, .administer, "", entry, "changes the settings", &findings)
         }
         guard case .changeRights = command else { return }
         let changed = RightsModel(current.rights)
         guard changed != rights else { return }
-        if !head.principal.hasPrefix("admin/") || rights.blocked.contains(head.principal) {
+        if !header.principal.hasPrefix("admin/") || rights.blocked.contains(header.principal) {
             findings.add(
-                31, by: entry.label, "changes the rights for '\(head.principal)'", "only administrators may do that")
+                31, by: entry.label, "changes the rights for '\(header.principal)'", "only administrators may do that")
         }
         rights = changed
     }

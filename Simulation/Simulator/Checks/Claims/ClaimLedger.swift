@@ -110,13 +110,13 @@ final class ClaimLedger {
     func capacity(of name: String) -> UInt32 { leaseIndices[name].map { leases[$0].capacity } ?? 1 }
 
     /// Claims that have not ended, by order of appearance of their leases.
-    var activeClaims: [(name: String, tenure: TrackedClaim)] {
+    var activeClaims: [(name: String, tracked: TrackedClaim)] {
         leases.flatMap { lease in lease.claims.map { (lease.name, $0) } }
     }
 
     /// Claims that wait for a lease, in order.
     func waiters(for name: String) -> [ClaimID] {
-        leaseIndices[name].map { claimIndex in leases[claimIndex].claims.filter(\.isWaiting).map(\.claim) } ?? []
+        leaseIndices[name].map { leaseIndex in leases[leaseIndex].claims.filter(\.isWaiting).map(\.claim) } ?? []
     }
 
     /// Applies an entry that was committed for the first time on any node.
@@ -150,9 +150,9 @@ final class ClaimLedger {
         case .settings, .changeRights:
             guard let command else { return }
             checkAdministration(command, settings, (machine.settings, machine.rights), entry, &findings)
-        case .changeBearerTokens(let head, let change):
+        case .changeBearerTokens(let requestHeader, let change):
             guard case .bearerToken = output.outcome else { return }
-            checkRight(of: head.principal, .administer, "", entry, "changes the bearer tokens", &findings)
+            checkRight(of: requestHeader.principal, .administer, "", entry, "changes the bearer tokens", &findings)
             bearerTokens.record(change, output.outcome, at: entry.index, now: findings.now)
         default: break
         }
@@ -174,22 +174,22 @@ final class ClaimLedger {
                     29, by: entry.label, "renews a claim for '\(item.principal)'", "\(Intruder.principal) has sent it")
             }
         }
-        guard let head = command.header else { return }
-        bearerTokens.checkCommand(of: head, entry, &findings)
-        guard head.request.instance == Intruder.instance, head.principal != Intruder.principal else { return }
+        guard let header = command.header else { return }
+        bearerTokens.checkCommand(of: header, entry, &findings)
+        guard header.request.instance == Intruder.instance, header.principal != Intruder.principal else { return }
         findings.add(
             29, by: entry.label,
-            "contains a command of \(head.principal.isEmpty ? "an anonymous client" : head.principal)",
+            "contains a command of \(header.principal.isEmpty ? "an anonymous client" : header.principal)",
             "\(Intruder.principal) has sent it")
     }
 
     private func checkOutput(_ entry: StampedEntry, _ command: Command?, _ findings: inout Findings) {
         if let command { checkPrincipal(command, entry, &findings) }
         var newWrite: (write: RecordWrite, claim: ClaimID)?
-        if case .writeRecord(let head, let write) = command,
+        if case .writeRecord(let header, let write) = command,
             case .recordWritten(entry.index.rawValue, let claim, _) = output.outcome
         {
-            checkWrite(write, head, entry, &findings)
+            checkWrite(write, header, entry, &findings)
             newWrite = (write, claim)
         }
         for event in output.events {
@@ -210,21 +210,21 @@ final class ClaimLedger {
         case (.renew(let items), _):
             let statuses = output.statuses
             for (item, status) in zip(items, statuses) { checkRenewal(item, status, entry, &findings) }
-        case (.forceEnd(let head, let administration), .endForced(let claim, .ending)):
-            guard let name = recordAdministrativeEnd(of: claim, administration.mode, entry) else { break }
-            checkRight(of: head.principal, .manage, name, entry, "ends claim \(claim)", &findings)
+        case (.forceEnd(let header, let forcedEnd), .endForced(let claim, .ending)):
+            guard let name = recordAdministrativeEnd(of: claim, forcedEnd.mode, entry) else { break }
+            checkRight(of: header.principal, .manage, name, entry, "ends claim \(claim)", &findings)
         default: break
         }
     }
 
     /// Checks that a command may affect a claim, which must belong to the same principal (property 29).
     func checkOwner(
-        of tenure: TrackedClaim, _ principal: String?, _ entry: StampedEntry, _ does: String,
+        of tracked: TrackedClaim, _ principal: String?, _ entry: StampedEntry, _ action: String,
         _ findings: inout Findings
     ) {
-        guard let principal, principal != tenure.principal else { return }
+        guard let principal, principal != tracked.principal else { return }
         findings.add(
-            29, by: entry.label, "\(does) claim \(tenure.claim) of '\(tenure.principal)'",
+            29, by: entry.label, "\(action) claim \(tracked.claim) of '\(tracked.principal)'",
             "the command belongs to '\(principal)'")
     }
 
@@ -242,11 +242,11 @@ extension Command {
     var header: RequestHeader? {
         switch self {
         case .renew: nil
-        case .acquire(let head, _), .release(let head, _), .cancel(let head, _), .update(let head, _),
-            .settings(let head, _), .forceEnd(let head, _), .transfer(let head, _), .quota(let head, _),
-            .complete(let head, _), .endQuarantine(let head), .changeRights(let head, _),
-            .changeBearerTokens(let head, _), .writeRecord(let head, _):
-            head
+        case .acquire(let header, _), .release(let header, _), .cancel(let header, _), .update(let header, _),
+            .settings(let header, _), .forceEnd(let header, _), .transfer(let header, _), .quota(let header, _),
+            .complete(let header, _), .endQuarantine(let header), .changeRights(let header, _),
+            .changeBearerTokens(let header, _), .writeRecord(let header, _):
+            header
         }
     }
 }

@@ -104,13 +104,13 @@ struct ExclusionCheck {
     ) {
         let now = findings.now
         guard holding.until > now else { return }
-        let current = holdings[position].filter { $0.until > now }
+        let unexpired = holdings[position].filter { $0.until > now }
         // If a lease was recreated with a higher capacity, its former holders must be gone nevertheless, unless they
         // were revoked.
-        let capacity = current.filter { isReliable($0, position) }.reduce(holding.capacity) { min($0, $1.capacity) }
+        let capacity = unexpired.filter { isReliable($0, position) }.reduce(holding.capacity) { min($0, $1.capacity) }
         guard capacity != .max else { return }
-        let newest = current.reduce(holding.token) { max($0, $1.token) }
-        let older = current.filter { $0.token < newest }
+        let newest = unexpired.reduce(holding.token) { max($0, $1.token) }
+        let older = unexpired.filter { $0.token < newest }
         let trusted = older.filter { isReliable($0, position) }
         if older.count == trusted.count { maxConcurrentHolders = max(maxConcurrentHolders, trusted.count + 1) }
         guard older.count >= Int(capacity) else { return }
@@ -118,11 +118,11 @@ struct ExclusionCheck {
             excusedOverlaps += 1
             return
         }
-        let other = current.last { $0.token != holding.token } ?? holding
+        let other = unexpired.last { $0.token != holding.token } ?? holding
         findings.add(
             11, by: holding.label, what(),
             "\(other.label) holds it with token \(other.token) until \(seconds(other.until))"
-                + (capacity == 1 ? "" : ", \(current.count) clients in all, and the capacity is \(capacity)"))
+                + (capacity == 1 ? "" : ", \(unexpired.count) clients in all, and the capacity is \(capacity)"))
     }
 
     /// The token that some client held for the whole interval, with reliable clocks.

@@ -39,21 +39,21 @@ extension World {
     /// The leader of the newest term, if its clock differs that much from those of a quorum with which it is well
     /// connected.
     var driftingLeader: (nodeIndex: Int, label: String)? {
-        let picture = clusterHealth
-        guard let nodeIndex = picture.leader, let running = nodes[nodeIndex].running,
+        let health = clusterHealth
+        guard let nodeIndex = health.leader, let running = nodes[nodeIndex].running,
             running.inPlace({ $0.raft.canStepDownForClock }), isResponsive(nodes[nodeIndex])
         else { return nil }
         let membership = running.inPlace { $0.raft.membership }
         func differs(_ id: NodeID, isFaster: Bool) -> Bool {
             guard let other = node(id), other.processIndex != nodeIndex, isResponsive(other) else { return false }
-            guard picture.reachableNodes[nodeIndex] & (1 << other.processIndex) != 0 else { return false }
+            guard health.reachableNodes[nodeIndex] & (1 << other.processIndex) != 0 else { return false }
             let (own, theirs) = (1_000_000 + nodes[nodeIndex].clock.rate, 1_000_000 + other.clock.rate)
             return isFaster ? theirs * 10 > own * 12 : own * 10 > theirs * 12
         }
-        let isOdd =
+        let isOutlier =
             membership.isQuorum { differs($0, isFaster: true) }
             || membership.isQuorum { differs($0, isFaster: false) }
-        return isOdd ? (nodeIndex, nodes[nodeIndex].label) : nil
+        return isOutlier ? (nodeIndex, nodes[nodeIndex].label) : nil
     }
 
     /// True if the node is healthy apart from its clock.

@@ -20,16 +20,16 @@ struct ClockEvidenceCheck {
 
     /// Checks the evidence that a node has after a turn.
     mutating func check(
-        _ evidence: [(node: NodeID, evidence: ClockComparison.Evidence)], of index: Int, _ label: String,
+        _ evidence: [(node: NodeID, evidence: ClockComparison.Evidence)], of nodeIndex: Int, _ label: String,
         clocks: (Int) -> SimulatedClock?, _ findings: inout Findings
     ) {
         for (node, proof) in evidence {
             let other = Int(node.rawValue) - 1
-            guard checkedEvidence[index].indices.contains(other), checkedEvidence[index][other] != proof else {
+            guard checkedEvidence[nodeIndex].indices.contains(other), checkedEvidence[nodeIndex][other] != proof else {
                 continue
             }
-            checkedEvidence[index][other] = proof
-            guard let own = clocks(index), let theirs = clocks(other) else { continue }
+            checkedEvidence[nodeIndex][other] = proof
+            guard let own = clocks(nodeIndex), let theirs = clocks(other) else { continue }
             comparedCount += 1
             checkEvidence(proof, own: own, theirs: theirs, label, node, &findings)
         }

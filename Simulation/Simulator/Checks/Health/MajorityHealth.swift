@@ -38,10 +38,10 @@ struct MajorityHealth {
         let isLate = now > lastSampleAt + Self.maxSampleGap
         lastSampleAt = now
         for set in healthySinceBySet.indices where isMajority(set, groups) {
-            let isWell =
+            let isHealthy =
                 set & ~healthyNodes == 0 && isConnected(set, reachableNodes)
                 && (leader.map { set & (1 << $0) != 0 } ?? true)
-            if !isWell {
+            if !isHealthy {
                 healthySinceBySet[set] = nil
             } else if isLate || healthySinceBySet[set] == nil {
                 healthySinceBySet[set] = now
@@ -52,8 +52,8 @@ struct MajorityHealth {
     /// A fault affected these nodes and restarts their periods. If it affected only connections, it restarts those of
     /// majorities that contain nodes of both sides.
     mutating func recordDisturbance(of processIndices: [Int], from others: [Int]? = nil, at now: UInt64) {
-        let (struck, rest) = (bits(processIndices), others.map(bits))
-        for set in healthySinceBySet.indices where set & struck != 0 && healthySinceBySet[set] != nil {
+        let (affected, rest) = (bits(processIndices), others.map(bits))
+        for set in healthySinceBySet.indices where set & affected != 0 && healthySinceBySet[set] != nil {
             if let rest, set & rest == 0 { continue }
             healthySinceBySet[set] = now
         }

@@ -27,8 +27,8 @@ enum StallDiagnosis {
             }
             lines.append(line)
         }
-        let flying = world.workInFlight
-        if !flying.isEmpty { lines.append("in flight: " + flying.joined(separator: ", ")) }
+        let inFlight = world.workInFlight
+        if !inFlight.isEmpty { lines.append("in flight: " + inFlight.joined(separator: ", ")) }
         return lines
     }
 }

@@ -19,33 +19,33 @@ struct ClusterHealth {
 
 extension World {
     var clusterHealth: ClusterHealth {
-        var picture = ClusterHealth()
-        picture.reachableNodes = [Int](repeating: 0, count: nodes.count)
+        var health = ClusterHealth()
+        health.reachableNodes = [Int](repeating: 0, count: nodes.count)
         for node in nodes {
             if let running = node.running, running.inPlace({ $0.raft.membershipRole != .nonMember }) {
                 let membership = running.inPlace { $0.raft.membership }
                 for group in [membership.voters, membership.outgoing] where !group.isEmpty {
                     let bits = group.reduce(0) { $0 | 1 << (Int($1.rawValue) - 1) }
-                    if !picture.voterGroups.contains(bits) { picture.voterGroups.append(bits) }
+                    if !health.voterGroups.contains(bits) { health.voterGroups.append(bits) }
                 }
             }
-            if isHealthy(node) { picture.healthyNodes |= 1 << node.processIndex }
-            if let term = node.running?.replica.raft.term { picture.newestTerm = max(picture.newestTerm, term) }
+            if isHealthy(node) { health.healthyNodes |= 1 << node.processIndex }
+            if let term = node.running?.replica.raft.term { health.newestTerm = max(health.newestTerm, term) }
             for other in nodes where other.processIndex < node.processIndex {
                 guard isPathHealthy(from: node.processIndex, to: other.processIndex),
                     isPathHealthy(from: other.processIndex, to: node.processIndex)
                 else {
                     continue
                 }
-                picture.reachableNodes[node.processIndex] |= 1 << other.processIndex
-                picture.reachableNodes[other.processIndex] |= 1 << node.processIndex
+                health.reachableNodes[node.processIndex] |= 1 << other.processIndex
+                health.reachableNodes[other.processIndex] |= 1 << node.processIndex
             }
         }
         for node in nodes
-        where node.running?.inPlace({ $0.raft.isLeader && $0.raft.term == picture.newestTerm }) == true {
-            if canKeepLeading(node) { picture.leader = node.processIndex }
+        where node.running?.inPlace({ $0.raft.isLeader && $0.raft.term == health.newestTerm }) == true {
+            if canKeepLeading(node) { health.leader = node.processIndex }
         }
-        return picture
+        return health
     }
 
     /// False for a leader that hears no majority or whose disk is stalled. Such a leader must be replaced, even if the

@@ -71,10 +71,10 @@ struct LogTable {
 
     /// Reads the entries that a node's log gained since the last call.
     mutating func readNewEntries(
-        _ slot: Int, startCount: Int, _ label: String, _ log: borrowing RaftLog, commit: LogIndex,
+        _ nodeIndex: Int, startCount: Int, _ label: String, _ log: borrowing RaftLog, commit: LogIndex,
         _ findings: inout Findings
     ) {
-        var known = cursors[slot]
+        var known = cursors[nodeIndex]
         var first = known.lastIndex.next
         if known.startCount != startCount {
             // After a restart, compare everything that is in memory.
@@ -96,7 +96,7 @@ struct LogTable {
             index = index.next
         }
         known = LogCursor(startCount: startCount, lastIndex: log.lastIndex, cuts: log.truncationCount)
-        cursors[slot] = known
+        cursors[nodeIndex] = known
     }
 
     /// Adds an entry that follows one of the given term.
@@ -177,8 +177,8 @@ struct LogTable {
         header: EntryHeader, payload: [UInt8], mark: EntryRecord
     )? {
         guard let row = entriesIndex(of: term), termEntries[row].contains(index) else { return nil }
-        let slot = Int(index.rawValue - termEntries[row].first.rawValue)
-        let position = slot - termEntries[row].takenCount
+        let offset = Int(index.rawValue - termEntries[row].first.rawValue)
+        let position = offset - termEntries[row].takenCount
         guard position >= 0, position < termEntries[row].entries.count else { return nil }
         let payload = termEntries[row].entries.copiedPayload(at: position)
         let header = termEntries[row].entries.headers[position]
@@ -186,7 +186,7 @@ struct LogTable {
             termEntries[row].takenCount += termEntries[row].entries.count
             termEntries[row].entries.removeAll()
         }
-        return (header, payload, termEntries[row].records[slot])
+        return (header, payload, termEntries[row].records[offset])
     }
 
     private static func hash(_ header: EntryHeader, _ payload: RawSpan, _ previous: UInt64) -> UInt64 {

@@ -95,9 +95,9 @@ struct NodeHistoryCheck {
     }
 
     private func checkMonotonicity(
-        _ facts: NodeObservation, since life: Record, _ label: String, _ findings: inout Findings
+        _ facts: NodeObservation, since previous: Record, _ label: String, _ findings: inout Findings
     ) {
-        let before = life.lastObservation
+        let before = previous.lastObservation
         if facts.term < before.term {
             findings.add(3, by: label, "is in term \(facts.term)", "it was in term \(before.term)")
         }
@@ -106,10 +106,10 @@ struct NodeHistoryCheck {
                 3, by: label, "has a vote for \(facts.votedFor?.description ?? "nobody") in term \(facts.term)",
                 "it had voted for \(vote) in that term")
         }
-        if facts.durableState.term < life.durablePromise.term {
+        if facts.durableState.term < previous.durablePromise.term {
             findings.add(
                 3, by: label, "considers term \(facts.durableState.term) durable",
-                "term \(life.durablePromise.term) was durable before")
+                "term \(previous.durablePromise.term) was durable before")
         }
         if facts.commitIndex < before.commitIndex {
             findings.add(

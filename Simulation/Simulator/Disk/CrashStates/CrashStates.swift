@@ -91,45 +91,46 @@ public struct CrashStates {
             exploreWritePoint("creating the directory", empty, [LogImage()], allowsCreation: true)
             progress(report)
         }
-        var life = try ScriptedJournal(on: empty, configuration, delaysOtherFiles: workload.delaysOtherFiles)
+        var scripted = try ScriptedJournal(on: empty, configuration, delaysOtherFiles: workload.delaysOtherFiles)
         for (index, step) in workload.steps.enumerated() {
             guard report.violations.count < Self.maxViolations else { return }
             switch step {
             case .append(let request):
-                life.append(request)
+                scripted.append(request)
                 continue
-            case .flush: life.submit()
-            case .flushPart: life.submit()
-            case .advanceTime: life.advanceTime()
-            case .stop: life.stop()
+            case .flush: scripted.submit()
+            case .flushPart: scripted.submit()
+            case .advanceTime: scripted.advanceTime()
+            case .stop: scripted.stop()
             case .reopen:
-                var disk = life.disk
+                var disk = scripted.disk
                 disk.endProcess()
-                life = try ScriptedJournal(
+                scripted = try ScriptedJournal(
                     on: disk, configuration, allowsCreation: false, delaysOtherFiles: workload.delaysOtherFiles)
             case .powerLoss(let number):
                 var chosen: SimulatedDisk?
                 var seen = 0
-                _ = life.disk.forEachCrashImage(.fine, limit: number + 1) { image in
+                _ = scripted.disk.forEachCrashImage(.fine, limit: number + 1) { image in
                     seen += 1
                     chosen = image
                 }
-                let disk = chosen ?? life.disk.durableCopy()
-                life = try ScriptedJournal(
+                let disk = chosen ?? scripted.disk.durableCopy()
+                scripted = try ScriptedJournal(
                     on: disk, configuration, allowsCreation: false, delaysOtherFiles: workload.delaysOtherFiles)
             case .full(let isFull):
-                life.disk.faults.capacityBytes = isFull ? life.disk.allocatedBytes : nil
+                scripted.disk.faults.capacityBytes = isFull ? scripted.disk.allocatedBytes : nil
                 continue
             }
             var left = Int.max
             if case .flushPart(let count) = step { left = count }
-            while left > 0, let effect = life.performNextEffect() {
+            while left > 0, let effect = scripted.performNextEffect() {
                 report.wasInterrupted = isOver()
                 guard !report.wasInterrupted else { return }
                 left -= 1
                 exploreWritePoint(
-                    "step \(index + 1), \(effect.operation)", life.disk, life.allowedStates, allowsCreation: false)
-                report.violations += life.violations
+                    "step \(index + 1), \(effect.operation)", scripted.disk, scripted.allowedStates,
+                    allowsCreation: false)
+                report.violations += scripted.violations
                 progress(report)
                 guard report.violations.count < Self.maxViolations else { return }
             }
@@ -266,26 +267,26 @@ public struct CrashStates {
     /// Stores another request after recovery, and checks that a loss of power keeps or drops it completely.
     private mutating func checkContinuedUse(_ disk: SimulatedDisk, _ found: LogImage, storing count: Int) -> String? {
         do throws(JournalError) {
-            var life = try ScriptedJournal(on: disk.durableCopy(), configuration, allowsCreation: false)
-            life.append(.entries(1, of: count, term: max(1, found.term.rawValue)))
-            life.submit()
+            var scripted = try ScriptedJournal(on: disk.durableCopy(), configuration, allowsCreation: false)
+            scripted.append(.entries(1, of: count, term: max(1, found.term.rawValue)))
+            scripted.submit()
             report.recoveries += 3
-            while life.performNextEffect() != nil {
+            while scripted.performNextEffect() != nil {
                 // A loss of power that keeps nothing unsynced.
-                var image = life.disk.durableCopy()
-                guard !life.journal.isIdle else { break }
+                var image = scripted.disk.durableCopy()
+                guard !scripted.journal.isIdle else { break }
                 let state = try ScriptedJournal.open(&image, configuration, allowsCreation: false).1
                 report.recoveries += 1
-                guard life.allowedStates.contains(state) else {
+                guard scripted.allowedStates.contains(state) else {
                     return "recovery after storing an entry finds \(state.description)"
                 }
             }
-            var image = life.disk.durableCopy()
+            var image = scripted.disk.durableCopy()
             let state = try ScriptedJournal.open(&image, configuration, allowsCreation: false).1
-            guard life.allowedStates == [state], state.entries.count == found.entries.count + 1 else {
+            guard scripted.allowedStates == [state], state.entries.count == found.entries.count + 1 else {
                 return "recovery after storing a request finds \(state.description)"
             }
-            return life.violations.first
+            return scripted.violations.first
         } catch { return "recovery after storing an entry fails: \(error)" }
     }
 

@@ -35,13 +35,13 @@ public struct CrashWorkload: Sendable {
 
     init(
         _ name: String, _ about: String, segmentBytes: Int = 1024, delaysOthers: Bool = false,
-        includesMaking: Bool = false, _ steps: [Step]
+        includesCreation: Bool = false, _ steps: [Step]
     ) {
         self.name = name
         self.summary = about
         self.segmentBytes = segmentBytes
         self.delaysOtherFiles = delaysOthers
-        self.includesCreation = includesMaking
+        self.includesCreation = includesCreation
         self.steps = steps
     }
 
@@ -57,7 +57,7 @@ public struct CrashWorkload: Sendable {
     /// All workloads.
     public static let all: [CrashWorkload] = [
         CrashWorkload(
-            "bootstrap", "creation of a directory and of the first entry", includesMaking: true,
+            "bootstrap", "creation of a directory and of the first entry", includesCreation: true,
             [
                 .append(
                     CrashRequest(hardState: (.init(1), .init(1)), entries: [(.init(1), 120)])), .flush, .advanceTime,

@@ -82,9 +82,9 @@ struct DamageChooser {
     }
 
     private mutating func flip(_ file: String, _ range: Range<Int>) -> DamagedRange {
-        let damagedRange = pick(in: range)
-        let byte = disk.durableContents(file)[damagedRange] ^ 1 << UInt8(random.below(8))
-        return DamagedRange(file: file, offset: damagedRange, bytes: [byte])
+        let offset = pick(in: range)
+        let byte = disk.durableContents(file)[offset] ^ 1 << UInt8(random.below(8))
+        return DamagedRange(file: file, offset: offset, bytes: [byte])
     }
 
     /// Flips a bit, or fills the surrounding sector with garbage.
@@ -148,15 +148,15 @@ struct DamageChooser {
         // Either whole sectors, or any multiple of the batch alignment.
         let step = random.chance(1, in: 2) ? PendingWrite.sectorBytes : 8
         let start = pick(in: 0..<target.size - bytes.count) / step * step
-        let landed = start..<start + bytes.count
-        guard segment.name != target.name || !landed.overlaps(batch.range) else { return nil }
+        let overwritten = start..<start + bytes.count
+        guard segment.name != target.name || !overwritten.overlaps(batch.range) else { return nil }
         let zeros = [UInt8](repeating: 0, count: bytes.count)
         guard segment.name == target.name else {
             guard
                 var choice = detectable(DamagedRange(file: segment.name, offset: batch.range.lowerBound, bytes: zeros))
             else { return nil }
             choice.ranges.append(DamagedRange(file: target.name, offset: start, bytes: bytes))
-            switch map.consequence(of: [landed], in: target.name) {
+            switch map.consequence(of: [overwritten], in: target.name) {
             case .undetectable: return nil
             // The journal may detect it later, when it writes up to this offset.
             case .harmless: choice.offsets[target.name] = [start]
@@ -164,7 +164,7 @@ struct DamageChooser {
             }
             return choice
         }
-        guard case .detected(let offsets) = map.consequence(of: [batch.range, landed], in: segment.name) else {
+        guard case .detected(let offsets) = map.consequence(of: [batch.range, overwritten], in: segment.name) else {
             return nil
         }
         let damaged = [

@@ -42,8 +42,8 @@ public struct FaultAtlas: Hashable, Sendable {
     public private(set) var entries: [Entry] = []
 
     /// Creates an atlas without damage.
-    /// - Parameter spared: Indices of the nodes that must stay intact: a majority.
-    public init(protecting spared: [Int]) { self.protectedNodes = spared }
+    /// - Parameter protectedNodes: Indices of the nodes that must stay intact: a majority.
+    public init(protecting protectedNodes: [Int]) { self.protectedNodes = protectedNodes }
 
     /// Whether acknowledged data of the node may be destroyed.
     public func mayDamage(_ node: Int) -> Bool { !protectedNodes.contains(node) }
@@ -68,8 +68,8 @@ public struct FaultAtlas: Hashable, Sendable {
     }
 
     /// Whether the message names a file with recorded damage.
-    func explains(_ words: String, of node: Int) -> Bool {
-        entries.contains { $0.nodeIndex == node && !$0.file.isEmpty && words.contains($0.file) }
+    func explains(_ message: String, of node: Int) -> Bool {
+        entries.contains { $0.nodeIndex == node && !$0.file.isEmpty && message.contains($0.file) }
     }
 
     /// Removes the damage of a wiped directory. New files may have the same names.

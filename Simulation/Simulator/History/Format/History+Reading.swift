@@ -17,7 +17,7 @@ extension History {
     /// Parses the output of ``lines()``. Empty lines and unknown members are ignored.
     public init(lines bytes: [UInt8]) throws(HistoryError) {
         self.init()
-        var hasHead = false
+        var hasHeader = false
         var counts = Counts()
         var number = 0
         for line in bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false) {
@@ -25,13 +25,13 @@ extension History {
             guard !line.allSatisfy({ [0x20, 0x09, 0x0D].contains($0) }) else { continue }
             do throws(HistoryLineError) {
                 let fields = try JSONFields(parsing: line)
-                if hasHead { try readLine(fields) } else { counts = try readHeader(fields) }
-                hasHead = true
+                if hasHeader { try readLine(fields) } else { counts = try readHeader(fields) }
+                hasHeader = true
             } catch {
                 throw HistoryError(line: number, message: error.message)
             }
         }
-        guard hasHead else { throw HistoryError(line: max(1, number), message: "not a history: the file is empty") }
+        guard hasHeader else { throw HistoryError(line: max(1, number), message: "not a history: the file is empty") }
         guard counts.calls ?? operations.count == operations.count,
             counts.notifications ?? notifications.count == notifications.count
         else {
@@ -142,7 +142,7 @@ extension Operation.Input {
             case "revokedNow": end = .revokedNow
             case let other: throw .init(message: "unknown end by an administrator: \(other)")
             }
-            self = .administer(
+            self = .forceEnd(
                 ForcedEnd(claim: claim, mode: end, by: try fields.string("by"), note: try fields.string("note")))
         case "transfer":
             let claim = ClaimReference(id: try fields.claim(), name: try fields.string("name"))
@@ -317,17 +317,17 @@ extension LeaseView {
 
 extension LeaseNotification {
     fileprivate init(_ fields: JSONFields) throws(HistoryLineError) {
-        let update: Event
+        let event: Event
         switch try fields.string("event") {
-        case "held": update = .held(until: try fields.number("until"))
-        case "ending": update = .ending(try fields.reason("reason"), until: try fields.number("until"))
-        case "ended": update = .ended(try fields.reason("reason"))
-        case "unknown": update = .unknown
+        case "held": event = .held(until: try fields.number("until"))
+        case "ending": event = .ending(try fields.reason("reason"), until: try fields.number("until"))
+        case "ended": event = .ended(try fields.reason("reason"))
+        case "unknown": event = .unknown
         case let other: throw .init(message: "unknown notification: \(other)")
         }
         self.init(
             client: Int(try fields.number("client", max: 1_000_000)), receivedAt: try fields.number("at"),
             name: try fields.string("name"), token: try fields.token(),
-            claim: fields.has("claim") ? try fields.claim() : nil, event: update)
+            claim: fields.has("claim") ? try fields.claim() : nil, event: event)
     }
 }

@@ -91,13 +91,13 @@ extension Operation.Input {
                 field("ask", "update"), field("claim", update.claim.id.rawValue),
                 field("name", update.claim.name), field("value", update.value),
             ]
-        case .administer(let administration):
+        case .forceEnd(let forcedEnd):
             var members: [JSON.Member] = [
-                field("ask", "administer"), field("claim", administration.claim.id.rawValue),
-                field("name", administration.claim.name), field("by", administration.by),
-                field("note", administration.note),
+                field("ask", "administer"), field("claim", forcedEnd.claim.id.rawValue),
+                field("name", forcedEnd.claim.name), field("by", forcedEnd.by),
+                field("note", forcedEnd.note),
             ]
-            switch administration.mode {
+            switch forcedEnd.mode {
             case .broken(let grace): members += [field("end", "broken"), field("grace", grace)]
             case .revoked: members.append(field("end", "revoked"))
             case .revokedNow: members.append(field("end", "revokedNow"))

@@ -26,8 +26,8 @@ extension Operation.Input: CustomStringConvertible {
         case .complete(let claim): return "complete \(claim.name) \(claim.id)"
         case .cancel(let cancel): return "cancel \(cancel.name) \(cancel.target)"
         case .update(let update): return "update \(update.claim.name) \(update.claim.id) to \(update.value)"
-        case .administer(let administration):
-            return "\(Self.describe(administration.mode)) \(administration.claim.name) \(administration.claim.id)"
+        case .forceEnd(let forcedEnd):
+            return "\(Self.describe(forcedEnd.mode)) \(forcedEnd.claim.name) \(forcedEnd.claim.id)"
         case .transfer(let transfer):
             return "transfer \(transfer.claim.name) \(transfer.claim.id) to \(transfer.successor)"
         case .changeSettings(let changes):

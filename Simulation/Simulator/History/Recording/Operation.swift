@@ -19,7 +19,7 @@ public struct Operation: Hashable, Sendable {
         /// Changes the value of a claim.
         case update(Update)
         /// Ends another client's claim as an administrator.
-        case administer(ForcedEnd)
+        case forceEnd(ForcedEnd)
         /// Transfers a lease to a waiter.
         case transfer(LeaseTransfer)
         /// Changes replicated settings.

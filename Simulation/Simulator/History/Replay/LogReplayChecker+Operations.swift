@@ -10,7 +10,7 @@ extension LogReplayChecker {
         case .get(_, let isStale), .list(_, _, _, let isStale): checkRead(operation, number, isStale: isStale)
         case .renew(let items): checkRenewal(operation, number, items)
         case .acquire, .cancel, .changeSettings: checkRequest(operation, number, 17)
-        case .release, .complete, .update, .administer, .transfer: checkRequest(operation, number, 15)
+        case .release, .complete, .update, .forceEnd, .transfer: checkRequest(operation, number, 15)
         }
     }
 
@@ -32,11 +32,11 @@ extension LogReplayChecker {
 
     /// A request takes effect once and reports that effect. A request that reported no effect must have none.
     private mutating func checkRequest(_ operation: Operation, _ number: Int, _ property: Int) {
-        let tries = operation.requestID.flatMap { attempts[$0] } ?? []
-        if let other = tries.first(where: { !$0.command.matches(operation.input) }) {
+        let requestAttempts = operation.requestID.flatMap { attempts[$0] } ?? []
+        if let other = requestAttempts.first(where: { !$0.command.matches(operation.input) }) {
             reportViolation(20, number, "entry \(other.index) has the same request ID: \(other.command)")
         }
-        let effects = tries.filter(\.isFirst)
+        let effects = requestAttempts.filter(\.isFirst)
         if effects.count > 1 {
             reportViolation(20, number, "entries \(effects[0].index) and \(effects[1].index) both executed it")
         }
@@ -48,7 +48,7 @@ extension LogReplayChecker {
         case .notDone:
             // A position in the queue, or a claim that expired before its client knew of it, is not a lasting effect.
             // The client asks again with a new request and may cancel that one.
-            let hasRunOut = operation.canWait && tries.contains { $0.outcome.isExpiration }
+            let hasRunOut = operation.canWait && requestAttempts.contains { $0.outcome.isExpiration }
             if let effect = effects.first, !indeterminate.contains(number), !effect.outcome.isQueued, !hasRunOut {
                 reportViolation(
                     20, number, "entry \(effect.index) executed it: \(Operation.Output.describe(effect.outcome))")
@@ -56,23 +56,23 @@ extension LogReplayChecker {
         case .done(.outcome(let outcome)):
             result.comparedCount += 1
             guard result.firstMissingEntry == nil else { return }
-            let expected = tries.map {
+            let expected = requestAttempts.map {
                 "entry \($0.index) at \($0.appliedAt / 1_000) us: \(Operation.Output.describe($0.outcome))"
             }
-            if tries.isEmpty, wasResumed(operation, reported: outcome) { return }
+            if requestAttempts.isEmpty, wasResumed(operation, reported: outcome) { return }
             if effects.isEmpty, outcome.requiresLogEntry {
                 let others = expected.isEmpty ? "" : ": " + expected.joined(separator: "; ")
                 return reportViolation(20, number, "no log entry executed it" + others)
             }
             let isTrue =
-                tries.contains { attempt in
+                requestAttempts.contains { attempt in
                     (attempt.outcome == outcome
                         || wasCancelledByClient(operation, after: attempt.outcome, reported: outcome))
                         && (operation.invokedAt...operation.completedAt).contains(attempt.appliedAt)
-                } || isQueueOutcome(operation, tries, reported: outcome)
+                } || isQueueOutcome(operation, requestAttempts, reported: outcome)
             guard !isTrue else { return }
             reportViolation(
-                tries.contains { $0.outcome == outcome } ? 17 : property, number,
+                requestAttempts.contains { $0.outcome == outcome } ? 17 : property, number,
                 expected.isEmpty ? "no log entry has this result" : expected.joined(separator: "; "))
         case .done: reportViolation(property, number, "the answer does not match the request")
         }
@@ -95,13 +95,13 @@ extension LogReplayChecker {
 
     /// Whether the answer to an acquire that waited came from a renewal of its claim, or the client ended the claim
     /// meanwhile.
-    private func isQueueOutcome(_ operation: Operation, _ tries: [Attempt], reported: Outcome) -> Bool {
+    private func isQueueOutcome(_ operation: Operation, _ requestAttempts: [Attempt], reported: Outcome) -> Bool {
         if case .refused(.alreadyDone(let completion)) = reported {
-            return wasAlreadyDone(operation, tries, by: completion)
+            return wasAlreadyDone(operation, requestAttempts, by: completion)
         }
         guard case .acquire(let acquire, _) = operation.input, acquire.wait != .none,
             case .acquired(let claim, let status) = reported, let request = operation.requestID,
-            tries.contains(where: { $0.outcome.acquiredClaim == claim })
+            requestAttempts.contains(where: { $0.outcome.acquiredClaim == claim })
         else { return false }
         let window = operation.invokedAt...operation.completedAt
         let isRenewed = (renewals[claim] ?? []).contains { $0.status == status && window.contains($0.appliedAt) }
@@ -117,10 +117,11 @@ extension LogReplayChecker {
     }
 
     /// Whether an acquire waited until another holder had completed the work, as a renewal or a retry reported.
-    private func wasAlreadyDone(_ operation: Operation, _ tries: [Attempt], by completion: Completion) -> Bool {
+    private func wasAlreadyDone(_ operation: Operation, _ requestAttempts: [Attempt], by completion: Completion) -> Bool
+    {
         let end = ClaimStatus.ended(.cancelled, note: .alreadyDone(completion))
         let window = operation.invokedAt...operation.completedAt
-        return tries.contains { attempt in
+        return requestAttempts.contains { attempt in
             guard let claim = attempt.outcome.acquiredClaim else { return false }
             return attempt.outcome == .acquired(claim: claim, end) && window.contains(attempt.appliedAt)
                 || (renewals[claim] ?? []).contains { $0.status == end && window.contains($0.appliedAt) }
@@ -224,7 +225,7 @@ extension Command {
         case (.cancel(let asked), .cancel(_, let cancel)): return cancel == asked
         case (.update(let asked), .update(_, let update)): return update == asked
         case (.changeSettings(let asked), .settings(_, let changes)): return changes == asked
-        case (.administer(let asked), .forceEnd(_, let administration)): return administration == asked
+        case (.forceEnd(let asked), .forceEnd(_, let forcedEnd)): return forcedEnd == asked
         case (.transfer(let asked), .transfer(_, let transfer)): return transfer == asked
         default: return false
         }

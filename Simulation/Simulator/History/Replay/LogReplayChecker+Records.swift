@@ -45,11 +45,11 @@ extension LogReplayChecker {
         switch observation.fact {
         case .read: return
         case .written(let request, let outcome):
-            let tries = (attempts[request] ?? []).filter { observation.time.contains($0.appliedAt) }
+            let requestAttempts = (attempts[request] ?? []).filter { observation.time.contains($0.appliedAt) }
             // Nodes refuse some requests without the log.
-            if tries.isEmpty, case .refused = outcome { return }
-            if !tries.contains(where: { $0.outcome == outcome }) {
-                reportViolation(observation, "its entries have the results \(tries.map(\.outcome))")
+            if requestAttempts.isEmpty, case .refused = outcome { return }
+            if !requestAttempts.contains(where: { $0.outcome == outcome }) {
+                reportViolation(observation, "its entries have the results \(requestAttempts.map(\.outcome))")
             }
         case .granted(let claim, let record):
             let expected = (recordsOfHolders[claim] ?? []).filter { observation.time.contains($0.appliedAt) }

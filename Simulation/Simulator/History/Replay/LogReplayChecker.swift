@@ -89,8 +89,8 @@ public struct LogReplayChecker {
     /// Each version of the rules and blocks, and the entry that created it.
     var rightsHistory: [(from: LogIndex, rights: RightsModel)] = [(.zero, RightsModel())]
 
-    private init(_ history: History, _ log: CommittedLog, doubtful: Set<Int>) {
-        self.indeterminate = doubtful
+    private init(_ history: History, _ log: CommittedLog, indeterminate: Set<Int>) {
+        self.indeterminate = indeterminate
         self.history = history
         self.log = log
     }
@@ -112,7 +112,7 @@ public struct LogReplayChecker {
         _ history: History, _ log: CommittedLog, nodeLeases: [NodeLeases], settings: [SettingsRead],
         queries: [LeaseQuery], rights: [RightsObservation], records: [RecordObservation], indeterminate: Set<Int>
     ) -> Result {
-        var checker = LogReplayChecker(history, log, doubtful: indeterminate)
+        var checker = LogReplayChecker(history, log, indeterminate: indeterminate)
         for case .granted(let claim, _) in records.map(\.fact) { checker.recordsOfHolders[claim] = [] }
         checker.replay(nodeLeases, queries, records.filter { $0.readIndex != nil })
         for observation in records { checker.checkRecordAnswer(observation) }
@@ -133,17 +133,16 @@ public struct LogReplayChecker {
 
     // MARK: Replay
 
-    private mutating func replay(_ states: [NodeLeases], _ inquiries: [LeaseQuery], _ recordReads: [RecordObservation])
-    {
+    private mutating func replay(_ states: [NodeLeases], _ queries: [LeaseQuery], _ recordReads: [RecordObservation]) {
         var recordReads = recordReads.sorted { $0.readIndex ?? .zero < $1.readIndex ?? .zero }[...]
         var model = ReferenceModel()
         var reads = self.answeredReads()
         var states = states.sorted { ($0.page.index, $0.label) < ($1.page.index, $1.label) }[...]
-        var inquiries = inquiries.sorted {
+        var queries = queries.sorted {
             ($0.index, $0.completedAt, $0.client) < ($1.index, $1.completedAt, $1.client)
         }[...]
         checkReads(&reads, &states, model)
-        checkQueries(&inquiries, model)
+        checkQueries(&queries, model)
         for (position, entry) in log.entries.enumerated() {
             guard let entry else {
                 result.firstMissingEntry = LogIndex(UInt64(position) + 1)
@@ -160,10 +159,10 @@ public struct LogReplayChecker {
                 rightsHistory.append((model.index, model.rights))
             }
             checkReads(&reads, &states, model)
-            checkQueries(&inquiries, model)
+            checkQueries(&queries, model)
         }
         for read in reads { reportViolation(18, read.number, "the log ends at \(log.lastIndex)") }
-        for query in inquiries { reportViolation(query, "the log ends at \(log.lastIndex)") }
+        for query in queries { reportViolation(query, "the log ends at \(log.lastIndex)") }
     }
 
     /// Records the outcome of an entry for the operation that it belongs to.
@@ -185,8 +184,8 @@ public struct LogReplayChecker {
                     LoggedRenewal(index: index, appliedAt: time, name: item.name, status: status))
             }
         default:
-            guard let head = command.header else { return }
-            attempts[head.request, default: []].append(
+            guard let header = command.header else { return }
+            attempts[header.request, default: []].append(
                 Attempt(
                     index: index, appliedAt: time, command: command, outcome: outcome, isFirst: result.isFirstExecution)
             )

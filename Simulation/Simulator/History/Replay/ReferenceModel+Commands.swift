@@ -5,7 +5,7 @@ import LeaseholdBase
 extension ReferenceModel {
     /// Performs a valid acquire. Grants a free slot immediately if nobody waits for it. Otherwise the claim joins the
     /// queue if it is willing to wait.
-    mutating func acquire(_ acquire: Acquire, _ head: RequestHeader) -> Outcome {
+    mutating func acquire(_ acquire: Acquire, _ header: RequestHeader) -> Outcome {
         if logTime < quarantineEnd { return .refused(.quarantined(remaining: quarantineEnd - logTime)) }
         if let budget = acquire.budget { expireService(budget.service) }
         expireAndGrant(acquire.name)
@@ -20,11 +20,11 @@ extension ReferenceModel {
         if let budget = acquire.budget, let member = budget.member, !isMember(member, of: budget.service) {
             return .refused(.claimUnknown)
         }
-        let obstacle = reasonToWait(for: acquire, head.principal)
-        let holds = obstacle == nil
-        if let obstacle, acquire.wait == .none { return .refused(obstacle) }
-        if let refusal = limitError(for: acquire, head.principal, holds: holds) {
-            if recordExpirationsForCapacity() { return self.acquire(acquire, head) }
+        let waitReason = reasonToWait(for: acquire, header.principal)
+        let holds = waitReason == nil
+        if let waitReason, acquire.wait == .none { return .refused(waitReason) }
+        if let refusal = limitError(for: acquire, header.principal, holds: holds) {
+            if recordExpirationsForCapacity() { return self.acquire(acquire, header) }
             // More claims may have expired without being recorded.
             if case .quotaExceeded = refusal, recordedExpirations >= Int(clamping: settings.expirationsPerEntry) {
                 return .refused(.overloaded)
@@ -34,7 +34,7 @@ extension ReferenceModel {
         let id = ClaimID(index.rawValue)
         var claim = Claim(
             id: id, name: acquire.name, holder: acquire.holder, ttl: acquire.ttl, deadline: logTime + acquire.ttl,
-            value: acquire.value, principal: head.principal, request: head.request, capacity: acquire.capacity,
+            value: acquire.value, principal: header.principal, request: header.request, capacity: acquire.capacity,
             lockDelay: acquire.lockDelay, budget: acquire.budget, oncePer: acquire.oncePer.map { ($0, logTime) })
         if case .upTo(let time) = acquire.wait { claim.waitDeadline = logTime + time }
         claims.append(claim)
@@ -161,26 +161,26 @@ extension ReferenceModel {
     }
 
     /// Ends only this claim.
-    mutating func release(_ claim: ClaimReference, _ head: RequestHeader) -> Outcome {
+    mutating func release(_ claim: ClaimReference, _ header: RequestHeader) -> Outcome {
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: claim.id)
-        if let offset = activeClaimIndex(claim.id, claim.name, head.principal) {
+        if let offset = activeClaimIndex(claim.id, claim.name, header.principal) {
             end(claims[offset], .released)
             return .released(claim: claim.id, .released)
         }
-        return endedClaim(claim.id, claim.name, head.principal).map { .released(claim: claim.id, $0.reason) }
+        return endedClaim(claim.id, claim.name, header.principal).map { .released(claim: claim.id, $0.reason) }
             ?? .refused(.claimUnknown)
     }
 
     /// Ends the claim after successful work. Clients that wait to do the same work once per period are told that it is
     /// done.
-    mutating func complete(_ claim: ClaimReference, _ head: RequestHeader) -> Outcome {
+    mutating func complete(_ claim: ClaimReference, _ header: RequestHeader) -> Outcome {
         guard settings.level >= 2 else { return .refused(.notSupported) }
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: claim.id)
-        guard let offset = activeClaimIndex(claim.id, claim.name, head.principal), let grant = claims[offset].grant,
+        guard let offset = activeClaimIndex(claim.id, claim.name, header.principal), let grant = claims[offset].grant,
             let asked = claims[offset].oncePer, claim.id > restoredThrough, !hasLostRight(claims[offset])
-        else { return release(claim, head) }
+        else { return release(claim, header) }
         let former = claims[offset]
         let success = WorkCompletion(
             name: former.name, requestedAt: asked.from, period: asked.period,
@@ -199,41 +199,41 @@ extension ReferenceModel {
     }
 
     /// Changes the value of an active claim.
-    mutating func update(_ update: Update, _ head: RequestHeader) -> Outcome {
+    mutating func update(_ update: Update, _ header: RequestHeader) -> Outcome {
         guard update.value.count <= Limits.valueBytes else { return .refused(.valueTooLong) }
         guard isValid(name: update.claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: update.claim.id)
-        if let offset = activeClaimIndex(update.claim.id, update.claim.name, head.principal) {
+        if let offset = activeClaimIndex(update.claim.id, update.claim.name, header.principal) {
             if update.claim.id <= restoredThrough { return .refused(.ended(.restored)) }
-            guard hasValueCapacity(for: update.value, replacing: claims[offset].value, of: head.principal) else {
-                return recordExpirationsForCapacity() ? self.update(update, head) : .refused(.overloaded)
+            guard hasValueCapacity(for: update.value, replacing: claims[offset].value, of: header.principal) else {
+                return recordExpirationsForCapacity() ? self.update(update, header) : .refused(.overloaded)
             }
             claims[offset].value = update.value
             if claims[offset].grant != nil { recordEvent(.updated, claims[offset]) }
             return .updated(claim: update.claim.id)
         }
-        let ending = endedClaim(update.claim.id, update.claim.name, head.principal)
+        let ending = endedClaim(update.claim.id, update.claim.name, header.principal)
         return .refused(ending.map { .ended($0.reason) } ?? .claimUnknown)
     }
 
     /// Ends the claim of an acquire, or prevents the acquire from taking effect later.
-    mutating func cancel(_ cancel: Cancel, _ head: RequestHeader) -> Outcome {
-        guard cancel.target != head.request, cancel.target.instance.rawValue > 0, cancel.target.sequence.rawValue > 0
+    mutating func cancel(_ cancel: Cancel, _ header: RequestHeader) -> Outcome {
+        guard cancel.target != header.request, cancel.target.instance.rawValue > 0, cancel.target.sequence.rawValue > 0
         else { return .refused(.malformed) }
         guard isValid(name: cancel.name) else { return .refused(.nameInvalid) }
-        let principal = owner(head)
+        let principal = owner(header)
         switch requestRecord(for: cancel.target, principal) {
         case .undone: return .cancelled(.remembered)
         case .answered: return .cancelled(.nothing)
-        case .acquired(let claim, _): return cancelClaim(claim, cancel.name, head.principal)
+        case .acquired(let claim, _): return cancelClaim(claim, cancel.name, header.principal)
         case nil: break
         }
         let target = claims.first {
             $0.name == cancel.name && $0.request == cancel.target
-                && (settings.level < 3 || $0.principal == head.principal)
+                && (settings.level < 3 || $0.principal == header.principal)
         }
         if let claim = target {
-            return cancelClaim(claim.id, cancel.name, head.principal)
+            return cancelClaim(claim.id, cancel.name, header.principal)
         }
         let known = instance(cancel.target.instance, principal)
         if let known, cancel.target.sequence < known.lowestUnanswered { return .cancelled(.nothing) }
@@ -300,8 +300,8 @@ extension ReferenceModel {
                 position: min(Limits.maxQueuePosition, UInt32(queue(for: claim.name).count { $0.id <= id })))
         }
         let validFor = claim.deadline - logTime
-        if let sentence = claim.scheduledEnd {
-            return .ending(sentence.reason, validFor: validFor, note: sentence.note)
+        if let scheduledEnd = claim.scheduledEnd {
+            return .ending(scheduledEnd.reason, validFor: validFor, note: scheduledEnd.note)
         }
         return .holding(token: grant.token, validFor: validFor)
     }

@@ -5,20 +5,20 @@ import LeaseholdBase
 extension ReferenceModel {
     /// A break leaves the holder at least its grace period, a revocation only the time until its deadline. Neither
     /// extends the claim. Waiting claims, and claims revoked *now*, end immediately.
-    mutating func administer(_ administration: ForcedEnd, _ head: RequestHeader) -> Outcome {
-        guard (1...Limits.noteBytes).contains(administration.by.utf8.count),
-            administration.note.utf8.count <= Limits.noteBytes, administration.by.isPrintable,
-            administration.note.isPrintable
+    mutating func forceEnd(_ forcedEnd: ForcedEnd, _ header: RequestHeader) -> Outcome {
+        guard (1...Limits.noteBytes).contains(forcedEnd.by.utf8.count),
+            forcedEnd.note.utf8.count <= Limits.noteBytes, forcedEnd.by.isPrintable,
+            forcedEnd.note.isPrintable
         else { return .refused(.malformed) }
-        if case .broken(let grace) = administration.mode, grace > Limits.ttl.upperBound { return .refused(.malformed) }
-        let (id, name) = (administration.claim.id, administration.claim.name)
+        if case .broken(let grace) = forcedEnd.mode, grace > Limits.ttl.upperBound { return .refused(.malformed) }
+        let (id, name) = (forcedEnd.claim.id, forcedEnd.claim.name)
         guard isValid(name: name) else { return .refused(.nameInvalid) }
-        var note = EndNote(by: administration.by, note: administration.note)
-        if settings.level >= 3, !head.principal.isEmpty {
+        var note = EndNote(by: forcedEnd.by, note: forcedEnd.note)
+        if settings.level >= 3, !header.principal.isEmpty {
             // A verified name takes the place of the given one.
-            let given = administration.by == head.principal ? "" : administration.by
-            let separator = given.isEmpty || administration.note.isEmpty ? "" : ": "
-            note = EndNote(by: head.principal, note: given + separator + administration.note)
+            let given = forcedEnd.by == header.principal ? "" : forcedEnd.by
+            let separator = given.isEmpty || forcedEnd.note.isEmpty ? "" : ": "
+            note = EndNote(by: header.principal, note: given + separator + forcedEnd.note)
         }
         expireAndGrant(leaseOf: id)
         guard let position = activeClaimIndex(id, name, nil) else {
@@ -26,16 +26,16 @@ extension ReferenceModel {
         }
         if id <= restoredThrough { return .refused(.ended(.restored)) }
         let claim = claims[position]
-        let reason: EndReason = if case .broken = administration.mode { .broken } else { .revoked }
+        let reason: EndReason = if case .broken = forcedEnd.mode { .broken } else { .revoked }
         removeHolder(claim, mayDelete: true)
-        if claim.grant == nil || administration.mode == .revokedNow {
+        if claim.grant == nil || forcedEnd.mode == .revokedNow {
             end(claim, reason, note: note)
             // Waiters that end in the same entry may already have displaced the record of this claim.
             return .endForced(claim: id, .ended(reason, note: note))
         }
         if claim.scheduledEnd == nil {
             claims[position].scheduledEnd = ScheduledEnd(reason: reason, note: note)
-            if case .broken(let grace) = administration.mode {
+            if case .broken(let grace) = forcedEnd.mode {
                 claims[position].deadline = max(claim.deadline, logTime + grace)
             }
         }
@@ -43,13 +43,13 @@ extension ReferenceModel {
     }
 
     /// A transfer is the only exception to the queue order: the holder chooses the next holder.
-    mutating func transfer(_ transfer: LeaseTransfer, _ head: RequestHeader) -> Outcome {
+    mutating func transfer(_ transfer: LeaseTransfer, _ header: RequestHeader) -> Outcome {
         let id = transfer.claim.id
         guard isValid(name: transfer.claim.name) else { return .refused(.nameInvalid) }
         guard !isReserved(transfer.claim.name) else { return .refused(.nameReserved) }
         expireAndGrant(leaseOf: id)
-        guard let position = activeClaimIndex(id, transfer.claim.name, head.principal) else {
-            let ending = endedClaim(id, transfer.claim.name, head.principal)
+        guard let position = activeClaimIndex(id, transfer.claim.name, header.principal) else {
+            let ending = endedClaim(id, transfer.claim.name, header.principal)
             return .refused(ending.map { .ended($0.reason) } ?? .claimUnknown)
         }
         if id <= restoredThrough { return .refused(.ended(.restored)) }
@@ -66,7 +66,7 @@ extension ReferenceModel {
         if let budget = claims.first(where: { $0.id == transfer.successor })?.budget {
             expireService(budget.service)
             guard allows(budget, ignoring: id) else {
-                return .refused(budgetError(for: budget, readBy: head.principal))
+                return .refused(budgetError(for: budget, readBy: header.principal))
             }
         }
         endClaim(former, .transferred, note: EndNote(successor: transfer.successor), freesSlot: true)

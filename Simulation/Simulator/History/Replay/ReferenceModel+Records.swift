@@ -26,26 +26,26 @@ extension ReferenceModel {
     // MARK: Writes
 
     /// Changes a record and a claim together, or nothing.
-    mutating func write(_ write: RecordWrite, _ head: RequestHeader) -> Outcome {
+    mutating func write(_ write: RecordWrite, _ header: RequestHeader) -> Outcome {
         if let error = validationError(of: write) { return .refused(error) }
         let claim = write.namedClaim
         if let claim { expireAndGrant(leaseOf: claim.id) }
         expireAndGrant(write.name)
         let former = records[write.name]
-        if let error = fencingError(for: write, head.principal) { return .refused(error) }
+        if let error = fencingError(for: write, header.principal) { return .refused(error) }
         let current = former?.shown.version ?? 0
         guard write.version ?? current == current else { return .refused(.versionMismatch(current: current)) }
-        if let error = limitError(for: write, head.principal) { return .refused(error) }
-        var record = updatedRecord(for: write, head.principal)
-        let outcome = actOnClaim(write, head, &record)
+        if let error = limitError(for: write, header.principal) { return .refused(error) }
+        var record = updatedRecord(for: write, header.principal)
+        let outcome = actOnClaim(write, header, &record)
         guard case .acquired(let id, _) = outcome else { return outcome }
         records[write.name] = write.content == nil ? nil : record
         if write.content == nil, former?.session != nil, let key = claims.first(where: { $0.id == former?.keyClaim }) {
-            let note = EndNote(by: head.principal.isEmpty ? "anonymous" : head.principal, note: "deleted the key")
-            if key.principal == head.principal { end(key, .released) } else { end(key, .revoked, note: note) }
+            let note = EndNote(by: header.principal.isEmpty ? "anonymous" : header.principal, note: "deleted the key")
+            if key.principal == header.principal { end(key, .released) } else { end(key, .revoked, note: note) }
         }
-        if let claim, case .release = write.claim { _ = release(claim, head) }
-        if let claim, case .complete = write.claim { _ = complete(claim, head) }
+        if let claim, case .release = write.claim { _ = release(claim, header) }
+        if let claim, case .complete = write.claim { _ = complete(claim, header) }
         return .recordWritten(version: index.rawValue, claim: id, status(of: id))
     }
 
@@ -128,14 +128,15 @@ extension ReferenceModel {
     }
 
     /// Acquires or extends the claim of a write. Returns the claim that the answer reports, or a refusal.
-    private mutating func actOnClaim(_ write: RecordWrite, _ head: RequestHeader, _ record: inout Record) -> Outcome {
+    private mutating func actOnClaim(_ write: RecordWrite, _ header: RequestHeader, _ record: inout Record) -> Outcome {
         var outcome = Outcome.acquired(claim: write.namedClaim?.id ?? ClaimID(0), .unknown)
         switch write.claim {
         case .none, .keep, .complete: return outcome
         case .release, .vacate:
             record.clearHolder()
             return outcome
-        case .acquire(let holder, let ttl): outcome = acquire(Acquire(name: write.name, holder: holder, ttl: ttl), head)
+        case .acquire(let holder, let ttl):
+            outcome = acquire(Acquire(name: write.name, holder: holder, ttl: ttl), header)
         case .renew(let id, let ttl):
             guard let position = claims.firstIndex(where: { $0.id == id }) else { return outcome }
             claims[position].ttl = max(ttl, claims[position].deadline - logTime)
@@ -144,7 +145,7 @@ extension ReferenceModel {
         case .lock(let session, let lockDelay, let deletesWithSession):
             guard let ttl = claims.first(where: { $0.id == session.id })?.ttl else { return outcome }
             let key = Acquire(name: write.name, holder: session.name, ttl: ttl, lockDelay: lockDelay)
-            outcome = record.session == session.id ? .acquired(claim: record.keyClaim, .unknown) : acquire(key, head)
+            outcome = record.session == session.id ? .acquired(claim: record.keyClaim, .unknown) : acquire(key, header)
             guard case .acquired = outcome, let position = claims.firstIndex(where: { $0.id == session.id }) else {
                 return outcome
             }

@@ -8,15 +8,15 @@ extension ReferenceModel {
         guard let denial = denial(of: command) else { return work(&self) }
         // An invalid command has its own error.
         var copy = self
-        if case .refused(let error) = work(&copy), error.isAboutTheCommandItself { return .refused(error) }
+        if case .refused(let error) = work(&copy), error.isValidationError { return .refused(error) }
         return .refused(denial)
     }
 
     /// Why a command is denied, or nil.
     private func denial(of command: Command) -> LeaseError? {
-        guard settings.level >= 3, let head = command.header else { return nil }
-        let who = head.principal
-        if who.isEmpty, head.request.instance.rawValue >= .max - 1 { return nil }
+        guard settings.level >= 3, let header = command.header else { return nil }
+        let who = header.principal
+        if who.isEmpty, header.request.instance.rawValue >= .max - 1 { return nil }
         func need(_ right: Right, _ name: String) -> LeaseError? {
             rights.allows(who, right, name) ? nil : .denied(principal: who, right, name: name)
         }
@@ -101,7 +101,7 @@ extension ReferenceModel {
 
 extension LeaseError {
     /// Whether the command is invalid in every state.
-    fileprivate var isAboutTheCommandItself: Bool {
+    fileprivate var isValidationError: Bool {
         switch self {
         case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .notSupported, .malformed, .settingInvalid,
             .budgetInvalid, .nameReserved:

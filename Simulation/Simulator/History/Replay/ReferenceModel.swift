@@ -214,60 +214,60 @@ struct ReferenceModel {
         switch command {
         case .renew(let items):
             return Result(outcome: .renewed, statuses: items.map { renew($0) }, isFirstExecution: true)
-        case .acquire(let head, let acquire):
-            return executeOnce(head, command) { model in
+        case .acquire(let header, let acquire):
+            return executeOnce(header, command) { model in
                 if let error = model.validationError(of: acquire) { return .refused(error) }
-                return model.isReserved(acquire.name) ? .refused(.nameReserved) : model.acquire(acquire, head)
+                return model.isReserved(acquire.name) ? .refused(.nameReserved) : model.acquire(acquire, header)
             }
-        case .writeRecord(let head, let write):
-            return executeOnce(head, command) { model in model.write(write, head) }
-        case .release(let head, let claim):
-            return executeOnce(head, command) { model in model.release(claim, head) }
-        case .complete(let head, let claim):
-            return executeOnce(head, command) { model in model.complete(claim, head) }
-        case .endQuarantine(let head):
-            return executeOnce(head, command) { model in model.endQuarantine() }
-        case .changeRights(let head, let change):
-            return executeOnce(head, command) { model in model.changeRights(change) }
-        case .changeBearerTokens(let head, let change):
-            return executeOnce(head, command) { model in model.changeBearerTokens(change) }
-        case .cancel(let head, let cancel):
-            return executeOnce(head, command) { model in model.cancel(cancel, head) }
-        case .update(let head, let update):
-            return executeOnce(head, command) { model in model.update(update, head) }
-        case .settings(let head, let changes):
-            return executeOnce(head, command) { model in model.changeSettings(changes, by: head.request.instance) }
-        case .forceEnd(let head, let administration):
-            return executeOnce(head, command) { model in model.administer(administration, head) }
-        case .transfer(let head, let transfer):
-            return executeOnce(head, command) { model in model.transfer(transfer, head) }
-        case .quota(let head, let quota):
-            return executeOnce(head, command) { model in model.change(quota) }
+        case .writeRecord(let header, let write):
+            return executeOnce(header, command) { model in model.write(write, header) }
+        case .release(let header, let claim):
+            return executeOnce(header, command) { model in model.release(claim, header) }
+        case .complete(let header, let claim):
+            return executeOnce(header, command) { model in model.complete(claim, header) }
+        case .endQuarantine(let header):
+            return executeOnce(header, command) { model in model.endQuarantine() }
+        case .changeRights(let header, let change):
+            return executeOnce(header, command) { model in model.changeRights(change) }
+        case .changeBearerTokens(let header, let change):
+            return executeOnce(header, command) { model in model.changeBearerTokens(change) }
+        case .cancel(let header, let cancel):
+            return executeOnce(header, command) { model in model.cancel(cancel, header) }
+        case .update(let header, let update):
+            return executeOnce(header, command) { model in model.update(update, header) }
+        case .settings(let header, let changes):
+            return executeOnce(header, command) { model in model.changeSettings(changes, by: header.request.instance) }
+        case .forceEnd(let header, let forcedEnd):
+            return executeOnce(header, command) { model in model.forceEnd(forcedEnd, header) }
+        case .transfer(let header, let transfer):
+            return executeOnce(header, command) { model in model.transfer(transfer, header) }
+        case .quota(let header, let quota):
+            return executeOnce(header, command) { model in model.change(quota) }
         }
     }
 
     /// Executes a request once. A remembered request returns its old outcome, and one that may have been forgotten is
     /// refused.
     private mutating func executeOnce(
-        _ head: RequestHeader, _ command: Command, _ work: (inout ReferenceModel) -> Outcome
+        _ header: RequestHeader, _ command: Command, _ work: (inout ReferenceModel) -> Outcome
     ) -> Result {
-        let request = head.request
-        guard request.instance.rawValue > 0, request.sequence.rawValue > 0, head.lowestUnanswered <= request.sequence,
-            request.sequence - head.lowestUnanswered < Limits.sequenceWindow
+        let request = header.request
+        guard request.instance.rawValue > 0, request.sequence.rawValue > 0, header.lowestUnanswered <= request.sequence,
+            request.sequence - header.lowestUnanswered < Limits.sequenceWindow
         else { return Result(outcome: .refused(.malformed)) }
-        guard head.newestSeen >= retentionStart else { return Result(outcome: .refused(.requestExpired)) }
-        let principal = owner(head)
-        guard principal.isEmpty || head.newestSeen >= principalsSince else {
+        guard header.newestSeen >= retentionStart else { return Result(outcome: .refused(.requestExpired)) }
+        let principal = owner(header)
+        guard principal.isEmpty || header.newestSeen >= principalsSince else {
             return Result(outcome: .refused(.requestExpired))
         }
         let known = instance(request.instance, principal)
         if let known, request.sequence < known.lowestUnanswered { return Result(outcome: .refused(.requestExpired)) }
-        let isKeyed = settings.level >= 4 && head.lowestUnanswered >= .keyed
+        let isKeyed = settings.level >= 4 && header.lowestUnanswered >= .keyed
         if isKeyed, let known, known.lowestUnanswered < .keyed { return Result(outcome: .refused(.requestReused)) }
         let memory = self.requestRecord(for: request, principal)
         if let memory {
             let answer = replayOutcome(of: memory, for: command)
-            recordContact(of: request.instance, principal, lowestUnanswered: head.lowestUnanswered)
+            recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered)
             return Result(outcome: answer)
         }
         var reserve: UInt64 = 0
@@ -278,7 +278,9 @@ struct ReferenceModel {
         let isWithoutRights = known == nil && holdsNothing(principal)
         let isContactRecorded =
             !isWithoutRights && (known != nil || isKeyed || hasInstanceCapacity(of: principal, reserve: reserve))
-        if isContactRecorded { recordContact(of: request.instance, principal, lowestUnanswered: head.lowestUnanswered) }
+        if isContactRecorded {
+            recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered)
+        }
         let isRemembered = isContactRecorded && hasRequestCapacity(for: request.instance, principal, reserve: reserve)
         guard isRemembered || isWithoutRights || command.endsClaim else {
             return Result(outcome: .refused(.overloaded))
@@ -337,7 +339,7 @@ struct ReferenceModel {
     // MARK: Clients
 
     /// The principal whose requests a command can affect. At older command levels, all requests have the same owner.
-    func owner(_ head: RequestHeader) -> String { settings.level >= 3 ? head.principal : "" }
+    func owner(_ header: RequestHeader) -> String { settings.level >= 3 ? header.principal : "" }
 
     /// The record of a client instance.
     func instance(_ number: ClientInstance, _ principal: String) -> Instance? {
@@ -423,26 +425,26 @@ extension Command {
 
     /// The command without fields that may differ between attempts.
     fileprivate var withoutAttemptFields: Command {
-        func plain(_ head: RequestHeader) -> RequestHeader {
+        func plain(_ header: RequestHeader) -> RequestHeader {
             RequestHeader(
-                request: head.request, lowestUnanswered: RequestSequence(0), newestSeen: .zero,
-                principal: head.principal)
+                request: header.request, lowestUnanswered: RequestSequence(0), newestSeen: .zero,
+                principal: header.principal)
         }
         return switch self {
         case .renew: self
-        case .acquire(let head, let acquire): .acquire(plain(head), acquire)
-        case .release(let head, let claim): .release(plain(head), claim)
-        case .cancel(let head, let cancel): .cancel(plain(head), cancel)
-        case .update(let head, let update): .update(plain(head), update)
-        case .settings(let head, let changes): .settings(plain(head), changes)
-        case .forceEnd(let head, let administration): .forceEnd(plain(head), administration)
-        case .transfer(let head, let transfer): .transfer(plain(head), transfer)
-        case .quota(let head, let quota): .quota(plain(head), quota)
-        case .complete(let head, let claim): .complete(plain(head), claim)
-        case .writeRecord(let head, let write): .writeRecord(plain(head), write)
-        case .endQuarantine(let head): .endQuarantine(plain(head))
-        case .changeRights(let head, let change): .changeRights(plain(head), change)
-        case .changeBearerTokens(let head, let change): .changeBearerTokens(plain(head), change)
+        case .acquire(let header, let acquire): .acquire(plain(header), acquire)
+        case .release(let header, let claim): .release(plain(header), claim)
+        case .cancel(let header, let cancel): .cancel(plain(header), cancel)
+        case .update(let header, let update): .update(plain(header), update)
+        case .settings(let header, let changes): .settings(plain(header), changes)
+        case .forceEnd(let header, let forcedEnd): .forceEnd(plain(header), forcedEnd)
+        case .transfer(let header, let transfer): .transfer(plain(header), transfer)
+        case .quota(let header, let quota): .quota(plain(header), quota)
+        case .complete(let header, let claim): .complete(plain(header), claim)
+        case .writeRecord(let header, let write): .writeRecord(plain(header), write)
+        case .endQuarantine(let header): .endQuarantine(plain(header))
+        case .changeRights(let header, let change): .changeRights(plain(header), change)
+        case .changeBearerTokens(let header, let change): .changeBearerTokens(plain(header), change)
         }
     }
 }

@@ -276,17 +276,19 @@ struct LeaseHistory {
         indeterminateAcquires.sort { $0.from < $1.from }
         let earliestAcquire = indeterminateAcquires.first
         var last: UInt64?
-        for sighting in observations where sighting.token != last {
-            last = sighting.token
-            guard granted[sighting.token] == nil, specification.earliestStart[sighting.token] == nil else { continue }
-            guard let index = indeterminateAcquires.firstIndex(where: { $0.holder == sighting.holder }) else {
-                unexplainedTokens.append((sighting.token, sighting.call))
+        for observation in observations where observation.token != last {
+            last = observation.token
+            guard granted[observation.token] == nil, specification.earliestStart[observation.token] == nil else {
+                continue
+            }
+            guard let index = indeterminateAcquires.firstIndex(where: { $0.holder == observation.holder }) else {
+                unexplainedTokens.append((observation.token, observation.call))
                 continue
             }
             let acquire = indeterminateAcquires[index]
             if !hasQueue { indeterminateAcquires.remove(at: index) }
-            specification.earliestStart[sighting.token] = acquire.from
-            allowEnd(sighting.token, from: acquire.from)
+            specification.earliestStart[observation.token] = acquire.from
+            allowEnd(observation.token, from: acquire.from)
         }
         // The result of a forced end does not name the holder, so any unanswered acquire may have received the token.
         for end in forcedEnds where granted[end.token] == nil && specification.earliestStart[end.token] == nil {

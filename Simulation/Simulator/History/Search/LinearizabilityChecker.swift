@@ -73,13 +73,13 @@ public struct LinearizabilityChecker: Sendable {
         switch result {
         case .linearizable: break
         case .undecided: verdict.undecidedNames.append(name)
-        case .impossible(let obstacle):
+        case .impossible(let deadEnd):
             let state =
-                obstacle.state.token == 0
+                deadEnd.state.token == 0
                 ? "\(name) was never held"
-                : "\(name) is \(obstacle.state.isHeld ? "held with" : "free after") \(obstacle.state.token)"
-            let after = obstacle.after.map { " after call \($0): \(history.operations[$0])" } ?? ""
-            violate(obstacle.call, state + after)
+                : "\(name) is \(deadEnd.state.isHeld ? "held with" : "free after") \(deadEnd.state.token)"
+            let after = deadEnd.after.map { " after call \($0): \(history.operations[$0])" } ?? ""
+            violate(deadEnd.call, state + after)
         }
     }
 }
@@ -158,7 +158,7 @@ private struct HistoryByLease {
         case .transfer:
             guard case .done(.outcome(.transferred(let claim, let token))) = operation.result else { return }
             tokens[claim.rawValue] = token.rawValue
-        case .release, .complete, .cancel, .update, .administer, .changeSettings: break
+        case .release, .complete, .cancel, .update, .forceEnd, .changeSettings: break
         }
     }
 
@@ -214,10 +214,10 @@ private struct HistoryByLease {
             // The value of a waiting claim may change.
             guard !all[position].calls.hasQueue, let token = token(of: update.claim.id, position) else { return }
             all[position].calls.update(token, update.value, operation, number)
-        case .administer(let administration):
+        case .forceEnd(let forcedEnd):
             var isOver = false
             if case .done(.outcome(.endForced(_, .ended))) = operation.result { isOver = true }
-            recordForcedEnd(of: administration.claim, isOver: isOver, operation, number)
+            recordForcedEnd(of: forcedEnd.claim, isOver: isOver, operation, number)
         case .transfer(let transfer):
             var isOver = false
             if case .done(.outcome(.transferred)) = operation.result { isOver = true }

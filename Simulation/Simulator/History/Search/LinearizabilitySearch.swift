@@ -25,13 +25,13 @@ struct LinearizabilitySearch {
         /// There is a valid order.
         case linearizable
         /// There is none.
-        case impossible(Obstacle)
+        case impossible(DeadEnd)
         /// The search took too many steps.
         case undecided
     }
 
     /// Where the longest valid order ends.
-    struct Obstacle: Hashable {
+    struct DeadEnd: Hashable {
         /// The call that fits nowhere.
         var call: Int
         /// The last call before it, if any.
@@ -114,7 +114,7 @@ struct LinearizabilitySearch {
     /// Runs the search.
     mutating func run() -> Result {
         var deepest = -1
-        var obstacle = Obstacle(call: 0, state: state)
+        var deadEnd = DeadEnd(call: 0, state: state)
         linearizeReads()
         var index = next[head]
         var now = firstResponse()
@@ -137,11 +137,11 @@ struct LinearizabilitySearch {
                 }
             } else if linearized.count > deepest {
                 deepest = linearized.count
-                obstacle = Obstacle(
+                deadEnd = DeadEnd(
                     call: calls[callOfEvent[index]].number, after: linearized.last.map { calls[$0.call].number },
                     state: state)
             }
-            guard let last = backtrack() else { return .impossible(obstacle) }
+            guard let last = backtrack() else { return .impossible(deadEnd) }
             index = next[beginEvent[last]]
             now = firstResponse()
         }

@@ -32,6 +32,8 @@ _log = logging.getLogger("leasehold")
 
 #: The most claims in one renewal.
 _RENEWAL_CLAIMS = 1000
+#: How often the only holder of a lease writes its record if the version has changed.
+_SAVE_ATTEMPTS = 3
 #: The longest sleep of the background threads, in seconds. A suspended machine does not count it.
 _LONGEST_SLEEP = 1.0
 #: How much faster than another clock a clock can run.
@@ -171,17 +173,41 @@ class Lease:
     def save(self, content: str | bytes) -> None:
         """Saves the record for the next holder, at most 16 KiB. The cluster refuses it if the lease is no longer held.
 
-        If another holder of a shared lease has saved meanwhile, the error has the code `version_mismatch`.
+        Raises `LeaseLostError` if the lease is lost. If another holder of a shared lease has saved meanwhile, the error
+        has the code `version_mismatch`: call `reload`, and save again.
         """
+        if not isinstance(content, (str, bytes)):
+            raise TypeError(f"a record is str or bytes, not {type(content).__name__}")
         self.check()
         data = content.encode() if isinstance(content, str) else content
-        headers = {"Leasehold-Claim": self.claim, "Content-Type": "application/octet-stream"}
-        if self._is_shared:
-            version = self._record_version
-            headers.update({"If-Match": f'"{version}"'} if version else {"If-None-Match": "*"})
+        for attempts_left in reversed(range(_SAVE_ATTEMPTS)):
+            try:
+                return self._write_record(data)
+            except LeaseholdError as error:
+                if error.code in ("ended", "claim_unknown"):
+                    self._lose(error.details.get("reason", error.code))
+                    raise self._error from error
+                if error.code != "version_mismatch" or self._is_shared or not attempts_left:
+                    raise
+            # The only holder conflicts with its own write whose response was lost.
+            self.reload()
+
+    def reload(self) -> bytes | None:
+        """Reads the record again and returns it. Needed only if other holders of a shared lease save, too."""
+        query = urllib.parse.urlencode({"prefix": self.name, "limit": 1, "content": "true"})
+        found = [record for record in self._client.call("GET", "records?" + query)["records"] if record["name"] == self.name]
+        self.record, self._record_version = (_content(found[0]), found[0]["version"]) if found else (None, None)
+        return self.record
+
+    def _write_record(self, data: bytes) -> None:
+        # The version keeps a delayed attempt from overwriting a later write.
+        headers = {"If-Match": f'"{self._record_version}"'} if self._record_version else {"If-None-Match": "*"}
+        headers.update({"Leasehold-Claim": self.claim, "Content-Type": "application/octet-stream"})
+        # The cluster remembers a limited number of keys. Only a holder of a shared lease needs one, to tell its own
+        # repeated write from that of another holder.
+        key = uuid.uuid4().hex if self._is_shared else None
         answer, _ = self._client._request(
-            "PUT", "records/" + urllib.parse.quote(self.name), data, self._client.timeout, key=uuid.uuid4().hex,
-            fields=headers)
+            "PUT", "records/" + urllib.parse.quote(self.name), data, self._client.timeout, key=key, fields=headers)
         self.record, self._record_version = data, answer["version"]
 
     @property

@@ -61,6 +61,21 @@ with client.lease("python/shared", capacity=2) as one, client.lease("python/shar
         sys.exit("a holder has overwritten the record of another")
     except leasehold.LeaseholdError as error:
         assert error.code == "version_mismatch", error
+    assert two.reload() == b"second"
+    two.save("third")
+with client.lease("python/lost response + more") as lease:
+    lease.save("first")
+    # As if the response had been lost.
+    lease._record_version = None
+    lease.save("second")
+    assert lease.reload() == b"second"
+try:
+    with client.lease("python/ended") as lease:
+        client.call("POST", "release", {"name": lease.name, "claim": lease.claim})
+        lease.save("late")
+        sys.exit("a former holder has saved")
+except leasehold.LeaseLostError as error:
+    assert error.reason == "released" and lease.lost.is_set(), error
 """
 
 

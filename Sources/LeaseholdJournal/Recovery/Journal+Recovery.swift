@@ -11,7 +11,7 @@ extension Journal {
     /// After an unclean shutdown, the data that was read may exist only in the cache of the kernel, and another sync
     /// would not help (trap 42). Recovery therefore copies the valid batches of the last segment to a new file, syncs
     /// it, and renames it over the old one. A crash leaves either the old or the new file. After a clean shutdown, only
-    /// the final sync marker is written and synced again, unless a snapshot has to be removed.
+    /// the final sync marker is written and synced again, unless an uninstalled snapshot has to be removed.
     ///
     /// If segments were removed, recovery starts from the latest installed snapshot. If that is damaged, it uses an
     /// older one that the log still continues, and sets ``Journal/snapshotWarning``.
@@ -69,7 +69,7 @@ extension Journal {
         if !names.temporary.isEmpty { state.marks.hit(.temporaryFileRemoved) }
         // If the lock has failed, a running node may be about to install a leftover snapshot. That node stops when its
         // segment is replaced, so it does not rely on a snapshot that is removed here.
-        let keepsLastSegment = state.isCleanShutdown && isClear && files.leftovers.isEmpty
+        let keepsLastSegment = state.isCleanShutdown && isClear && !files.hasUninstalledSnapshot
         state.marks.hit(keepsLastSegment ? .cleanShutdownRecovered : .lastSegmentRewritten)
         // All checks have passed, so the directory may be changed now.
         for file in names.temporary { try disk.journalRemove(file) }

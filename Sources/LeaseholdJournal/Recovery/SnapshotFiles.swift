@@ -9,6 +9,8 @@ struct SnapshotFiles {
     private(set) var base: DurableSnapshot?
     /// Snapshot files without an install record, or older than needed.
     private(set) var leftovers: [String] = []
+    /// Whether a leftover is newer than the latest install record, so that a running node could still install it.
+    private(set) var hasUninstalledSnapshot = false
     /// The latest install record.
     private(set) var latestInstall: SnapshotInstall?
     /// Why recovery starts from an older snapshot than the latest, if it does.
@@ -23,6 +25,7 @@ struct SnapshotFiles {
         latestInstall = try Self.findLatestInstall(in: last, on: &disk)
         guard let latestInstall else {
             leftovers = files.map { $0.name }
+            hasUninstalledSnapshot = !files.isEmpty
             return
         }
         let expectedName = SnapshotName.permanent(latestInstall.id.lastIndex)
@@ -45,6 +48,7 @@ struct SnapshotFiles {
         }
         // Keep a damaged snapshot for analysis.
         leftovers = files.map { $0.name }.filter { $0 != base?.name && (warning == nil || $0 != expectedName) }
+        hasUninstalledSnapshot = files.contains { $0.index > latestInstall.id.lastIndex }
     }
 
     /// Returns the latest install record in a segment, including the one in its header.
@@ -109,7 +113,11 @@ struct SnapshotFiles {
 
     /// Checks that the log continues the snapshot.
     func validateLog(of state: RecoveryState, in name: String) throws(JournalError) {
-        guard let base, let install = state.latestInstall else { return }
+        guard let install = state.latestInstall else { return }
+        guard let base else {
+            // The record was written after the first pass over the segment, so its snapshot counts as a leftover.
+            throw .corrupt(file: name, offset: 0, reason: "another process installed a snapshot during recovery")
+        }
         guard state.identity.cluster == .uninitialized || state.identity.cluster == base.header.cluster else {
             throw .wrongIdentity(
                 file: base.name, expected: "cluster \(state.identity.cluster)", found: "cluster \(base.header.cluster)")

@@ -51,10 +51,12 @@ extension Gateway {
             let message =
                 "\(refusal.report.message); a request in flight may still take effect, until its TTL has passed"
             failCall(of: id, .unauthenticated(message), now)
-        case (.done(.records(let response)), _) where response.page.hasMore:
+        case (.done(let answer), _) where answer.hasMorePages:
             continueCall(of: id, .result(result), now)
-            // A call that has asked for a further page keeps the earlier ones.
-            guard isCurrent(id), connections[id.slot].call?.channel.pending.isEmpty == false else { return }
+            // A call that has asked for a further page keeps the earlier ones, unless it streams them.
+            guard isCurrent(id), connections[id.slot].call?.channel.pending.isEmpty == false,
+                !connections[id.slot].isCallStreaming
+            else { return }
             if !beginCollecting(for: id) { failCall(of: id, Self.tooManyLargeReads, now) }
         default: continueCall(of: id, .result(result), now)
         }
@@ -169,5 +171,16 @@ extension Gateway {
             continueRequests(of: id, now)
         }
         nextTimer = max(nextTimer, now + Self.timerResolution)
+    }
+}
+
+extension RequestAnswer {
+    /// Whether this is a page of a list that continues.
+    fileprivate var hasMorePages: Bool {
+        switch self {
+        case .records(let response): response.page.hasMore
+        case .page(let response): response.page.hasMore
+        default: false
+        }
     }
 }

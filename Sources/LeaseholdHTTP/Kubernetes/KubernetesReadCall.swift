@@ -48,12 +48,7 @@ struct KubernetesReadCall: HTTPCall {
     private mutating func add(
         _ response: RecordsResponse, _ query: ObjectQuery, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> CallStep {
-        // The read is linearizable, so waiting would not help: the version belongs to another cluster.
-        guard query.version <= response.metadata.index.rawValue else {
-            throw HTTPError(
-                .gatewayTimeout, KubernetesStatus.versionTooLarge,
-                "Too large resource version: \(query.version), current: \(response.metadata.index)")
-        }
+        try query.checkVersion(against: response)
         version = version ?? response.metadata.index.rawValue
         for (position, record) in response.page.records.enumerated() {
             guard let object = LeaseObject(record, cluster: core.clusterID), query.selector.matchesFields(of: object),

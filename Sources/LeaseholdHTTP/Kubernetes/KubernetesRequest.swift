@@ -98,6 +98,15 @@ package struct ObjectQuery: Sendable {
     func read(after name: String) -> RecordsRequest {
         scope.isPrefix ? RecordsRequest(prefix: scope.text, after: name) : RecordsRequest(name: scope.text)
     }
+
+    /// Refuses a version that is newer than a response. Reads are linearizable, so waiting would not help: the version
+    /// belongs to another cluster.
+    func checkVersion(against response: RecordsResponse) throws(HTTPError) {
+        guard version > response.metadata.index.rawValue else { return }
+        throw HTTPError(
+            .gatewayTimeout, KubernetesStatus.versionTooLarge,
+            "Too large resource version: \(version), current: \(response.metadata.index)")
+    }
 }
 
 /// A change of an object.

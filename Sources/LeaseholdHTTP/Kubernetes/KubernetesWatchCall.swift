@@ -54,6 +54,7 @@ struct KubernetesWatchCall: HTTPCall {
     private mutating func handlePage(
         _ response: RecordsResponse, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> CallStep {
+        try query.checkVersion(against: response)
         var lines = ""
         if query.version == 0 {
             // A later page may show a change that the watch repeats.
@@ -62,7 +63,9 @@ struct KubernetesWatchCall: HTTPCall {
         } else if query.selector.hasLabels {
             // The former labels of newer objects are unknown. The client may know these objects, so they count as
             // shown.
+            // Half of the table stays free for objects that change.
             for record in response.page.records where record.version <= version {
+                guard excluded.count < Self.maxExcluded / 2 else { break }
                 guard let object = LeaseObject(record, cluster: core.clusterID) else { continue }
                 if !query.selector.matchesLabels(of: object) { exclude(record.name) }
             }

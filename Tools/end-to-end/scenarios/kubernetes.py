@@ -121,6 +121,7 @@ def kubernetes(stage):
             check.result()
     say("after expiration, a foreign release, DELETE, revoke and break, a successor waited for the deadline")
     with_kubectl(Kubectl(stage, folder, f"http://{address}"), address)
+    label_watches_over_many_leases(address)
     late_reply(cluster, address)
     restored(stage, cluster, admin, address)
     with_rights(stage, folder)
@@ -328,6 +329,24 @@ def watches(address, other_address):
     informers = [watch(f"resourceVersion={latest}") for _ in range(20)]
     lease = caller.patch("b", {"metadata": {"labels": {"a": "b"}}})
     expect_equal([next(events)["object"] for events in informers], [lease] * 20, "events of 20 watches")
+    caller.call("GET", f"?watch=true&resourceVersion={latest + 10**9}", None, 504, "Timeout")
+
+
+def label_watches_over_many_leases(address):
+    """Watches with a selector read several pages, and report no change of an object that they do not select."""
+    caller = LeaseCaller(address, "many")
+    for number in range(1_100):
+        latest = version_of(caller.create(new_lease(f"{number:04}")))
+    watchers = [LeaseCaller(address, "many") for _ in range(20)]
+    for watcher in watchers:
+        watcher.send("GET", f"{caller.leases}?watch=true&labelSelector=app&resourceVersion={latest}")
+    streams = [map(json.loads, watcher.connection.getresponse()) for watcher in watchers]
+    for value in "abc":
+        caller.patch("1099", {"metadata": {"labels": {"other": value}}})
+    caller.patch("0000", {"metadata": {"labels": {"app": "web"}}})
+    # The first change is reported, because the table of excluded objects has a limit.
+    expect_equal(
+        [[next(events)["type"] for _ in range(2)] for events in streams], [["DELETED", "ADDED"]] * 20, "events of 20 watches")
 
 
 def varint(number):

@@ -20,6 +20,7 @@ struct ClusterHealth {
 extension World {
     var clusterHealth: ClusterHealth {
         var health = ClusterHealth()
+        let current = membership
         health.reachableNodes = [Int](repeating: 0, count: nodes.count)
         for node in nodes {
             if let running = node.running, running.inPlace({ $0.raft.membershipRole != .nonMember }) {
@@ -29,7 +30,7 @@ extension World {
                     if !health.voterGroups.contains(bits) { health.voterGroups.append(bits) }
                 }
             }
-            if isHealthy(node) { health.healthyNodes |= 1 << node.processIndex }
+            if isHealthy(node, as: current.member(node.id)) { health.healthyNodes |= 1 << node.processIndex }
             if let term = node.running?.replica.raft.term { health.newestTerm = max(health.newestTerm, term) }
             for other in nodes where other.processIndex < node.processIndex {
                 guard isPathHealthy(from: node.processIndex, to: other.processIndex),
@@ -60,9 +61,9 @@ extension World {
         }
     }
 
-    private func isHealthy(_ node: SimulatedNode) -> Bool {
-        // A node with an emptied data directory has the ID of a voter, but the others refuse it.
-        guard node.running?.inPlace({ $0.raft.membershipRole != .nonMember }) ?? false else { return false }
+    private func isHealthy(_ node: SimulatedNode, as member: Member?) -> Bool {
+        // A node with an emptied data directory has the ID of a member, but the others refuse it.
+        if let member, member.incarnation != node.running?.inPlace({ $0.journal.identity.incarnation }) { return false }
         // A node that ran out of disk space retries only after a while, even if space is available again.
         guard !(node.running?.inPlace { $0.journal.isDiskLow } ?? true) else { return false }
         return node.isUp && !node.isExiting && node.slowness == 0 && !node.isPaused(at: now) && !node.clock.hasFaultRate

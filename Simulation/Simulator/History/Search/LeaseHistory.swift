@@ -165,7 +165,8 @@ struct LeaseHistory {
         case .released: add(operation, number, .endedBefore(token: token))
         case .refused(.claimUnknown):
             // An earlier attempt may have released the claim. At its limits the cluster stores no outcome for a
-            // release, and it may discard the ended claim before the retry arrives.
+            // release, and it may discard the ended claim before the retry arrives. The history does not show attempts,
+            // so only the log checker can tell whether this happened.
             indeterminateEnds.append((token, operation.invokedAt))
             add(operation, number, .notHeld(token: token))
         default: break

@@ -69,6 +69,26 @@ struct ReplacedDirectoryTests {
         #expect(failure(rig) == (hasSnapshot ? .replaced(.file) : nil))
     }
 
+    /// A copy of the segment needs space, which a full disk may not have until the snapshot is removed.
+    @Test func removalOfAnObsoleteSnapshotKeepsTheLastSegment() throws {
+        var rig = try Rig.initialized()
+        rig.append(5)
+        rig.flush()
+        rig.takeAndInstallSnapshot()
+        rig.stop()
+        try rig.reopen()
+        rig.journal.verifyDirectory(into: &rig.effects)
+        rig.performAll()
+        try rig.disk.create("journal/0000000000000002.snap")
+        var visitor = Recovered()
+        _ = try Journal.recover(
+            from: &rig.disk, node: Rig.node, configuration: rig.journal.configuration, seed: 1, visitor: &visitor)
+        #expect(rig.snapshotFiles == ["journal/0000000000000005.snap"])
+        rig.append(1)
+        rig.flush()
+        #expect(failure(rig) == nil)
+    }
+
     @Test func journalWaitingForSpaceDetectsReplacement() throws {
         var rig = try initializedRig()
         rig.append(40, bytes: 100)

@@ -138,6 +138,24 @@ struct RightsTests {
         #expect(node.replica.watchCount == 0)
     }
 
+    /// A denial ends a watch. A node that was cut off or removed may not know a rule that allows it.
+    @Test func nodeWithOutdatedRulesDoesNotDenyAWatch() throws {
+        var node = try node()
+        try change(
+            .setRules([RightsRule(principal: "client/*", right: .read, prefix: "other/")], replacing: 0), &node,
+            sequence: 1)
+        try change(.block("client/other"), &node, sequence: 2)
+        var body: [UInt8] = []
+        WatchRequest.encode(.prefix("jobs/"), after: nil, into: &body)
+        #expect(try node.request(.watch, body)?.header.kind == .invalidRequest)
+        let configuration = node.replica.configuration
+        node.time += 10_000_000_000
+        node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
+        node.connectClient(as: try #require(Principal("client/worker")))
+        #expect(try node.request(.watch, body)?.header.kind == .refused)
+        #expect(node.replica.watchCount == 0)
+    }
+
     @Test func pausedReadNeedsItsRightUntilItIsAnswered() throws {
         var node = try node()
         node.replica.setBackpressure(on: node.client, true)

@@ -56,10 +56,15 @@ extension Replica {
 
     /// Denies a request, if this node may decide that. A client does not repeat a denied request, so outdated rules
     /// must not deny it: the leader decides, once a quorum has confirmed that no other node has changed the rights
-    /// since. Only requests that every node serves from its own state are denied at once.
+    /// since. Only requests that every node serves from its own state are denied at once, and a watch only by a node
+    /// whose state is current.
     mutating func denyRequest(
         _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, with error: LeaseError, now: TimeReading
     ) {
+        if operation == .watch, staleness(at: now) > configuration.electionTimeout {
+            let message = "this node's rules do not allow the watch, but they may be outdated"
+            return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay, message: message))
+        }
         if isServedByEveryNode(operation, body) { return refuseInvalidRequest(requester, with: error) }
         addRead(.denial(error), from: requester, now: now)
     }

@@ -166,6 +166,11 @@ struct PossibleHistoryTests {
             $0.cancel(1, $0.latest, 20, 30, .remembered)
             $0.read(2, 0, 40, 50)
         },
+        HistoryScenario("a cancel whose retry finds nothing to cancel") {
+            $0.grant(1, 5, 0, 10, until: 150)
+            $0.cancel(1, $0.latest, 20, 30, .nothing)
+            $0.grant(2, 8, 40, 50)
+        },
         HistoryScenario("a cancel that ended a reported grant") {
             $0.grant(1, 5, 0, 10)
             $0.cancel(1, $0.latest, 20, 30, .ended(claim: ClaimID(5)))

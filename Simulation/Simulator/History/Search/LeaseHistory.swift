@@ -199,6 +199,10 @@ struct LeaseHistory {
             return
         }
         guard case .done(.outcome(.cancelled(let found))) = operation.result else { return }
+        // As with a release, the answer may belong to a retry, after an attempt whose outcome was not stored.
+        if case .done(.outcome(.acquired(let claim, _))) = target?.result {
+            indeterminateEnds.append((claim.rawValue, operation.invokedAt))
+        }
         switch found {
         case .ended(let claim):
             if let target, target.isIndeterminate {

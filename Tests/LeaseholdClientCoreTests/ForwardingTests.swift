@@ -162,6 +162,20 @@ struct ForwardingTests {
         #expect(harness.losses(of: lease) == [] && harness.core.isHeld(lease, at: harness.now))
     }
 
+    /// Only a new connection lets a load balancer choose another node. Overload passes, so it keeps the connection.
+    @Test(arguments: [RefusalCode.notReady, .overloaded])
+    func singleAddressIsReconnectedWhenItsNodeIsNotReadyForAWatch(code: RefusalCode) throws {
+        var harness = ClientHarness(endpoints: ["balancer:7401"])
+        _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
+        harness.turn()
+        let accepted = harness.accept("balancer:7401")
+        let connection = try #require(accepted)
+        harness.welcome(connection, node: 1, leader: 2, features: .forwarding)
+        let requests = harness.takeRequests()
+        harness.refuse(try #require(requests.first { $0.operation == .watch }), Refusal(code))
+        #expect(harness.closed == (code == .notReady ? [connection] : []))
+    }
+
     /// A load balancer may connect the client to a node that is isolated from the others.
     @Test func singleAddressIsReconnectedWhenItsNodeCannotServe() throws {
         var harness = ClientHarness(endpoints: ["balancer:7401"])

@@ -15,7 +15,10 @@ extension ClientCore {
         let correlation = header.correlation.rawValue
         let index = Int(correlation & 0xFFFF)
         if index == ClientContext.CorrelationSlot.watch {
-            return try watches.handleAnswer(answer, from: endpoint, &context)
+            if let replaceable = try watches.handleAnswer(answer, from: endpoint, &connections, &context) {
+                disconnect(replaceable, at: context.now)
+            }
+            return
         }
         guard requests.indices.contains(index), requests.isActive(index),
             let position = requests[index].attempts.firstIndex(where: {

@@ -237,9 +237,11 @@ struct WatchTable: Sendable {
     // MARK: Messages of the server
 
     /// Handles the answer to a request for a watch.
+    /// - Returns: An endpoint whose connection the caller closes.
     mutating func handleAnswer(
-        _ answer: borrowing ClientResponseView, from endpoint: Int, _ context: inout ClientContext
-    ) throws(ByteDecodingError) {
+        _ answer: borrowing ClientResponseView, from endpoint: Int, _ connections: inout ConnectionPool,
+        _ context: inout ClientContext
+    ) throws(ByteDecodingError) -> Int? {
         let correlation = answer.header.correlation.rawValue
         // A node also ends a watch that it serves, if the client loses the right to it.
         let endsWatch = answer.header.kind == .invalidRequest
@@ -247,12 +249,15 @@ struct WatchTable: Sendable {
             let slot = watches.firstIndex(where: {
                 $0?.correlation == correlation && ($0?.state == .requested || endsWatch)
             })
-        else { return context.marks.hit(.lateAnswerIgnored) }
+        else {
+            context.marks.hit(.lateAnswerIgnored)
+            return nil
+        }
         switch answer.header.kind {
         case .watchStarted:
             let served = try WatchStartedResponse(decoding: answer.body)
             watches[slot]?.state = .served(topic: served.topic)
-            guard let watch = watches[slot], watch.position == nil else { return }
+            guard let watch = watches[slot], watch.position == nil else { return nil }
             watches[slot]?.position = served.position
             context.effects.append(
                 .watchUpdated(watch.handle, .begins(after: served.position, isResync: watch.needsResync)))
@@ -263,10 +268,11 @@ struct WatchTable: Sendable {
             let retryAt = context.now + delay / 2 + context.random.duration(in: .zero...delay)
             watches[slot]?.state = .idle(until: retryAt)
             // If the node serves no watch at all, another node is tried.
-            if watches.allSatisfy({ $0?.isIdle ?? true }) {
-                serverLost(now: context.now)
-                nextSearchAt = retryAt
-            }
+            guard watches.allSatisfy({ $0?.isIdle ?? true }) else { return nil }
+            let replaceable = move(&connections, &context)
+            nextSearchAt = retryAt
+            // A node that is not ready may stay so, and a load balancer chooses another one only for a new connection.
+            if refusal.code == .notReady { return replaceable }
         case .invalidRequest:
             var reader = ByteReader(answer.body)
             let error = try LeaseError(decoding: &reader)
@@ -275,6 +281,7 @@ struct WatchTable: Sendable {
             count -= 1
         default: throw .invalid
         }
+        return nil
     }
 
     /// Delivers events to each watch of their topic whose position lies within the range that they cover.

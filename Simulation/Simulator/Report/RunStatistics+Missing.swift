@@ -24,7 +24,7 @@ extension RunStatistics {
         let disruptions = planned { ["packets", "partitions", "crashes"].contains($0.category) }
         let lossy = plan.faults.count { $0.losesPackets }
         let expected: [(isEnough: Bool, seen: UInt64, what: String)] = [
-            (disruptions >= 40 && plan.founders != 1, retries, "retries"),
+            (disruptions >= 40 && (plan.founders ?? plan.nodes) > 1, retries, "retries"),
             (lossy >= 10, lostPackets, "lost packets"),
             (planned { [.crash, .powerLoss, .gracefulStop].contains($0) } >= 10, comparedStarts, "compared restarts"),
             (planned { [.writeError, .syncError].contains($0) } >= 20, diskFailures, "disk errors"),

@@ -150,7 +150,7 @@ extension SimulatedClient {
         }
         for (name, tracked) in world.checks.claims.activeClaims where tenureOutcomes.released.contains(tracked.claim) {
             world.violate(
-                16, by: label, "has stopped, and was told that its claim \(tracked.claim) of \(name) has ended",
+                16, by: label, "has stopped after the confirmed release of its claim \(tracked.claim) of \(name)",
                 "it is valid until \(tracked.deadline) of log time")
         }
     }

@@ -148,8 +148,9 @@ def python_client(stage):
     by_pid[second].process.send_signal(signal.SIGCONT)
     wait_for(lambda: by_pid[second].tenures, 5, "the end of the tenure of the stopped worker")
     expect_equal(by_pid[second].tenures[0][3], "expired_locally", "reason for the loss")
-    for worker in by_pid.values():
-        worker.end()
+    # The second worker waits for the lease again. It ends first, or it would get the lease from the third.
+    by_pid[second].end()
+    by_pid[third].end()
     tenures = sorted(tenure for worker in workers for tenure in worker.tenures)
     expect_equal(len(tenures), 3, f"number of tenures ({tenures})")
     for (token, _, seen, _), (_, started, _, _) in zip(tenures, tenures[1:]):

@@ -22,6 +22,8 @@ PACKAGES = [
     "py-consul==1.8.0", "requests==2.34.2", "urllib3==2.8.1", "idna==3.22", "charset-normalizer==3.5.3",
     "certifi==2026.10.19.post1"]
 KEYS_PER_SESSION = 1_000
+#: How many reads of several pages an HTTP server runs at a time.
+LONG_READS = 16
 
 
 class Agent:
@@ -63,11 +65,11 @@ class Agent:
 
 
 def start_gateway(stage, cluster):
-    """Starts a gateway, which survives the nodes. Returns its address."""
+    """Starts a gateway, which survives the nodes. Returns its address and its process."""
     address = f"127.0.0.1:{free_base() + 1}"
-    processes.start([stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address])
+    process = processes.start([stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address])
     wait_for(lambda: reachable(address), 10, "the gateway")
-    return address
+    return address, process
 
 
 def blocked_read(address, target, index, wait="25s"):
@@ -104,9 +106,28 @@ def consul(stage):
         key_limit(first)
         site.addsitedir(str(installation.result()))
     python_package(first)
-    silent_cluster(cluster, start_gateway(stage, cluster))
+    address, gateway = start_gateway(stage, cluster)
+    long_lists(address, gateway)
+    silent_cluster(cluster, address)
     cluster.stop()
     rights(stage)
+
+
+def long_lists(address, gateway):
+    """A list of sessions with several pages is complete, and only a few such lists take memory at a time."""
+    agent = Agent(address)
+    created = {agent.session() for _ in range(1_100)}
+    readers = [Agent(address) for _ in range(2 * LONG_READS)]
+    for reader in readers:
+        reader.ask("GET", "agent/self")
+    # The gateway finds all requests at once when it continues.
+    gateway.send_signal(signal.SIGSTOP)
+    for reader in readers:
+        reader.send("GET", "session/list")
+    gateway.send_signal(signal.SIGCONT)
+    statuses = [reader.connection.getresponse().status for reader in readers]
+    expect(set(statuses) == {200, 429} and statuses.count(200) >= LONG_READS, f"statuses of long lists: {statuses}")
+    expect(created <= {entry["ID"] for entry in agent.ask("GET", "session/list")}, "a long list lacks sessions")
 
 
 def sessions(agent):

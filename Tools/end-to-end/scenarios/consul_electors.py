@@ -149,7 +149,8 @@ def consul_electors(stage):
     folder = packages.install("py-consul", PACKAGES)
     cluster = Cluster(stage, "electors")
     cluster.start()
-    environment = dict(os.environ, CONSUL_HTTP_ADDR=start_gateway(stage, cluster), PYTHONPATH=str(folder))
+    address, _ = start_gateway(stage, cluster)
+    environment = dict(os.environ, CONSUL_HTTP_ADDR=address, PYTHONPATH=str(folder))
     lock, child = [program, "lock", "-verbose", "-shell=false"], [sys.executable, "-c", CHILD]
     elections = [
         Election(stage, "py-consul", [sys.executable, "-B", "-c", ELECTOR], environment, 1, 10, 1, 0.5, renewal=2),

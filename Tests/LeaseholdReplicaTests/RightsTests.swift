@@ -25,13 +25,18 @@ struct RightsTests {
         return node
     }
 
-    /// Changes the rights as the administrator.
-    private func change(_ change: RightsChange, _ node: inout SingleNode, sequence: UInt64) throws {
+    /// The administrator's command that changes the rights.
+    private func command(_ change: RightsChange, _ node: SingleNode, sequence: UInt64) -> Command {
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
             principal: "admin/ana")
-        let frame = node.frame(.changeRights(header, change), correlation: 7)
+        return .changeRights(header, change)
+    }
+
+    /// Changes the rights as the administrator.
+    private func change(_ change: RightsChange, _ node: inout SingleNode, sequence: UInt64) throws {
+        let frame = node.frame(command(change, node, sequence: sequence), correlation: 7)
         _ = node.replica.received(connections.admin, frame.span.bytes, now: node.now)
         node.runTurn()
     }
@@ -154,6 +159,27 @@ struct RightsTests {
         node.connectClient(as: try #require(Principal("client/worker")))
         #expect(try node.request(.watch, body)?.header.kind == .refused)
         #expect(node.replica.watchCount == 0)
+    }
+
+    /// A follower that catches up may apply the removal of a rule that a later entry restores.
+    @Test(arguments: [true, false]) func followerDeniesARunningWatchOnlyIfItIsCurrent(isCurrent: Bool) throws {
+        var follower = try ScriptedFollower(level: Settings.rightsLevel)
+        follower.node.client = connections.worker
+        follower.node.connectClient(as: try #require(Principal("client/worker")))
+        var (watch, removal): ([UInt8], [UInt8]) = ([], [])
+        WatchRequest.encode(.prefix("jobs/"), after: nil, into: &watch)
+        for _ in 1...2 { #expect(try follower.node.request(.watch, watch)?.header.kind == .watchStarted) }
+        let rule = RightsRule(principal: "client/*", right: .read, prefix: "other/")
+        command(.setRules([rule], replacing: 0), follower.node, sequence: 1).encode(into: &removal)
+        if !isCurrent { follower.node.time += 10_000_000_000 }
+        follower.send(.command, removal, isCommitted: true)
+        let responses = try follower.node.takeResponses().map(\.header.kind)
+        let errors = try follower.node.otherFrames.filter { $0.0 == .connectionError }.map {
+            try ConnectionErrorMessage(decoding: $0.1.span.bytes).code
+        }
+        #expect(responses == (isCurrent ? [.invalidRequest, .invalidRequest] : []))
+        #expect(errors == (isCurrent ? [] : [.notReady]))
+        #expect(follower.node.replica.watchCount == 0)
     }
 
     @Test func pausedReadNeedsItsRightUntilItIsAnswered() throws {

@@ -61,12 +61,21 @@ extension Replica {
     mutating func denyRequest(
         _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, with error: LeaseError, now: TimeReading
     ) {
-        if operation == .watch, staleness(at: now) > configuration.electionTimeout {
-            let message = "this node's rules do not allow the watch, but they may be outdated"
-            return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay, message: message))
+        if operation == .watch, mayHaveOutdatedRules(at: now) {
+            return refuseRequest(
+                requester, with: Refusal(.notReady, retryAfter: retryDelay, message: Self.outdatedRulesMessage))
         }
         if isServedByEveryNode(operation, body) { return refuseInvalidRequest(requester, with: error) }
         addRead(.denial(error), from: requester, now: now)
+    }
+
+    /// Whether this node is too far behind to deny a watch.
+    private func mayHaveOutdatedRules(at now: TimeReading) -> Bool {
+        staleness(at: now) > configuration.electionTimeout
+    }
+
+    private static var outdatedRulesMessage: String {
+        "this node's rules do not allow the watch, but they may be outdated"
     }
 
     /// Denies a request after a quorum has confirmed this node as the leader. The client repeats the request if it has
@@ -122,7 +131,10 @@ extension Replica {
     // MARK: Losing a right
 
     /// Ends the connections of blocked principals, and the watches that are no longer allowed.
-    mutating func enforceRights() {
+    ///
+    /// A node that is catching up may apply a change that a later entry reverts. It closes the connection instead of
+    /// denying the watch, so that the client resumes the watch and a current node decides.
+    mutating func enforceRights(now: TimeReading) {
         for connection in sessions.connections {
             guard let principal = sessions[connection]?.principal, isBlocked(principal) else { continue }
             #if PLANTED_BUGS
@@ -135,9 +147,14 @@ extension Replica {
             let principal = sessions[connection]?.principal.bytes ?? []
             return unsafe machine.readError(for: principal.span.bytes, name: name)
         }
-        for (requester, error) in denied {
-            output.hit(.watchDenied)
-            refuseInvalidRequest(requester, with: error)
+        let isOutdated = mayHaveOutdatedRules(at: now)
+        for (requester, error) in denied where self.sessions[requester.connection] != nil {
+            if isOutdated {
+                refuseConnection(requester.connection, .notReady, Self.outdatedRulesMessage)
+            } else {
+                output.hit(.watchDenied)
+                refuseInvalidRequest(requester, with: error)
+            }
         }
     }
 

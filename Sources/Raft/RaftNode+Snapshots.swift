@@ -33,10 +33,10 @@ extension RaftNode {
 
     /// Installs a received snapshot that is durable on this node.
     ///
-    /// A snapshot never replaces what this node knows to be committed. If the commit index has passed it, only the
-    /// leader is told (trap 38). If the log has the snapshot's last entry, the entries after it stay, because they may
-    /// have been acknowledged. Otherwise the snapshot replaces the whole log and its memberships (thesis §5.1; trap
-    /// 30).
+    /// A snapshot never replaces what this node knows to be committed. If the commit index has passed it, this node
+    /// only answers the leader (trap 38). If the log has the snapshot's last entry, the entries after it stay, because
+    /// they may have been acknowledged. Otherwise the snapshot replaces the whole log and its memberships (thesis §5.1;
+    /// trap 30).
     mutating func installSnapshot(_ snapshot: SnapshotMetadata, from sender: NodeID, into effects: inout [RaftEffect]) {
         // A leader has all committed entries. This node was elected after the snapshot was sent.
         guard !role.isLeader else { return marks.hit(.snapshotObsolete) }

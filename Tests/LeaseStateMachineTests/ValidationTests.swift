@@ -46,7 +46,7 @@ struct ValidationTests {
         ("capacity 0", acquire { $0.capacity = 0 }, .malformed),
         ("capacity unlimited", acquire { $0.capacity = Limits.unlimited }, nil),
         ("waiting", acquire { $0.wait = .upTo(.seconds(5)) }, nil),
-        ("waiting for ever", acquire { $0.wait = .forever }, nil),
+        ("waiting forever", acquire { $0.wait = .forever }, nil),
         ("the longest lock-delay", acquire { $0.lockDelay = .seconds(86_400) }, nil),
         ("a longer lock-delay", acquire { $0.lockDelay = .seconds(86_400) + Nanoseconds(1) }, .malformed),
         ("a break", forceEnd(.broken(grace: .seconds(86_400)), by: long, note: ""), .malformed),

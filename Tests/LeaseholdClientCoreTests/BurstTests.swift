@@ -35,7 +35,7 @@ struct BurstTests {
         let connection = harness.lead()
         var bytes: [UInt8] = []
         for request in harness.takeRequests() {
-            FrameWriter.finish(at: harness.head(request, .unknown).begin(in: &bytes), in: &bytes)
+            FrameWriter.finish(at: harness.makeHeader(request, .unknown).begin(in: &bytes), in: &bytes)
         }
         harness.receive(connection, bytes)
         harness.run(.milliseconds(500))

@@ -282,11 +282,11 @@ private struct World {
                 .encodeFrame(into: &answers)
         case .request, .forwardableRequest:
             let request = try ClientRequestView(decoding: body.span.bytes)
-            var head = ResponseHeader(correlation: request.correlation, logTime: logTime, kind: .outcome)
+            var header = ResponseHeader(correlation: request.correlation, logTime: logTime, kind: .outcome)
             let isForwarded = node != leader && leader != nil && kind == .forwardableRequest
             if isForwarded, chance(1, in: 20) {
                 // The follower loses the leader, which may have executed the request.
-                hint.encodeAttemptOutcomeUnknownFrame(head, into: &answers)
+                hint.encodeAttemptOutcomeUnknownFrame(header, into: &answers)
                 guard request.operation == .command, random.chance(1, in: 2) else { return }
                 index += 1
                 let stamp = EntryStamp(index: LogIndex(index), logTime: logTime, wallTime: .zero)
@@ -294,22 +294,22 @@ private struct World {
                 return checkToken()
             }
             guard node == leader || isForwarded || request.operation == .list else {
-                hint.encodeFrame(head, into: &answers)
+                hint.encodeFrame(header, into: &answers)
                 return
             }
             if chance(1, in: 20) {
-                Refusal(.overloaded, retryAfter: .milliseconds(30)).encodeFrame(head, into: &answers)
+                Refusal(.overloaded, retryAfter: .milliseconds(30)).encodeFrame(header, into: &answers)
                 return
             }
             if chance(1, in: 50) {
-                head.kind = .unknown
-                _ = FrameWriter.finish(at: head.begin(in: &answers), in: &answers)
+                header.kind = .unknown
+                _ = FrameWriter.finish(at: header.begin(in: &answers), in: &answers)
                 if random.chance(1, in: 2) { return }
             }
-            let isAnswered = head.kind != .unknown
-            head.kind = request.operation == .get ? .lease : request.operation == .list ? .page : .outcome
+            let isAnswered = header.kind != .unknown
+            header.kind = request.operation == .get ? .lease : request.operation == .list ? .page : .outcome
             var scratch: [UInt8] = []
-            let start = head.begin(in: &scratch)
+            let start = header.begin(in: &scratch)
             switch request.operation {
             case .command:
                 index += 1

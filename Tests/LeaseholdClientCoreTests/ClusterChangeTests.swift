@@ -13,7 +13,7 @@ struct ClusterChangeTests {
     enum Node {
         case down
         case names(ClusterID)
-        case unborn
+        case uninitialized
     }
 
     /// Three addresses whose nodes only report their cluster.
@@ -118,7 +118,7 @@ struct ClusterChangeTests {
 
     @Test(arguments: [
         [Node.names(other), .names(ClientHarness.cluster), .down], [.names(other), .names(third), .down],
-        [.names(other), .names(third), .names(other)], [.down, .down, .down], [.unborn, .down, .unborn],
+        [.names(other), .names(third), .names(other)], [.down, .down, .down], [.uninitialized, .down, .uninitialized],
     ])
     func clusterChangeNeedsAgreementOfAllReachableNodes(nodes: [Node]) {
         var world = client(nodes)
@@ -128,8 +128,8 @@ struct ClusterChangeTests {
 
     /// A node that waits to join belongs to no cluster. The error is the missing leader.
     @Test(arguments: [
-        ([Node.unborn, .down, .down], nil), ([.unborn, .unborn, .unborn], nil),
-        ([.names(other), .unborn, .down], ConnectionErrorCode.wrongCluster),
+        ([Node.uninitialized, .down, .down], nil), ([.uninitialized, .uninitialized, .uninitialized], nil),
+        ([.names(other), .uninitialized, .down], ConnectionErrorCode.wrongCluster),
     ])
     func uninitializedNodeDoesNotNameAnotherCluster(nodes: [Node], reason: ConnectionErrorCode?) throws {
         var world = client(nodes)
@@ -237,12 +237,12 @@ struct ClusterChangeTests {
         #expect(Set(sent.map(\.operation)) == [.command, .get])
         for request in sent {
             guard let command = request.command else { continue }
-            guard case .acquire(let head, let wanted) = command else {
+            guard case .acquire(let header, let wanted) = command else {
                 Issue.record("\(command)")
                 continue
             }
             // The request carries the log time of the new cluster.
-            #expect(wanted.name == "jobs/new" && head.newestSeen == LogTime(5_000))
+            #expect(wanted.name == "jobs/new" && header.newestSeen == LogTime(5_000))
         }
         #expect(world.harness.core.requestsInFlight == 2)
     }

@@ -295,7 +295,7 @@ struct LeaderTests {
         ReadMetadata(index: LogIndex(1)).encode(into: &body)
         LeaseViewPage(leases: [], hasMore: false, index: LogIndex(1)).encode(into: &body)
         var bytes: [UInt8] = []
-        harness.head(request, .page).encodeFrame(body: body.span.bytes, into: &bytes)
+        harness.makeHeader(request, .page).encodeFrame(body: body.span.bytes, into: &bytes)
         harness.receive(try #require(connection), bytes)
         #expect(harness.closed == [connection] && harness.results.isEmpty)
     }

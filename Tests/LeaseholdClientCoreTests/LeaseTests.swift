@@ -365,8 +365,8 @@ struct LeaseTests {
         var (harness, _, _) = try holding()
         _ = try harness.acquire("jobs/b", ttl: .seconds(15))
         let asked = try #require(harness.takeRequests().last)
-        guard case .acquire(let head, _) = asked.command else { throw ByteDecodingError.invalid }
-        _ = try harness.core.cancel(Cancel(target: head.request, name: "jobs/b"), now: harness.now)
+        guard case .acquire(let header, _) = asked.command else { throw ByteDecodingError.invalid }
+        _ = try harness.core.cancel(Cancel(target: header.request, name: "jobs/b"), now: harness.now)
         harness.turn()
         harness.answer(asked, .acquired(claim: ClaimID(11), .holding(token: FencingToken(11), validFor: .seconds(15))))
         guard case .done(.acquired(let acquired)) = harness.results.last?.result else {
@@ -384,9 +384,9 @@ struct LeaseTests {
         var (harness, _, connection) = try holding()
         _ = try harness.acquire("jobs/b", ttl: .seconds(15))
         let asked = try #require(harness.takeRequests().last)
-        guard case .acquire(let head, _) = asked.command else { throw ByteDecodingError.invalid }
+        guard case .acquire(let header, _) = asked.command else { throw ByteDecodingError.invalid }
         let cancel = try harness.core.cancel(
-            Cancel(target: head.request, name: "jobs/b"), timeout: .milliseconds(100), now: harness.now)
+            Cancel(target: header.request, name: "jobs/b"), timeout: .milliseconds(100), now: harness.now)
         if cancelEnds == .notDone(.abandoned) { harness.core.abandon(cancel, now: harness.now) }
         harness.turn()
         if case .notDone(.declined(let error)) = cancelEnds {
@@ -408,7 +408,7 @@ struct LeaseTests {
         // No caller can release the claim any more. The client cancels it until that is answered.
         func cancels(_ requests: [SentRequest]) -> [SentRequest] {
             requests.filter {
-                if case .cancel(_, let cancel) = $0.command { cancel.target == head.request } else { false }
+                if case .cancel(_, let cancel) = $0.command { cancel.target == header.request } else { false }
             }
         }
         var sent = cancels(harness.takeRequests())
@@ -425,8 +425,8 @@ struct LeaseTests {
         var (harness, _, _) = try holding()
         _ = try harness.acquire("jobs/b", ttl: .seconds(15))
         let asked = try #require(harness.takeRequests().last)
-        guard case .acquire(let head, _) = asked.command else { throw ByteDecodingError.invalid }
-        _ = try harness.core.cancel(Cancel(target: head.request, name: "jobs/b"), now: harness.now)
+        guard case .acquire(let header, _) = asked.command else { throw ByteDecodingError.invalid }
+        _ = try harness.core.cancel(Cancel(target: header.request, name: "jobs/b"), now: harness.now)
         harness.turn()
         // The client had seen no log time for longer than the cluster remembers requests.
         harness.answer(asked, .refused(.requestExpired))

@@ -141,11 +141,11 @@ struct HostileServerTests {
         case 4: Pong(correlation: correlation, logTime: .never, leader: hint).encodeFrame(into: &bytes)
         default:
             let kinds = ResponseKind.allCases
-            let head = ResponseHeader(
+            let header = ResponseHeader(
                 correlation: correlation, logTime: LogTime(random.next()), minRenewalInterval: .milliseconds(5),
                 kind: kinds[random.integer(in: 0...kinds.count - 1)])
-            let start = head.begin(in: &bytes)
-            switch head.kind {
+            let start = header.begin(in: &bytes)
+            switch header.kind {
             case .outcome:
                 let status = ClaimStatus.holding(
                     token: FencingToken(random.below(9)), validFor: Nanoseconds(Int64(bitPattern: random.next())))

@@ -174,10 +174,10 @@ struct QueueTests {
             harness.answer(renewal, .renewed, statuses: [status])
             harness.run(.seconds(1))
             let again = try #require(harness.takeRequests().last)
-            guard case .acquire(let head, let acquire) = again.command, case .upTo(let left) = acquire.wait else {
+            guard case .acquire(let header, let acquire) = again.command, case .upTo(let left) = acquire.wait else {
                 throw ByteDecodingError.invalid
             }
-            #expect(head.request.sequence == RequestSequence(2) && left < .seconds(56) && left > .seconds(50))
+            #expect(header.request.sequence == RequestSequence(2) && left < .seconds(56) && left > .seconds(50))
             harness.answer(
                 again, .acquired(claim: ClaimID(50), .holding(token: FencingToken(50), validFor: .seconds(15))))
             #expect(answer(harness, request)?.claim == ClaimID(50) && harness.core.managedLeaseCount == 1)
@@ -260,11 +260,11 @@ struct QueueTests {
             let request = try harness.acquire("jobs/10", wait: .forever)
             let sent = try #require(harness.takeRequests().last)
             harness.answer(sent, .acquired(claim: ClaimID(10), .waiting(position: 1)))
-            guard case .acquire(let head, _) = sent.command else { throw ByteDecodingError.invalid }
+            guard case .acquire(let header, _) = sent.command else { throw ByteDecodingError.invalid }
             if isReleased {
                 _ = try harness.core.release(ClaimReference(id: ClaimID(10)), now: harness.now)
             } else {
-                _ = try harness.core.cancel(Cancel(target: head.request, name: "jobs/10"), now: harness.now)
+                _ = try harness.core.cancel(Cancel(target: header.request, name: "jobs/10"), now: harness.now)
             }
             harness.turn()
             #expect(answer(harness, request)?.status == .ended(isReleased ? .released : .cancelled))
@@ -313,7 +313,7 @@ struct QueueTests {
                 var body: [UInt8] = []
                 Outcome.acquired(claim: ClaimID(UInt64(first + index + 1)), .waiting(position: 1))
                     .encode(statuses: [ClaimStatus]().span, into: &body)
-                harness.head(request, .outcome).encodeFrame(body: body.span.bytes, into: &answers)
+                harness.makeHeader(request, .outcome).encodeFrame(body: body.span.bytes, into: &answers)
                 connection = request.connection
             }
             harness.receive(connection, answers)

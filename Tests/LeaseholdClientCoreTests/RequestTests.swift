@@ -18,12 +18,12 @@ struct RequestTests {
         let requestSent = harness.takeRequests().first
         let request = try #require(requestSent)
         #expect(request.connection == connection && request.remaining == .seconds(10))
-        guard case .acquire(let head, let acquire) = request.command else {
+        guard case .acquire(let header, let acquire) = request.command else {
             Issue.record("no acquire")
             return
         }
-        #expect(head.request == RequestID(instance: ClientInstance(0xC1), sequence: RequestSequence(1)))
-        #expect(head.lowestUnanswered == RequestSequence(1) && head.newestSeen == LogTime(5_000))
+        #expect(header.request == RequestID(instance: ClientInstance(0xC1), sequence: RequestSequence(1)))
+        #expect(header.lowestUnanswered == RequestSequence(1) && header.newestSeen == LogTime(5_000))
         #expect(acquire.name == "jobs/a" && acquire.ttl == .seconds(15))
         let sent = harness.now
         harness.now = harness.now + .milliseconds(40)
@@ -222,7 +222,7 @@ struct RequestTests {
         let first = try #require(firstSent)
         var bytes: [UInt8] = []
         let none: [UInt8] = []
-        harness.head(first, .unknown).encodeFrame(body: none.span.bytes, into: &bytes)
+        harness.makeHeader(first, .unknown).encodeFrame(body: none.span.bytes, into: &bytes)
         harness.receive(first.connection, bytes)
         harness.run(.milliseconds(50))
         let secondSent = harness.takeRequests().first
@@ -257,14 +257,14 @@ struct RequestTests {
         #expect(harness.results.first?.request == handle)
         let cancelSent = harness.takeRequests().first
         let cancel = try #require(cancelSent)
-        guard case .cancel(let head, let cancelled) = cancel.command else {
+        guard case .cancel(let header, let cancelled) = cancel.command else {
             Issue.record("no cancel")
             return
         }
         #expect(cancelled.target == RequestID(instance: ClientInstance(0xC1), sequence: RequestSequence(1)))
         #expect(cancelled.name == "jobs/a")
         // The acquire stays unanswered until the cancel is answered, so that the cluster still finds it.
-        #expect(head.request.sequence == RequestSequence(2) && head.lowestUnanswered == RequestSequence(1))
+        #expect(header.request.sequence == RequestSequence(2) && header.lowestUnanswered == RequestSequence(1))
         // The late grant is not used.
         harness.answer(acquire, .acquired(claim: ClaimID(7), .holding(token: FencingToken(7), validFor: .seconds(15))))
         #expect(harness.results.count == 1 && harness.core.managedLeaseCount == 0)
@@ -273,11 +273,11 @@ struct RequestTests {
         _ = try harness.acquire()
         let nextSent = harness.takeRequests().first
         let next = try #require(nextSent)
-        guard case .acquire(let nextHead, _) = next.command else {
+        guard case .acquire(let nextHeader, _) = next.command else {
             Issue.record("no acquire")
             return
         }
-        #expect(nextHead.lowestUnanswered == RequestSequence(3))
+        #expect(nextHeader.lowestUnanswered == RequestSequence(3))
     }
 
     @Test func trap66_cancelIsRetriedUntilAnswered() throws {
@@ -378,7 +378,7 @@ struct RequestTests {
         let requestSent = harness.takeRequests().first
         let request = try #require(requestSent)
         var bytes: [UInt8] = []
-        harness.head(request, .invalidRequest).encodeFrame(invalidRequest: .nameInvalid, into: &bytes)
+        harness.makeHeader(request, .invalidRequest).encodeFrame(invalidRequest: .nameInvalid, into: &bytes)
         harness.receive(request.connection, bytes)
         #expect(harness.results.map(\.result) == [.notDone(.declined(.nameInvalid))])
     }
@@ -397,12 +397,12 @@ struct RequestTests {
             requests[0], .acquired(claim: ClaimID(7), .holding(token: FencingToken(7), validFor: .seconds(15))))
         harness.run(.milliseconds(500))
         let again = harness.takeRequests().first
-        guard case .acquire(let head, let acquire) = try #require(again).command else {
+        guard case .acquire(let header, let acquire) = try #require(again).command else {
             Issue.record("no acquire")
             return
         }
-        #expect(acquire.name == "b" && head.request.sequence == RequestSequence(2))
-        #expect(head.lowestUnanswered == RequestSequence(2))
+        #expect(acquire.name == "b" && header.request.sequence == RequestSequence(2))
+        #expect(header.lowestUnanswered == RequestSequence(2))
     }
 
     @Test func lowestUnansweredNumberPassesOnlyAnsweredRequests() throws {
@@ -415,8 +415,10 @@ struct RequestTests {
         let granted = Outcome.acquired(claim: ClaimID(7), .holding(token: FencingToken(7), validFor: .seconds(15)))
         func mark() throws -> RequestSequence {
             _ = try harness.acquire("x", keep: false)
-            guard case .acquire(let head, _) = harness.takeRequests().first?.command else { return RequestSequence(0) }
-            return head.lowestUnanswered
+            guard case .acquire(let header, _) = harness.takeRequests().first?.command else {
+                return RequestSequence(0)
+            }
+            return header.lowestUnanswered
         }
         for position in [2, 1] { harness.answer(requests[position], granted) }
         let before = try mark()
@@ -444,7 +446,7 @@ struct RequestTests {
             ReadMetadata(index: LogIndex(3)).encode(into: &body)
             LeaseView(name: name, capacity: 1, holders: [], waiterCount: 0).encode(into: &body)
             var bytes: [UInt8] = []
-            harness.head(request, .lease).encodeFrame(body: body.span.bytes, into: &bytes)
+            harness.makeHeader(request, .lease).encodeFrame(body: body.span.bytes, into: &bytes)
             harness.receive(request.connection, bytes)
         }
         #expect(harness.results.count == 64)

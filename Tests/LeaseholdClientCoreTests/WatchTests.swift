@@ -53,7 +53,7 @@ struct WatchTests {
         let position = try WatchRequest(decoding: request.body.span.bytes).position
         var answer: [UInt8] = []
         WatchStartedResponse(topic: topic, position: position ?? .end(of: LogIndex(10)))
-            .encodeFrame(harness.head(request, .watchStarted), into: &answer)
+            .encodeFrame(harness.makeHeader(request, .watchStarted), into: &answer)
         harness.receive(connection, answer)
         return (connection, node, position, request.correlation)
     }
@@ -164,7 +164,7 @@ struct WatchTests {
             var bytes: [UInt8] = []
             for request in sent {
                 WatchStartedResponse(topic: 0, position: old).encodeFrame(
-                    harness.head(request, .watchStarted), into: &bytes)
+                    harness.makeHeader(request, .watchStarted), into: &bytes)
                 ServerPush.encodeFrame(compacted: request.correlation, floor: .end(of: LogIndex(50)), into: &bytes)
             }
             #expect(harness.watchUpdates.isEmpty)
@@ -177,7 +177,7 @@ struct WatchTests {
             #expect(try WatchRequest(decoding: sent.body.span.bytes).position == nil)
             var bytes: [UInt8] = []
             WatchStartedResponse(topic: 3, position: .end(of: LogIndex(60)))
-                .encodeFrame(harness.head(sent, .watchStarted), into: &bytes)
+                .encodeFrame(harness.makeHeader(sent, .watchStarted), into: &bytes)
             harness.receive(sent.connection, bytes)
         }
         #expect(harness.watchUpdates.map(\.watch) == watches)

@@ -57,8 +57,8 @@ private final class StatusNode: Sendable {
                 .encodeFrame(into: &out)
         } else {
             let request = try ClientRequestView(decoding: input.extracting(body))
-            let head = ResponseHeader(correlation: request.correlation, logTime: .zero, kind: .status)
-            let start = head.begin(in: &out)
+            let header = ResponseHeader(correlation: request.correlation, logTime: .zero, kind: .status)
+            let start = header.begin(in: &out)
             answer.encode(into: &out)
             FrameWriter.finish(at: start, in: &out)
         }

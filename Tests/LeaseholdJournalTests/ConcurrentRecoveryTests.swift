@@ -47,20 +47,21 @@ struct ConcurrentRecoveryTests {
 
     /// Recovery reads the last segment twice. It must not keep an install record and remove its snapshot.
     @Test func snapshotThatIsInstalledDuringRecoveryLeavesAValidDirectory() throws {
-        var rig = try Rig.initialized()
-        rig.append(5)
-        rig.flush()
-        var before = rig.disk
-        rig.takeAndInstallSnapshot()
-        try before.create(try #require(rig.snapshotFiles.first))
+        var harness = try JournalHarness.initialized()
+        harness.append(5)
+        harness.flush()
+        var before = harness.disk
+        harness.takeAndInstallSnapshot()
+        try before.create(try #require(harness.snapshotFiles.first))
         func recover(_ disk: inout some Disk) throws {
             var visitor = Recovered()
             _ = try Journal.recover(
-                from: &disk, node: Rig.node, configuration: rig.journal.configuration, seed: 1, visitor: &visitor)
+                from: &disk, node: JournalHarness.node, configuration: harness.journal.configuration, seed: 1,
+                visitor: &visitor)
         }
         var refusals = 0
         for reads in 0... {
-            var changing = ChangingDisk(disk: before, nextContents: rig.disk, readsUntilChange: reads)
+            var changing = ChangingDisk(disk: before, nextContents: harness.disk, readsUntilChange: reads)
             do { try recover(&changing) } catch { refusals += 1 }
             guard changing.hasChanged else { break }
             changing.disk.endProcess()

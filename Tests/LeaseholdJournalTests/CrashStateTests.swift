@@ -10,10 +10,10 @@ struct CrashStateTests {
 
     /// Recovers from a disk image and checks that the result is between the acknowledged and the submitted state.
     /// Another recovery, and one after another crash, must give the same result.
-    private func check(_ image: SimulatedDisk, _ rig: Rig, _ allowed: ClosedRange<Int>) throws {
+    private func check(_ image: SimulatedDisk, _ harness: JournalHarness, _ allowed: ClosedRange<Int>) throws {
         var disk = image
         let found = try recover(&disk)
-        let expected = rig.states[allowed]
+        let expected = harness.states[allowed]
         try #require(expected.contains(found), "\(found.entries.count) entries, requests \(allowed) were possible")
         let again = try recover(&disk)
         disk = disk.durableCopy()
@@ -24,7 +24,8 @@ struct CrashStateTests {
     private func recover(_ disk: inout SimulatedDisk) throws -> Recovered {
         var visitor = Recovered()
         _ = try Journal.recover(
-            from: &disk, node: Rig.node, configuration: Rig.configuration(segmentBytes: Self.segmentBytes), seed: 5,
+            from: &disk, node: JournalHarness.node,
+            configuration: JournalHarness.configuration(segmentBytes: Self.segmentBytes), seed: 5,
             visitor: &visitor)
         return visitor
     }
@@ -47,61 +48,61 @@ struct CrashStateTests {
     }
 
     /// Simulates all possible crashes at this point. Returns their number.
-    private func crash(_ rig: Rig) throws -> Int {
-        let allowed = Int(rig.journal.flushed.rawValue)...Int(rig.journal.submitted.rawValue)
-        let images = rig.disk.crashImages(.fine)
-        for image in images.sampled(from: images.count) { try check(image, rig, allowed) }
+    private func crash(_ harness: JournalHarness) throws -> Int {
+        let allowed = Int(harness.journal.flushed.rawValue)...Int(harness.journal.submitted.rawValue)
+        let images = harness.disk.crashImages(.fine)
+        for image in images.sampled(from: images.count) { try check(image, harness, allowed) }
         // If only the process is killed, no written data is lost.
-        try check(rig.disk, rig, allowed)
+        try check(harness.disk, harness, allowed)
         return images.count
     }
 
     /// Performs all effects, with all possible crashes after each.
-    private func performAllWithCrashes(_ rig: inout Rig) throws -> Int {
+    private func performAllWithCrashes(_ harness: inout JournalHarness) throws -> Int {
         var images = 0
-        while rig.performOne() { images += try crash(rig) }
+        while harness.performOne() { images += try crash(harness) }
         return images
     }
 
     @Test func acknowledgedRequestsSurviveAnyCrash() throws {
-        var rig = try Rig(segmentBytes: Self.segmentBytes)
+        var harness = try JournalHarness(segmentBytes: Self.segmentBytes)
         var images = 0
         for (step, request) in workload().enumerated() {
-            rig.append(request)
+            harness.append(request)
             // Every third batch contains two requests.
             if step % 3 == 2 { continue }
-            rig.submit()
-            images += try performAllWithCrashes(&rig)
+            harness.submit()
+            images += try performAllWithCrashes(&harness)
             if step % 2 == 1 {
-                rig.now = rig.now + .milliseconds(10)
-                rig.journal.tick(now: rig.now, into: &rig.effects)
-                images += try performAllWithCrashes(&rig)
+                harness.now = harness.now + .milliseconds(10)
+                harness.journal.tick(now: harness.now, into: &harness.effects)
+                images += try performAllWithCrashes(&harness)
             }
         }
-        rig.journal.stop(now: rig.now, into: &rig.effects)
-        images += try performAllWithCrashes(&rig)
-        #expect(rig.journal.isStopped && rig.journal.segments.count >= 3)
-        #expect(rig.violations.isEmpty)
+        harness.journal.stop(now: harness.now, into: &harness.effects)
+        images += try performAllWithCrashes(&harness)
+        #expect(harness.journal.isStopped && harness.journal.segments.count >= 3)
+        #expect(harness.violations.isEmpty)
         #expect(images > 2000, "\(images) images")
     }
 
     @Test func crashDuringRecoveryLeavesOneLastSegment() throws {
-        var rig = try Rig(segmentBytes: Self.segmentBytes)
+        var harness = try JournalHarness(segmentBytes: Self.segmentBytes)
         for request in workload().dropLast() {
-            rig.append(request)
-            rig.flush()
+            harness.append(request)
+            harness.flush()
         }
-        let flushed = rig.states.count - 1
-        var states: [(SimulatedDisk, ClosedRange<Int>)] = [(rig.disk, flushed...flushed)]
+        let flushed = harness.states.count - 1
+        var states: [(SimulatedDisk, ClosedRange<Int>)] = [(harness.disk, flushed...flushed)]
         // Remove the unused preallocated segment.
-        var clean = rig
+        var clean = harness
         clean.stop()
         states.append((clean.disk, flushed...flushed))
-        rig.append(workload()[8])
-        rig.submit()
-        _ = rig.performOne()
-        states.append((rig.disk, flushed...flushed + 1))
-        states += rig.disk.crashImages(.coarse).map { ($0, flushed...flushed + 1) }
+        harness.append(workload()[8])
+        harness.submit()
+        _ = harness.performOne()
+        states.append((harness.disk, flushed...flushed + 1))
+        states += harness.disk.crashImages(.coarse).map { ($0, flushed...flushed + 1) }
 
         for (disk, allowed) in states {
             for calls in 0..<20 {
@@ -112,12 +113,12 @@ struct CrashStateTests {
                 for var image in interrupted.crashImages(.coarse).sampled(from: calls) {
                     image.script.count = 0
                     let segments = image.fileNames.filter { $0.hasSuffix(".seg") }
-                    try #require(segments.count == rig.journal.segments.count)
-                    try check(image, rig, allowed)
+                    try #require(segments.count == harness.journal.segments.count)
+                    try check(image, harness, allowed)
                 }
                 var killed = interrupted
                 killed.script.failsAfter = .max
-                try check(killed, rig, allowed)
+                try check(killed, harness, allowed)
                 if isWhole { break }
                 try #require(calls < 19, "recovery does not end")
             }
@@ -125,8 +126,8 @@ struct CrashStateTests {
     }
 
     @Test func interruptedInitializationCanBeRepeated() throws {
-        let configuration = Rig.configuration(segmentBytes: Self.segmentBytes)
-        let identity = DirectoryIdentity(node: Rig.node, incarnation: Rig.incarnation)
+        let configuration = JournalHarness.configuration(segmentBytes: Self.segmentBytes)
+        let identity = DirectoryIdentity(node: JournalHarness.node, incarnation: JournalHarness.incarnation)
         for calls in 0..<20 {
             var disk = SimulatedDisk()
             disk.script.failsAfter = calls
@@ -148,8 +149,8 @@ struct CrashStateTests {
     }
 
     @Test func recoveryMakesAnInterruptedInitializationDurable() throws {
-        let configuration = Rig.configuration(segmentBytes: Self.segmentBytes)
-        let identity = DirectoryIdentity(node: Rig.node, incarnation: Rig.incarnation)
+        let configuration = JournalHarness.configuration(segmentBytes: Self.segmentBytes)
+        let identity = DirectoryIdentity(node: JournalHarness.node, incarnation: JournalHarness.incarnation)
         for calls in 0..<20 {
             var disk = SimulatedDisk()
             disk.script.failsAfter = calls

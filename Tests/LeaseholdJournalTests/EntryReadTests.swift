@@ -7,32 +7,33 @@ import Testing
 struct EntryReadTests {
     /// Reads until there is a result. `maxCount` limits the number of bytes that a read returns.
     private func read(
-        _ rig: inout Rig, from index: LogIndex, maxBytes: Int, maxCount: () -> Int = { .max }
+        _ harness: inout JournalHarness, from index: LogIndex, maxBytes: Int, maxCount: () -> Int = { .max }
     ) -> (EntryReadResult?, EntryBatch) {
         var batch = EntryBatch()
         var result: EntryReadResult?
-        guard rig.journal.readEntries(for: NodeID(2), from: index, maxBytes: maxBytes, into: &rig.effects) else {
+        guard harness.journal.readEntries(for: NodeID(2), from: index, maxBytes: maxBytes, into: &harness.effects)
+        else {
             return (nil, batch)
         }
-        while !rig.effects.isEmpty {
-            let effect = rig.effects.removeFirst()
-            let (completion, bytes) = rig.disk.perform(effect, batch: rig.journal.batchBytes)
-            if rig.journal.isEntryRead(completion.number) {
+        while !harness.effects.isEmpty {
+            let effect = harness.effects.removeFirst()
+            let (completion, bytes) = harness.disk.perform(effect, batch: harness.journal.batchBytes)
+            if harness.journal.isEntryRead(completion.number) {
                 let some = Array(bytes.prefix(maxCount()))
-                result = rig.journal.handleEntryReadCompletion(
-                    completion, bytes: some.span.bytes, into: &batch, effects: &rig.effects)
+                result = harness.journal.handleEntryReadCompletion(
+                    completion, bytes: some.span.bytes, into: &batch, effects: &harness.effects)
             } else {
-                _ = rig.journal.handleCompletion(completion, now: rig.now, into: &rig.effects)
+                _ = harness.journal.handleCompletion(completion, now: harness.now, into: &harness.effects)
             }
         }
         return (result, batch)
     }
 
-    private func check(_ rig: inout Rig, _ random: inout RandomSource) throws {
-        let entries = rig.last.entries
+    private func check(_ harness: inout JournalHarness, _ random: inout RandomSource) throws {
+        let entries = harness.last.entries
         for index in 1...max(1, entries.count) where !entries.isEmpty {
             let maxBytes = Int(random.below(400))
-            let (result, batch) = read(&rig, from: LogIndex(UInt64(index)), maxBytes: maxBytes)
+            let (result, batch) = read(&harness, from: LogIndex(UInt64(index)), maxBytes: maxBytes)
             try #require(result == .entries(for: NodeID(2), from: LogIndex(UInt64(index))))
             try #require(!batch.isEmpty && index - 1 + batch.count <= entries.count)
             for position in 0..<batch.count {
@@ -42,18 +43,18 @@ struct EntryReadTests {
                 try #require(payload == entries[index - 1 + position].payload)
             }
         }
-        let (beyond, _) = read(&rig, from: LogIndex(UInt64(entries.count + 1)), maxBytes: 10)
+        let (beyond, _) = read(&harness, from: LogIndex(UInt64(entries.count + 1)), maxBytes: 10)
         #expect(beyond == nil)
     }
 
     @Test func currentVersionOfEveryEntryIsRead() throws {
         for seed in 1...8 as ClosedRange<UInt64> {
-            var rig = try Rig(segmentBytes: 2048)
+            var harness = try JournalHarness(segmentBytes: 2048)
             var random = RandomSource(seed: seed)
             var term: UInt64 = 1
             for step in 0..<120 {
                 var request = Request()
-                var last = UInt64(rig.last.entries.count)
+                var last = UInt64(harness.last.entries.count)
                 if random.chance(1, in: 6) {
                     term += 1
                     request.term = Term(term)
@@ -66,49 +67,49 @@ struct EntryReadTests {
                     let payload = (0..<size).map { _ in UInt8(truncatingIfNeeded: random.next()) }
                     request.entries.append(Request.item(last, term, payload))
                 }
-                rig.append(request)
-                if random.chance(2, in: 3) { rig.flush() }
+                harness.append(request)
+                if random.chance(2, in: 3) { harness.flush() }
                 if step % 40 == 39 {
-                    rig.flush()
-                    try check(&rig, &random)
+                    harness.flush()
+                    try check(&harness, &random)
                 }
             }
-            let expected = rig.last
-            try rig.reopen()
-            #expect(rig.last == expected)
-            try check(&rig, &random)
-            #expect(rig.violations.isEmpty)
-            #expect(rig.journal.segments.count > 3)
+            let expected = harness.last
+            try harness.reopen()
+            #expect(harness.last == expected)
+            try check(&harness, &random)
+            #expect(harness.violations.isEmpty)
+            #expect(harness.journal.segments.count > 3)
         }
     }
 
     /// A message to a peer has space for 1 MiB, and even empty entries use some of it.
     @Test func readsLimitTheNumberOfEmptyEntries() throws {
-        var rig = try Rig(segmentBytes: 4 << 20)
+        var harness = try JournalHarness(segmentBytes: 4 << 20)
         var request = Request()
         for index in 1...25_000 as ClosedRange<UInt64> { request.entries.append(Request.item(index, 1, [])) }
-        rig.append(request)
-        rig.flush()
-        let (_, batch) = read(&rig, from: LogIndex(1), maxBytes: 256 << 10)
+        harness.append(request)
+        harness.flush()
+        let (_, batch) = read(&harness, from: LogIndex(1), maxBytes: 256 << 10)
         #expect((10_000..<14_000).contains(batch.count))
     }
 
     @Test func damageIsReportedWithFileAndOffset() throws {
-        var rig = try Rig()
+        var harness = try JournalHarness()
         for _ in 0..<60 {
-            rig.append(1, bytes: 100)
-            rig.flush()
+            harness.append(1, bytes: 100)
+            harness.flush()
         }
-        let name = rig.journal.segments[0].name
-        rig.disk.overwriteDurably(name) { $0[300] ^= 4 }
-        let (result, batch) = read(&rig, from: LogIndex(1), maxBytes: 1000)
+        let name = harness.journal.segments[0].name
+        harness.disk.overwriteDurably(name) { $0[300] ^= 4 }
+        let (result, batch) = read(&harness, from: LogIndex(1), maxBytes: 1000)
         guard case .failed(NodeID(2), .corrupt(name, _, _)) = result else {
             Issue.record("\(String(describing: result))")
             return
         }
         #expect(batch.isEmpty)
-        rig.disk.hide(name)
-        let (missing, _) = read(&rig, from: LogIndex(1), maxBytes: 1000)
+        harness.disk.hide(name)
+        let (missing, _) = read(&harness, from: LogIndex(1), maxBytes: 1000)
         guard case .failed(NodeID(2), .disk) = missing else {
             Issue.record("\(String(describing: missing))")
             return
@@ -116,17 +117,17 @@ struct EntryReadTests {
     }
 
     @Test func truncatedFileIsReported() throws {
-        var rig = try Rig()
+        var harness = try JournalHarness()
         for _ in 0..<10 {
-            rig.append(1, bytes: 100)
-            rig.flush()
+            harness.append(1, bytes: 100)
+            harness.flush()
         }
-        let name = rig.journal.segments[0].name
-        let end = rig.journal.segments[0].end
+        let name = harness.journal.segments[0].name
+        let end = harness.journal.segments[0].end
         // In the middle of the last batch, and before it.
         for count in [end - 20, end - 300] {
-            rig.disk.overwriteDurably(name) { $0.removeLast($0.count - count) }
-            let (result, batch) = read(&rig, from: LogIndex(10), maxBytes: 1000)
+            harness.disk.overwriteDurably(name) { $0.removeLast($0.count - count) }
+            let (result, batch) = read(&harness, from: LogIndex(10), maxBytes: 1000)
             guard case .failed(NodeID(2), .corrupt(name, _, _)) = result else {
                 Issue.record("\(String(describing: result))")
                 return
@@ -136,17 +137,18 @@ struct EntryReadTests {
     }
 
     @Test func readOfTruncatedEntriesIsNotDamage() throws {
-        var rig = try Rig()
+        var harness = try JournalHarness()
         for _ in 0..<10 {
-            rig.append(1, bytes: 100)
-            rig.flush()
+            harness.append(1, bytes: 100)
+            harness.flush()
         }
         for (from, lastKept) in [(8, 5), (6, 5), (5, 5)] as [(UInt64, UInt64)] {
             var batch = EntryBatch()
             try #require(
-                rig.journal.readEntries(for: NodeID(2), from: LogIndex(from), maxBytes: 1_000, into: &rig.effects))
-            let reads = rig.effects
-            rig.effects = []
+                harness.journal.readEntries(
+                    for: NodeID(2), from: LogIndex(from), maxBytes: 1_000, into: &harness.effects))
+            let reads = harness.effects
+            harness.effects = []
             var request = Request()
             (request.term, request.truncateAfter) = (Term(from), LogIndex(lastKept))
             request.entries.append(Request.item(lastKept + 1, from, [7]))
@@ -155,15 +157,15 @@ struct EntryReadTests {
             // First, a truncation without new entries.
             var truncation = request
             truncation.entries = []
-            rig.append(truncation)
+            harness.append(truncation)
             var result: EntryReadResult?
             for effect in reads {
-                let (completion, bytes) = rig.disk.perform(effect, batch: rig.journal.batchBytes)
-                if rig.journal.isEntryRead(completion.number) {
-                    result = rig.journal.handleEntryReadCompletion(
-                        completion, bytes: bytes.span.bytes, into: &batch, effects: &rig.effects)
+                let (completion, bytes) = harness.disk.perform(effect, batch: harness.journal.batchBytes)
+                if harness.journal.isEntryRead(completion.number) {
+                    result = harness.journal.handleEntryReadCompletion(
+                        completion, bytes: bytes.span.bytes, into: &batch, effects: &harness.effects)
                 } else {
-                    _ = rig.journal.handleCompletion(completion, now: rig.now, into: &rig.effects)
+                    _ = harness.journal.handleCompletion(completion, now: harness.now, into: &harness.effects)
                 }
             }
             if from > lastKept {
@@ -172,45 +174,45 @@ struct EntryReadTests {
                 #expect(result == .entries(for: NodeID(2), from: LogIndex(from)) && batch.count == 1)
             }
             request.truncateAfter = nil
-            rig.append(request)
-            rig.flush()
+            harness.append(request)
+            harness.flush()
         }
-        #expect(rig.violations.isEmpty)
+        #expect(harness.violations.isEmpty)
     }
 
     @Test func shortReadsAreContinued() throws {
-        var rig = try Rig()
-        rig.disk.faults.shortReadsPerTenThousand = 4_000
+        var harness = try JournalHarness()
+        harness.disk.faults.shortReadsPerTenThousand = 4_000
         for _ in 0..<40 {
-            rig.append(2, bytes: 150)
-            rig.flush()
+            harness.append(2, bytes: 150)
+            harness.flush()
         }
         for index in 1...80 as ClosedRange<UInt64> {
-            let (result, batch) = read(&rig, from: LogIndex(index), maxBytes: 300)
+            let (result, batch) = read(&harness, from: LogIndex(index), maxBytes: 300)
             try #require(result == .entries(for: NodeID(2), from: LogIndex(index)))
-            try #require(!batch.isEmpty && batch.headers[0] == rig.last.entries[Int(index) - 1].header)
+            try #require(!batch.isEmpty && batch.headers[0] == harness.last.entries[Int(index) - 1].header)
         }
     }
 
     @Test(arguments: [1, 7, 97, 2_000])
     func veryShortReadsFinish(bytes: Int) throws {
-        var rig = try Rig()
+        var harness = try JournalHarness()
         for _ in 0..<3 {
-            rig.append(4, bytes: 200)
-            rig.flush()
+            harness.append(4, bytes: 200)
+            harness.flush()
         }
-        rig.append(2, bytes: 2_000)
-        rig.flush()
+        harness.append(2, bytes: 2_000)
+        harness.flush()
         // Single bytes take long, so only the first and the last entry are read that way.
         for index in stride(from: UInt64(1), through: 14, by: bytes == 1 ? 13 : 1) {
             var reads = 0
-            let (result, batch) = read(&rig, from: LogIndex(index), maxBytes: 300) {
+            let (result, batch) = read(&harness, from: LogIndex(index), maxBytes: 300) {
                 reads += 1
                 // Most reads return nothing, but some do.
                 return reads.isMultiple(of: 16) ? bytes : 0
             }
             try #require(result == .entries(for: NodeID(2), from: LogIndex(index)))
-            #expect(batch.headers[0] == rig.last.entries[Int(index) - 1].header)
+            #expect(batch.headers[0] == harness.last.entries[Int(index) - 1].header)
             #expect(reads >= 16 * (900 / bytes))
             // Each byte of a batch is read once, wherever the reads end.
             #expect(reads <= 16 * (6_000 / bytes + 4))
@@ -218,11 +220,11 @@ struct EntryReadTests {
     }
 
     @Test func repeatedEmptyReadsFail() throws {
-        var rig = try Rig()
-        rig.append(4, bytes: 200)
-        rig.flush()
+        var harness = try JournalHarness()
+        harness.append(4, bytes: 200)
+        harness.flush()
         var reads = 0
-        let (result, batch) = read(&rig, from: LogIndex(1), maxBytes: 300) {
+        let (result, batch) = read(&harness, from: LogIndex(1), maxBytes: 300) {
             reads += 1
             return reads == 1 ? 50 : 0
         }
@@ -235,12 +237,12 @@ struct EntryReadTests {
     }
 
     @Test func onlyDurableEntriesAreRead() throws {
-        var rig = try Rig()
-        rig.append(2)
-        rig.flush()
-        rig.append(2)
-        rig.submit()
-        #expect(rig.journal.readEntries(for: NodeID(1), from: LogIndex(2), maxBytes: 1, into: &rig.effects))
-        #expect(!rig.journal.readEntries(for: NodeID(1), from: LogIndex(3), maxBytes: 1, into: &rig.effects))
+        var harness = try JournalHarness()
+        harness.append(2)
+        harness.flush()
+        harness.append(2)
+        harness.submit()
+        #expect(harness.journal.readEntries(for: NodeID(1), from: LogIndex(2), maxBytes: 1, into: &harness.effects))
+        #expect(!harness.journal.readEntries(for: NodeID(1), from: LogIndex(3), maxBytes: 1, into: &harness.effects))
     }
 }

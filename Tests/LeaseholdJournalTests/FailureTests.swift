@@ -7,186 +7,187 @@ import Testing
 /// Failing system calls, full disks, and directories of other nodes.
 struct FailureTests {
     @Test func failedPreallocationIsNotFatal() throws {
-        var rig = try Rig()
-        rig.append(10, bytes: 100)
-        rig.disk.script.failing = (.fill, .outOfSpace)
-        rig.flush()
-        #expect(rig.journal.failure == nil && rig.journal.isDiskLow)
-        #expect(!rig.disk.fileNames.contains("journal/spare.tmp"), "the unfinished file remains")
-        rig.append(1)
-        rig.flush()
-        #expect(rig.journal.flushed == PersistNumber(2), "the current segment must stay usable")
-        #expect(rig.journal.deadline <= rig.now + .seconds(1))
-        rig.wait(.seconds(2))
-        #expect(!rig.journal.isDiskLow)
+        var harness = try JournalHarness()
+        harness.append(10, bytes: 100)
+        harness.disk.script.failing = (.fill, .outOfSpace)
+        harness.flush()
+        #expect(harness.journal.failure == nil && harness.journal.isDiskLow)
+        #expect(!harness.disk.fileNames.contains("journal/spare.tmp"), "the unfinished file remains")
+        harness.append(1)
+        harness.flush()
+        #expect(harness.journal.flushed == PersistNumber(2), "the current segment must stay usable")
+        #expect(harness.journal.deadline <= harness.now + .seconds(1))
+        harness.wait(.seconds(2))
+        #expect(!harness.journal.isDiskLow)
         for _ in 0..<60 {
-            rig.append(1, bytes: 100)
-            rig.flush()
+            harness.append(1, bytes: 100)
+            harness.flush()
         }
-        #expect(rig.journal.flushed == PersistNumber(62))
-        #expect(try recovered(from: rig.disk) == rig.last)
-        #expect(rig.violations.isEmpty)
+        #expect(harness.journal.flushed == PersistNumber(62))
+        #expect(try recovered(from: harness.disk) == harness.last)
+        #expect(harness.violations.isEmpty)
     }
 
     @Test func batchWaitsForDiskSpace() throws {
-        var rig = try Rig()
-        rig.append(10, bytes: 100)
-        rig.flush()
-        rig.append(40, bytes: 100)
+        var harness = try JournalHarness()
+        harness.append(10, bytes: 100)
+        harness.flush()
+        harness.append(40, bytes: 100)
         for _ in 0..<6 {
-            rig.disk.script.failing = (.fill, .outOfSpace)
-            rig.flush()
-            #expect(rig.journal.flushed == PersistNumber(1) && rig.journal.isDiskLow)
-            rig.now = rig.journal.deadline
-            rig.journal.tick(now: rig.now, into: &rig.effects)
+            harness.disk.script.failing = (.fill, .outOfSpace)
+            harness.flush()
+            #expect(harness.journal.flushed == PersistNumber(1) && harness.journal.isDiskLow)
+            harness.now = harness.journal.deadline
+            harness.journal.tick(now: harness.now, into: &harness.effects)
         }
-        rig.disk.script.failing = nil
-        rig.performAll()
+        harness.disk.script.failing = nil
+        harness.performAll()
         // However long the disk was full, free space is noticed within two seconds.
-        if rig.journal.flushed == PersistNumber(1) { rig.wait(.seconds(2)) }
-        #expect(rig.journal.flushed == PersistNumber(2))
-        #expect(try recovered(from: rig.disk) == rig.last)
-        #expect(rig.violations.isEmpty)
+        if harness.journal.flushed == PersistNumber(1) { harness.wait(.seconds(2)) }
+        #expect(harness.journal.flushed == PersistNumber(2))
+        #expect(try recovered(from: harness.disk) == harness.last)
+        #expect(harness.violations.isEmpty)
     }
 
     /// Creates a journal in which this many preallocations have failed, without a waiting batch.
-    private func outOfSpace(attempts: Int) throws -> (rig: Rig, waits: [Nanoseconds]) {
-        var rig = try Rig(segmentBytes: 16_384)
+    private func outOfSpace(attempts: Int) throws -> (harness: JournalHarness, waits: [Nanoseconds]) {
+        var harness = try JournalHarness(segmentBytes: 16_384)
         var waits: [Nanoseconds] = []
-        rig.append(40, bytes: 100)
-        rig.disk.script.failing = (.fill, .outOfSpace)
-        var attempted = rig.now
-        rig.flush()
-        rig.wait()
+        harness.append(40, bytes: 100)
+        harness.disk.script.failing = (.fill, .outOfSpace)
+        var attempted = harness.now
+        harness.flush()
+        harness.wait()
         for _ in 1..<attempts {
-            waits.append(rig.journal.deadline - attempted)
-            rig.now = rig.journal.deadline
-            attempted = rig.now
-            rig.disk.script.failing = (.fill, .outOfSpace)
-            rig.journal.tick(now: rig.now, into: &rig.effects)
-            #expect(rig.effects.count == 3 && rig.journal.isDiskLow, "the retry has not succeeded yet")
-            rig.performAll()
-            #expect(rig.effects.isEmpty && rig.journal.isDiskLow)
+            waits.append(harness.journal.deadline - attempted)
+            harness.now = harness.journal.deadline
+            attempted = harness.now
+            harness.disk.script.failing = (.fill, .outOfSpace)
+            harness.journal.tick(now: harness.now, into: &harness.effects)
+            #expect(harness.effects.count == 3 && harness.journal.isDiskLow, "the retry has not succeeded yet")
+            harness.performAll()
+            #expect(harness.effects.isEmpty && harness.journal.isDiskLow)
         }
-        rig.disk.script.failing = nil
-        return (rig, waits)
+        harness.disk.script.failing = nil
+        return (harness, waits)
     }
 
     @Test func preallocationRetriesBackOff() throws {
-        var (rig, waits) = try outOfSpace(attempts: 9)
+        var (harness, waits) = try outOfSpace(attempts: 9)
         #expect(waits == [1, 2, 4, 8, 16, 32, 32, 32].map { .seconds($0) })
         // The disk has space again. This is noticed without any write, but only after the whole segment is
         // preallocated.
-        rig.now = rig.journal.deadline
-        rig.journal.tick(now: rig.now, into: &rig.effects)
+        harness.now = harness.journal.deadline
+        harness.journal.tick(now: harness.now, into: &harness.effects)
         var steps = 0
-        while rig.journal.isDiskLow, rig.performOne() { steps += 1 }
+        while harness.journal.isDiskLow, harness.performOne() { steps += 1 }
         #expect(steps == 9, "one creation, then four writes and syncs")
-        #expect(!rig.journal.isDiskLow && rig.effects.isEmpty && rig.journal.deadline == .never)
-        #expect(rig.violations.isEmpty)
+        #expect(!harness.journal.isDiskLow && harness.effects.isEmpty && harness.journal.deadline == .never)
+        #expect(harness.violations.isEmpty)
     }
 
     @Test(arguments: [.zero, .seconds(1), .seconds(3)] as [Nanoseconds])
     func waitingBatchHastensTheNextRetry(later: Nanoseconds) throws {
-        var (rig, _) = try outOfSpace(attempts: 7)
-        let failed = rig.now
-        #expect(rig.journal.deadline == failed + .seconds(32))
-        rig.now = failed + later
-        rig.append(100, bytes: 100)
-        rig.flush()
+        var (harness, _) = try outOfSpace(attempts: 7)
+        let failed = harness.now
+        #expect(harness.journal.deadline == failed + .seconds(32))
+        harness.now = failed + later
+        harness.append(100, bytes: 100)
+        harness.flush()
         if later < .seconds(2) {
-            #expect(rig.journal.flushed == PersistNumber(1) && rig.journal.deadline == failed + .seconds(2))
-            rig.wait(rig.journal.deadline - rig.now)
+            #expect(harness.journal.flushed == PersistNumber(1) && harness.journal.deadline == failed + .seconds(2))
+            harness.wait(harness.journal.deadline - harness.now)
         }
-        #expect(rig.journal.flushed == PersistNumber(2) && !rig.journal.isDiskLow)
-        #expect(try recovered(from: rig.disk, segmentBytes: 16_384) == rig.last)
-        #expect(rig.violations.isEmpty)
+        #expect(harness.journal.flushed == PersistNumber(2) && !harness.journal.isDiskLow)
+        #expect(try recovered(from: harness.disk, segmentBytes: 16_384) == harness.last)
+        #expect(harness.violations.isEmpty)
     }
 
     /// Acquires are refused while the disk is low, so they never become a waiting batch.
     @Test(arguments: [.zero, .seconds(1), .seconds(3)] as [Nanoseconds])
     func refusedRequestHastensTheNextRetry(later: Nanoseconds) throws {
-        var (rig, _) = try outOfSpace(attempts: 7)
-        let failed = rig.now
-        rig.now = failed + later
-        rig.journal.requestSpaceCheck()
-        #expect(rig.journal.deadline == failed + .seconds(2))
-        rig.wait(max(.zero, rig.journal.deadline - rig.now))
-        #expect(!rig.journal.isDiskLow && rig.journal.deadline == .never)
+        var (harness, _) = try outOfSpace(attempts: 7)
+        let failed = harness.now
+        harness.now = failed + later
+        harness.journal.requestSpaceCheck()
+        #expect(harness.journal.deadline == failed + .seconds(2))
+        harness.wait(max(.zero, harness.journal.deadline - harness.now))
+        #expect(!harness.journal.isDiskLow && harness.journal.deadline == .never)
         // With free space, there is nothing to check.
-        rig.journal.requestSpaceCheck()
-        #expect(rig.journal.deadline == .never)
-        #expect(rig.violations.isEmpty)
+        harness.journal.requestSpaceCheck()
+        #expect(harness.journal.deadline == .never)
+        #expect(harness.violations.isEmpty)
     }
 
     @Test func renameIsRetriedOnAFullDisk() throws {
-        var rig = try Rig()
-        rig.append(10, bytes: 100)
-        rig.flush()
-        rig.append(40, bytes: 100)
-        rig.disk.script.failing = (.rename, .outOfSpace)
-        rig.flush()
-        #expect(rig.journal.failure == nil && rig.journal.isDiskLow && rig.journal.flushed == PersistNumber(1))
-        rig.now = rig.now + .seconds(2)
-        rig.journal.tick(now: rig.now, into: &rig.effects)
-        #expect(rig.journal.isDiskLow, "the retry has not succeeded yet")
-        rig.performAll()
-        #expect(rig.journal.flushed == PersistNumber(2) && !rig.journal.isDiskLow)
-        #expect(try recovered(from: rig.disk) == rig.last)
+        var harness = try JournalHarness()
+        harness.append(10, bytes: 100)
+        harness.flush()
+        harness.append(40, bytes: 100)
+        harness.disk.script.failing = (.rename, .outOfSpace)
+        harness.flush()
+        #expect(
+            harness.journal.failure == nil && harness.journal.isDiskLow && harness.journal.flushed == PersistNumber(1))
+        harness.now = harness.now + .seconds(2)
+        harness.journal.tick(now: harness.now, into: &harness.effects)
+        #expect(harness.journal.isDiskLow, "the retry has not succeeded yet")
+        harness.performAll()
+        #expect(harness.journal.flushed == PersistNumber(2) && !harness.journal.isDiskLow)
+        #expect(try recovered(from: harness.disk) == harness.last)
     }
 
     @Test func diskIsLowWhenOnlyTheReserveIsLeft() throws {
-        var rig = try Rig { ($0.budgetBytes, $0.reserveBytes) = (20_000, 5_000) }
+        var harness = try JournalHarness { ($0.budgetBytes, $0.reserveBytes) = (20_000, 5_000) }
         var wentLowAt: Int?
         for _ in 0..<200 {
-            rig.append(1, bytes: 100)
-            rig.flush()
-            if rig.journal.isDiskLow, wentLowAt == nil { wentLowAt = rig.journal.usedBytes }
+            harness.append(1, bytes: 100)
+            harness.flush()
+            if harness.journal.isDiskLow, wentLowAt == nil { wentLowAt = harness.journal.usedBytes }
         }
         let low = try #require(wentLowAt)
         #expect((15_000...16_000).contains(low), "\(low)")
-        #expect(rig.journal.flushed == PersistNumber(200), "the journal must continue")
+        #expect(harness.journal.flushed == PersistNumber(200), "the journal must continue")
     }
 
     @Test(arguments: [.write, .sync, .rename, .syncDirectory] as [DiskCall])
     func failedBatchOperationsStopTheJournal(call: DiskCall) throws {
-        var rig = try Rig()
-        rig.append(10, bytes: 100)
-        rig.flush()
+        var harness = try JournalHarness()
+        harness.append(10, bytes: 100)
+        harness.flush()
         // Large enough for a new segment, so that all calls are made.
-        rig.append(40, bytes: 100)
-        rig.submit()
-        while rig.disk.script.recordedCalls.last != .fill, rig.performOne() {}
-        while case .fill = rig.effects.first?.operation { _ = rig.performOne() }
+        harness.append(40, bytes: 100)
+        harness.submit()
+        while harness.disk.script.recordedCalls.last != .fill, harness.performOne() {}
+        while case .fill = harness.effects.first?.operation { _ = harness.performOne() }
         // Skip the syncs of the preallocated segment. Their failures are not fatal.
-        while case .sync = rig.effects.first?.operation, rig.effects.count == 1 {
-            _ = rig.performOne()
-            while case .fill = rig.effects.first?.operation { _ = rig.performOne() }
+        while case .sync = harness.effects.first?.operation, harness.effects.count == 1 {
+            _ = harness.performOne()
+            while case .fill = harness.effects.first?.operation { _ = harness.performOne() }
         }
-        rig.disk.script.failing = (call, .failed(code: 5))
-        rig.performAll()
-        guard case .poisoned(let failure) = rig.progress.last else {
-            Issue.record("\(rig.progress)")
+        harness.disk.script.failing = (call, .failed(code: 5))
+        harness.performAll()
+        guard case .poisoned(let failure) = harness.progress.last else {
+            Issue.record("\(harness.progress)")
             return
         }
-        #expect(rig.journal.failure == failure && failure.result == .failed(code: 5))
-        #expect(rig.journal.flushed == PersistNumber(1))
+        #expect(harness.journal.failure == failure && failure.result == .failed(code: 5))
+        #expect(harness.journal.flushed == PersistNumber(1))
     }
 
     @Test func directoryOfAnotherNodeIsRejected() throws {
-        let rig = try DamageTests.journal(hasSyncMarker: true)
+        let harness = try DamageTests.journal(hasSyncMarker: true)
         var visitor = Recovered()
-        var disk = rig.disk
+        var disk = harness.disk
         do throws(JournalError) {
             _ = try Journal.recover(
-                from: &disk, node: NodeID(4), configuration: Rig.configuration(), seed: 1, visitor: &visitor)
+                from: &disk, node: NodeID(4), configuration: JournalHarness.configuration(), seed: 1, visitor: &visitor)
             Issue.record("no error was thrown")
         } catch { #expect(error.code == "wrong_identity") }
 
         // A segment of another incarnation next to this identity file.
-        var mixed = rig.disk
+        var mixed = harness.disk
         mixed.overwriteDurably("identity") {
-            $0 = DirectoryIdentity(node: Rig.node, incarnation: Incarnation(77)).encode()
+            $0 = DirectoryIdentity(node: JournalHarness.node, incarnation: Incarnation(77)).encode()
         }
         do throws(JournalError) {
             _ = try recovered(from: mixed)
@@ -196,21 +197,22 @@ struct FailureTests {
 
     @Test func clusterIDIsSetOnce() throws {
         let cluster = ClusterID(high: 1, low: 2)
-        var rig = try Rig()
-        rig.append(Request(term: Term(1), votedFor: NodeID(1)))
-        rig.flush()
-        rig.journal.setCluster(cluster)
-        rig.append(1)
-        rig.flush()
-        let disk = rig.disk
-        try rig.reopen()
-        #expect(rig.journal.identity.cluster == cluster)
+        var harness = try JournalHarness()
+        harness.append(Request(term: Term(1), votedFor: NodeID(1)))
+        harness.flush()
+        harness.journal.setCluster(cluster)
+        harness.append(1)
+        harness.flush()
+        let disk = harness.disk
+        try harness.reopen()
+        #expect(harness.journal.identity.cluster == cluster)
         for (cluster, isAccepted) in [(cluster, true), (ClusterID(high: 9, low: 9), false)] {
             var copy = disk
             var visitor = Recovered()
             do throws(JournalError) {
                 _ = try Journal.recover(
-                    from: &copy, node: Rig.node, cluster: cluster, configuration: Rig.configuration(), seed: 1,
+                    from: &copy, node: JournalHarness.node, cluster: cluster,
+                    configuration: JournalHarness.configuration(), seed: 1,
                     visitor: &visitor)
                 #expect(isAccepted)
             } catch {
@@ -220,11 +222,12 @@ struct FailureTests {
     }
 
     @Test func initializedDirectoryIsNotInitializedAgain() throws {
-        var rig = try Rig()
+        var harness = try JournalHarness()
         do throws(JournalError) {
             try JournalDirectory.initialize(
-                on: &rig.disk, identity: DirectoryIdentity(node: Rig.node, incarnation: Rig.incarnation),
-                configuration: Rig.configuration(), seed: 1)
+                on: &harness.disk,
+                identity: DirectoryIdentity(node: JournalHarness.node, incarnation: JournalHarness.incarnation),
+                configuration: JournalHarness.configuration(), seed: 1)
             Issue.record("the directory was created twice")
         } catch { #expect(error == .alreadyInitialized) }
         var empty = SimulatedDisk()
@@ -236,10 +239,10 @@ struct FailureTests {
     }
 
     @Test func newerFormatIsNotReportedAsDamage() throws {
-        let rig = try DamageTests.journal(hasSyncMarker: true)
-        let name = rig.journal.segments[0].name
+        let harness = try DamageTests.journal(hasSyncMarker: true)
+        let name = harness.journal.segments[0].name
         for (offset, length) in [(0, 128), (128, 96)] {
-            var disk = rig.disk
+            var disk = harness.disk
             disk.overwriteDurably(name) { bytes in
                 bytes[offset + 8] = 2
                 bytes.overwrite(
@@ -260,13 +263,13 @@ struct FailureTests {
     }
 
     @Test func newerIdentityFormatIsNotReportedAsDamage() throws {
-        var rig = try Rig()
+        var harness = try JournalHarness()
         let name = "identity"
-        rig.disk.overwriteDurably(name) { bytes in
+        harness.disk.overwriteDurably(name) { bytes in
             bytes[8] = 2
             bytes.overwrite(uint32: CRC32C.checksum(Array(bytes[8...])), at: 4)
         }
-        let error = #expect(throws: JournalError.self) { try JournalDirectory.identity(on: &rig.disk) }
+        let error = #expect(throws: JournalError.self) { try JournalDirectory.identity(on: &harness.disk) }
         #expect(error?.code == "not_supported")
         #expect(error?.description.contains("identity format 2, and this program reads formats 1 to 1") == true)
     }

@@ -29,36 +29,36 @@ struct InspectorTests {
     }
 
     @Test func inspectorListsEverything() throws {
-        let rig = try DamageTests.journal(hasSyncMarker: true)
-        let (counts, damage) = try lines(rig.disk)
-        let segments = rig.journal.segments.count
+        let harness = try DamageTests.journal(hasSyncMarker: true)
+        let (counts, damage) = try lines(harness.disk)
+        let segments = harness.journal.segments.count
         #expect(damage.isEmpty)
         #expect(
             counts == [
                 "segment": segments, "clear": segments, "batch": 15, "syncMarker": 1, "record": 1,
-                "entry": rig.last.entries.count,
+                "entry": harness.last.entries.count,
             ])
     }
 
     @Test func inspectorAndRecoveryReportTheSameDamage() throws {
-        let rig = try DamageTests.journal(hasSyncMarker: true)
-        for segment in rig.journal.segments {
+        let harness = try DamageTests.journal(hasSyncMarker: true)
+        for segment in harness.journal.segments {
             for position in stride(from: 3, to: segment.end, by: 61) {
-                var disk = rig.disk
+                var disk = harness.disk
                 disk.overwriteDurably(segment.name) { $0[position] ^= 2 }
                 do throws(JournalError) { _ = try recovered(from: disk) } catch {
                     #expect(try lines(disk).damage.first == error)
                 }
             }
         }
-        let (_, damage) = try lines(rig.disk)
+        let (_, damage) = try lines(harness.disk)
         #expect(damage.isEmpty)
     }
 
     @Test func inspectorReportsATornEnd() throws {
-        let rig = try DamageTests.journal(hasSyncMarker: false)
-        let last = rig.journal.segments[rig.journal.segments.count - 1]
-        var disk = rig.disk
+        let harness = try DamageTests.journal(hasSyncMarker: false)
+        let last = harness.journal.segments[harness.journal.segments.count - 1]
+        var disk = harness.disk
         disk.overwriteDurably(last.name) { $0.removeLast($0.count - last.end + 20) }
         let (counts, damage) = try lines(disk)
         #expect(damage.isEmpty && counts["torn"] == 1 && counts["batch"] == 14)

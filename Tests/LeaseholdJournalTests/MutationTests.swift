@@ -31,9 +31,9 @@ struct MutationTests {
     }
 
     @Test func mutatedHeadersDoNotTrap() throws {
-        let rig = try DamageTests.journal(hasSyncMarker: true)
-        let bytes = rig.disk.contents(rig.journal.segments[0].name)
-        let identity = rig.disk.contents("identity")
+        let harness = try DamageTests.journal(hasSyncMarker: true)
+        let bytes = harness.disk.contents(harness.journal.segments[0].name)
+        let identity = harness.disk.contents("identity")
         var random = RandomSource(seed: 1)
         var (segments, batches, identities) = (0, 0, 0)
         for _ in 0..<Self.rounds {
@@ -70,16 +70,16 @@ struct MutationTests {
     }
 
     @Test func mutatedDirectoriesDoNotTrap() throws {
-        var rig = try DamageTests.journal(hasSyncMarker: true)
-        rig.append(
+        var harness = try DamageTests.journal(hasSyncMarker: true)
+        harness.append(
             Request(
                 term: Term(2), votedFor: NodeID(2), truncateAfter: LogIndex(9), entries: [Request.item(10, 2, [1, 2])]))
-        rig.flush()
-        let names = ["identity"] + rig.journal.segments.map { $0.name }
+        harness.flush()
+        let names = ["identity"] + harness.journal.segments.map { $0.name }
         var random = RandomSource(seed: 3)
         var (reported, intact) = (0, 0)
         for _ in 0..<Self.rounds / 40 {
-            var disk = rig.disk
+            var disk = harness.disk
             let name = names[Int(random.below(UInt64(names.count)))]
             disk.overwriteDurably(name) { Self.damage(&$0, &random) }
             do {

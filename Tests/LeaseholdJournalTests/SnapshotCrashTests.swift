@@ -11,16 +11,17 @@ struct SnapshotCrashTests {
     private func recover(_ disk: inout SimulatedDisk) throws -> Recovered {
         var visitor = Recovered()
         _ = try Journal.recover(
-            from: &disk, node: Rig.node, configuration: Rig.configuration(segmentBytes: Self.segmentBytes), seed: 5,
+            from: &disk, node: JournalHarness.node,
+            configuration: JournalHarness.configuration(segmentBytes: Self.segmentBytes), seed: 5,
             visitor: &visitor)
         return visitor
     }
 
-    private func check(_ image: SimulatedDisk, _ rig: Rig, _ allowed: ClosedRange<Int>) throws {
+    private func check(_ image: SimulatedDisk, _ harness: JournalHarness, _ allowed: ClosedRange<Int>) throws {
         var disk = image
         let found = try recover(&disk)
         try #require(
-            rig.states[allowed].contains { found.isState(of: $0) },
+            harness.states[allowed].contains { found.isState(of: $0) },
             "base \(String(describing: found.base?.id.lastIndex)), \(found.entries.count) entries")
         // Only the installed snapshot is left.
         try #require(disk.fileNames.filter { $0.hasSuffix(".snap") }.count == (found.base == nil ? 0 : 1))
@@ -30,91 +31,91 @@ struct SnapshotCrashTests {
         try #require(again == found && afterCrash == found)
     }
 
-    private func performAllWithCrashes(_ rig: inout Rig, every: Int = 1) throws -> Int {
+    private func performAllWithCrashes(_ harness: inout JournalHarness, every: Int = 1) throws -> Int {
         var images = 0
         var step = 0
-        while rig.performOne() {
+        while harness.performOne() {
             step += 1
             guard step % every == 0 else { continue }
-            let allowed = Int(rig.journal.flushed.rawValue)...Int(rig.journal.submitted.rawValue)
-            for image in rig.disk.crashImages(.coarse) {
-                try check(image, rig, allowed)
+            let allowed = Int(harness.journal.flushed.rawValue)...Int(harness.journal.submitted.rawValue)
+            for image in harness.disk.crashImages(.coarse) {
+                try check(image, harness, allowed)
                 images += 1
             }
-            try check(rig.disk, rig, allowed)
+            try check(harness.disk, harness, allowed)
         }
         return images
     }
 
     @Test func crashWhileTakingASnapshotLeavesTheOldOrTheNewOne() throws {
-        var rig = try Rig.initialized(segmentBytes: Self.segmentBytes)
+        var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
         var images = 0
         for round in 0..<3 {
             for _ in 0..<8 {
-                rig.append(2, bytes: 60)
-                rig.flush()
+                harness.append(2, bytes: 60)
+                harness.flush()
             }
-            rig.takeSnapshot()
+            harness.takeSnapshot()
             // Append batches between the steps.
             for _ in 0..<3 {
-                rig.append(1)
-                rig.submit()
-                images += try performAllWithCrashes(&rig)
+                harness.append(1)
+                harness.submit()
+                images += try performAllWithCrashes(&harness)
             }
-            rig.append(1)
-            rig.submit()
-            images += try performAllWithCrashes(&rig)
-            #expect(rig.journal.snapshot != nil && rig.journal.segments.count <= 3, "round \(round)")
+            harness.append(1)
+            harness.submit()
+            images += try performAllWithCrashes(&harness)
+            #expect(harness.journal.snapshot != nil && harness.journal.segments.count <= 3, "round \(round)")
         }
-        #expect(rig.violations.isEmpty && images > 100, "\(images) images")
+        #expect(harness.violations.isEmpty && images > 100, "\(images) images")
     }
 
     @Test func crashWhileInstallingASnapshotLeavesTheOldOrTheNewOne() throws {
-        var rig = try Rig.initialized(segmentBytes: Self.segmentBytes)
+        var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
         var images = 0
         for index in [100, 300] as [UInt64] {
             for _ in 0..<10 {
-                rig.append(2, bytes: 60, term: rig.last.term == .zero ? 1 : rig.last.term.rawValue)
-                rig.flush()
+                harness.append(2, bytes: 60, term: harness.last.term == .zero ? 1 : harness.last.term.rawValue)
+                harness.flush()
             }
             let term = Term(index / 100 + 1)
-            let (bytes, id) = Rig.file(LogIndex(index), term)
+            let (bytes, id) = JournalHarness.file(LogIndex(index), term)
             var offset = 0
             while offset < bytes.count {
                 let end = min(bytes.count, offset + 300)
-                let receipt = rig.journal.receiveSnapshot(
-                    id, from: offset, bytes: bytes.span.bytes.extracting(offset..<end), now: rig.now,
-                    into: &rig.effects)
-                images += try performAllWithCrashes(&rig)
+                let receipt = harness.journal.receiveSnapshot(
+                    id, from: offset, bytes: bytes.span.bytes.extracting(offset..<end), now: harness.now,
+                    into: &harness.effects)
+                images += try performAllWithCrashes(&harness)
                 if case .next(let next) = receipt { offset = next } else if receipt == .complete { break }
             }
-            rig.append(Request(term: term, votedFor: NodeID(2)))
-            rig.install(
+            harness.append(Request(term: term, votedFor: NodeID(2)))
+            harness.install(
                 LogIndex(index), term, resetsLog: true,
                 entries: [Request.item(index + 1, term.rawValue, [UInt8](repeating: 1, count: 40))])
-            rig.submit()
-            images += try performAllWithCrashes(&rig)
-            #expect(rig.journal.snapshot?.id == id && rig.journal.firstIndex == LogIndex(index + 1))
+            harness.submit()
+            images += try performAllWithCrashes(&harness)
+            #expect(harness.journal.snapshot?.id == id && harness.journal.firstIndex == LogIndex(index + 1))
         }
-        #expect(rig.violations.isEmpty && images > 60, "\(images) images")
+        #expect(harness.violations.isEmpty && images > 60, "\(images) images")
     }
 
     @Test func tornInstallRecordIsIgnored() throws {
-        var rig = try Rig.initialized(segmentBytes: Self.segmentBytes)
-        rig.append(3, bytes: 60)
-        rig.flush()
-        rig.takeSnapshot()
-        rig.performAll()
-        rig.append(1)
-        rig.submit()
-        guard case .write = rig.effects.first?.operation else {
-            Issue.record("\(rig.effects)")
+        var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
+        harness.append(3, bytes: 60)
+        harness.flush()
+        harness.takeSnapshot()
+        harness.performAll()
+        harness.append(1)
+        harness.submit()
+        guard case .write = harness.effects.first?.operation else {
+            Issue.record("\(harness.effects)")
             return
         }
-        _ = rig.performOne()
+        _ = harness.performOne()
         var (old, new) = (0, 0)
-        for image in rig.disk.crashImages(.fine) {
-            try check(image, rig, rig.states.count - 2...rig.states.count - 1)
+        for image in harness.disk.crashImages(.fine) {
+            try check(image, harness, harness.states.count - 2...harness.states.count - 1)
             var disk = image
             if try recover(&disk).base == nil { old += 1 } else { new += 1 }
         }
@@ -122,25 +123,25 @@ struct SnapshotCrashTests {
     }
 
     @Test func crashDuringRecoveryLeavesOneSnapshotAndItsLog() throws {
-        var rig = try Rig.initialized(segmentBytes: Self.segmentBytes)
+        var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
         for _ in 0..<10 {
-            rig.append(2, bytes: 60)
-            rig.flush()
+            harness.append(2, bytes: 60)
+            harness.flush()
         }
-        rig.takeAndInstallSnapshot()
-        rig.append(4, bytes: 60)
-        rig.flush()
+        harness.takeAndInstallSnapshot()
+        harness.append(4, bytes: 60)
+        harness.flush()
         // A snapshot that is not installed, one that is half written, and a batch that may be torn.
-        rig.takeSnapshot()
-        rig.performAll()
-        let (bytes, id) = Rig.file(LogIndex(900), Term(2))
-        _ = rig.journal.receiveSnapshot(
-            id, from: 0, bytes: bytes.span.bytes.extracting(0..<300), now: rig.now, into: &rig.effects)
-        rig.performAll()
-        rig.append(1)
-        rig.submit()
-        _ = rig.performOne()
-        try checkEveryStart(rig)
+        harness.takeSnapshot()
+        harness.performAll()
+        let (bytes, id) = JournalHarness.file(LogIndex(900), Term(2))
+        _ = harness.journal.receiveSnapshot(
+            id, from: 0, bytes: bytes.span.bytes.extracting(0..<300), now: harness.now, into: &harness.effects)
+        harness.performAll()
+        harness.append(1)
+        harness.submit()
+        _ = harness.performOne()
+        try checkEveryStart(harness)
     }
 
     /// The install record of the new snapshot was written but not synced. Recovery must not remove the old snapshot
@@ -149,27 +150,27 @@ struct SnapshotCrashTests {
         var isMet = false
         // The position of the next batch depends on earlier ones, and not every batch is written at once.
         for count in 1...12 where !isMet {
-            var rig = try Rig.initialized(segmentBytes: Self.segmentBytes)
-            rig.append(count, bytes: 40)
-            rig.flush()
-            rig.takeAndInstallSnapshot()
-            rig.takeSnapshot()
-            rig.performAll()
-            rig.append(1)
-            rig.submit()
-            _ = rig.performOne()
-            var (written, durable) = (rig.disk, rig.disk.durableCopy())
+            var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
+            harness.append(count, bytes: 40)
+            harness.flush()
+            harness.takeAndInstallSnapshot()
+            harness.takeSnapshot()
+            harness.performAll()
+            harness.append(1)
+            harness.submit()
+            _ = harness.performOne()
+            var (written, durable) = (harness.disk, harness.disk.durableCopy())
             guard try recover(&written).base?.id != recover(&durable).base?.id else { continue }
             isMet = true
-            try checkEveryStart(rig)
+            try checkEveryStart(harness)
         }
         #expect(isMet, "no crash lost the install record")
     }
 
     /// Recovers from all states that a crash can have left, with another crash at every call.
-    private func checkEveryStart(_ rig: Rig) throws {
-        let allowed = Int(rig.journal.flushed.rawValue)...Int(rig.journal.submitted.rawValue)
-        for disk in [rig.disk] + rig.disk.crashImages(.coarse) {
+    private func checkEveryStart(_ harness: JournalHarness) throws {
+        let allowed = Int(harness.journal.flushed.rawValue)...Int(harness.journal.submitted.rawValue)
+        for disk in [harness.disk] + harness.disk.crashImages(.coarse) {
             for calls in 0..<40 {
                 var interrupted = disk
                 interrupted.script.count = 0
@@ -177,10 +178,10 @@ struct SnapshotCrashTests {
                 let isWhole = (try? recover(&interrupted)) != nil
                 for var image in interrupted.crashImages(.coarse).sampled(from: calls) {
                     image.script = DiskCallScript()
-                    try check(image, rig, allowed)
+                    try check(image, harness, allowed)
                 }
                 interrupted.script = DiskCallScript()
-                try check(interrupted, rig, allowed)
+                try check(interrupted, harness, allowed)
                 if isWhole { break }
                 try #require(calls < 39, "recovery does not end")
             }
@@ -188,17 +189,17 @@ struct SnapshotCrashTests {
     }
 
     @Test func crashWhileRemovingSegmentsLeavesNoGap() throws {
-        var rig = try Rig.initialized(segmentBytes: Self.segmentBytes)
+        var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
         for _ in 0..<60 {
-            rig.append(1, bytes: 100)
-            rig.flush()
+            harness.append(1, bytes: 100)
+            harness.flush()
         }
-        #expect(rig.journal.segments.count > 6)
-        rig.takeSnapshot()
-        rig.performAll()
-        rig.append(1)
-        rig.submit()
-        let images = try performAllWithCrashes(&rig)
-        #expect(rig.journal.segments.count <= 2 && rig.violations.isEmpty && images > 20, "\(images) images")
+        #expect(harness.journal.segments.count > 6)
+        harness.takeSnapshot()
+        harness.performAll()
+        harness.append(1)
+        harness.submit()
+        let images = try performAllWithCrashes(&harness)
+        #expect(harness.journal.segments.count <= 2 && harness.violations.isEmpty && images > 20, "\(images) images")
     }
 }

@@ -16,8 +16,8 @@ struct JournalSnapshotMeasurementTests {
             let time = (end.tv_sec - start.tv_sec) * 1_000_000 + (end.tv_nsec - start.tv_nsec) / 1_000
             print("measured: \(what): \(time) µs")
         }
-        let content = Rig.content(LogIndex(9), count: 108 << 20)
-        var writer = SnapshotFileWriter(Rig.header(LogIndex(9), Term(1)))
+        let content = JournalHarness.content(LogIndex(9), count: 108 << 20)
+        var writer = SnapshotFileWriter(JournalHarness.header(LogIndex(9), Term(1)))
         var bytes: [UInt8] = []
         bytes.reserveCapacity(120 << 20)
         var id: SnapshotID?

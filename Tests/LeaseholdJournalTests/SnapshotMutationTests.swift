@@ -13,8 +13,8 @@ struct SnapshotMutationTests {
     #endif
 
     @Test func mutatedSnapshotFilesDoNotTrap() {
-        let (bytes, id) = Rig.file(LogIndex(9), Term(2), count: 70_000)
-        let small = Rig.file(LogIndex(3), Term(2)).bytes
+        let (bytes, id) = JournalHarness.file(LogIndex(9), Term(2), count: 70_000)
+        let small = JournalHarness.file(LogIndex(3), Term(2)).bytes
         var random = RandomSource(seed: 7)
         var (intact, reported, incomplete) = (0, 0, 0)
         for round in 0..<Self.rounds {
@@ -55,21 +55,21 @@ struct SnapshotMutationTests {
     }
 
     @Test func mutatedInstallRecordsAndHeadersDoNotTrap() throws {
-        var rig = try Rig.initialized()
+        var harness = try JournalHarness.initialized()
         for _ in 0..<60 {
-            rig.append(1, bytes: 100)
-            rig.flush()
+            harness.append(1, bytes: 100)
+            harness.flush()
         }
-        rig.takeAndInstallSnapshot()
+        harness.takeAndInstallSnapshot()
         for _ in 0..<40 {
-            rig.append(1, bytes: 100)
-            rig.flush()
+            harness.append(1, bytes: 100)
+            harness.flush()
         }
-        let names = rig.journal.segments.map { $0.name } + rig.snapshotFiles
+        let names = harness.journal.segments.map { $0.name } + harness.snapshotFiles
         var random = RandomSource(seed: 8)
         var (reported, intact) = (0, 0)
         for _ in 0..<Self.rounds / 10 {
-            var disk = rig.disk
+            var disk = harness.disk
             disk.overwriteDurably(names[random.integer(in: 0...names.count - 1)]) { bytes in
                 Self.mutate(&bytes, random.chance(1, in: 2) ? 0 : 128, &random)
             }

@@ -16,58 +16,58 @@ struct SnapshotRandomTests {
         var (taken, installed, starts) = (0, 0, 0)
         for seed in 0..<Self.seeds {
             var random = RandomSource(seed: seed)
-            var rig = try Rig.initialized(segmentBytes: 1024, tail: random.chance(1, in: 2) ? 0 : 2_000)
+            var harness = try JournalHarness.initialized(segmentBytes: 1024, tail: random.chance(1, in: 2) ? 0 : 2_000)
             var term: UInt64 = 1
             for _ in 0..<60 {
                 switch random.below(12) {
-                case 0...4: rig.append(random.integer(in: 1...4), bytes: random.integer(in: 0...90), term: term)
-                case 5: truncate(&rig, &term, &random)
-                case 6: rig.takeSnapshot(at: random.chance(1, in: 2) ? nil : rig.journal.lastIndex.previous)
+                case 0...4: harness.append(random.integer(in: 1...4), bytes: random.integer(in: 0...90), term: term)
+                case 5: truncate(&harness, &term, &random)
+                case 6: harness.takeSnapshot(at: random.chance(1, in: 2) ? nil : harness.journal.lastIndex.previous)
                 case 7:
-                    if install(&rig, &term, &random) { installed += 1 }
-                case 8: rig.wait()
-                default: rig.submit()
+                    if install(&harness, &term, &random) { installed += 1 }
+                case 8: harness.wait()
+                default: harness.submit()
                 }
-                for _ in 0..<random.integer(in: 0...12) { _ = rig.performOne() }
-                try #require(rig.violations == [], "seed \(seed)")
+                for _ in 0..<random.integer(in: 0...12) { _ = harness.performOne() }
+                try #require(harness.violations == [], "seed \(seed)")
                 guard random.chance(1, in: 12) else { continue }
-                try losePower(&rig, &random, seed)
+                try losePower(&harness, &random, seed)
                 starts += 1
-                if rig.journal.snapshot != nil { taken += 1 }
+                if harness.journal.snapshot != nil { taken += 1 }
             }
         }
         #expect(taken > 20 && installed > 20 && starts > 100, "\(taken) \(installed) \(starts)")
     }
 
     /// Truncates entries that no snapshot covers, in a new term.
-    private func truncate(_ rig: inout Rig, _ term: inout UInt64, _ random: inout RandomSource) {
-        let lowest = rig.journal.lastSnapshotIndex
-        let last = rig.journal.lastIndex
+    private func truncate(_ harness: inout JournalHarness, _ term: inout UInt64, _ random: inout RandomSource) {
+        let lowest = harness.journal.lastSnapshotIndex
+        let last = harness.journal.lastIndex
         guard last > lowest else { return }
         term += 1
         let after = lowest + random.below(last - lowest + 1)
-        rig.append(Request(term: Term(term), votedFor: NodeID(1), truncateAfter: after))
+        harness.append(Request(term: Term(term), votedFor: NodeID(1), truncateAfter: after))
     }
 
-    private func install(_ rig: inout Rig, _ term: inout UInt64, _ random: inout RandomSource) -> Bool {
-        let index = rig.journal.lastIndex + 1 + random.below(30)
-        guard rig.receive(index, Term(term + 1)) == .complete else { return false }
-        rig.performAll()
+    private func install(_ harness: inout JournalHarness, _ term: inout UInt64, _ random: inout RandomSource) -> Bool {
+        let index = harness.journal.lastIndex + 1 + random.below(30)
+        guard harness.receive(index, Term(term + 1)) == .complete else { return false }
+        harness.performAll()
         term += 1
-        rig.append(Request(term: Term(term), votedFor: nil))
-        rig.install(index, Term(term), resetsLog: true)
+        harness.append(Request(term: Term(term), votedFor: nil))
+        harness.install(index, Term(term), resetsLog: true)
         return true
     }
 
-    private func losePower(_ rig: inout Rig, _ random: inout RandomSource, _ seed: UInt64) throws {
-        let images = rig.disk.crashImages(.coarse)
-        let allowed = rig.states[Int(rig.journal.flushed.rawValue)...Int(rig.journal.submitted.rawValue)]
-        if !images.isEmpty, random.chance(4, in: 5) { rig.disk = images[random.integer(in: 0...images.count - 1)] }
-        try rig.reopen(seed: random.next())
-        rig.journal.setCluster(Rig.cluster)
+    private func losePower(_ harness: inout JournalHarness, _ random: inout RandomSource, _ seed: UInt64) throws {
+        let images = harness.disk.crashImages(.coarse)
+        let allowed = harness.states[Int(harness.journal.flushed.rawValue)...Int(harness.journal.submitted.rawValue)]
+        if !images.isEmpty, random.chance(4, in: 5) { harness.disk = images[random.integer(in: 0...images.count - 1)] }
+        try harness.reopen(seed: random.next())
+        harness.journal.setCluster(JournalHarness.cluster)
         try #require(
-            allowed.contains { rig.last.isState(of: $0) },
-            "seed \(seed): base \(String(describing: rig.last.base?.id)), \(rig.last.entries.count) entries")
-        try #require(rig.journal.violations() == [])
+            allowed.contains { harness.last.isState(of: $0) },
+            "seed \(seed): base \(String(describing: harness.last.base?.id)), \(harness.last.entries.count) entries")
+        try #require(harness.journal.violations() == [])
     }
 }

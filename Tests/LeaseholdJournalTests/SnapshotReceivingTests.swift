@@ -5,75 +5,79 @@ import Simulator
 import Testing
 
 struct SnapshotReceivingTests {
-    private func longLog(_ entries: Int = 20) throws -> Rig {
-        var rig = try Rig.initialized()
-        rig.append(entries)
-        rig.flush()
-        return rig
+    private func longLog(_ entries: Int = 20) throws -> JournalHarness {
+        var harness = try JournalHarness.initialized()
+        harness.append(entries)
+        harness.flush()
+        return harness
     }
 
     @Test func receivedSnapshotReplacesAnOldLog() throws {
         for entries in [1, 20, 200] {
-            var rig = try Rig.initialized()
+            var harness = try JournalHarness.initialized()
             for _ in 0..<entries {
-                rig.append(1, bytes: 60)
-                rig.flush()
+                harness.append(1, bytes: 60)
+                harness.flush()
             }
-            let receipt = rig.receive(LogIndex(500), Term(4))
+            let receipt = harness.receive(LogIndex(500), Term(4))
             #expect(receipt == .complete)
-            rig.performAll()
+            harness.performAll()
             let installed = DurableSnapshot(
-                header: Rig.header(LogIndex(500), Term(4)), id: Rig.file(LogIndex(500), Term(4)).id)
-            #expect(rig.progress.last == .snapshotReceived(installed))
+                header: JournalHarness.header(LogIndex(500), Term(4)),
+                id: JournalHarness.file(LogIndex(500), Term(4)).id)
+            #expect(harness.progress.last == .snapshotReceived(installed))
             // Until the install record is durable, recovery uses the old log.
-            #expect(try recovered(from: rig.disk.durableCopy()) == rig.last)
-            rig.append(Request(term: Term(4), votedFor: NodeID(1)))
-            rig.install(LogIndex(500), Term(4), resetsLog: true, entries: [Request.item(501, 4, [5])])
-            rig.flush()
-            #expect(rig.journal.snapshot == installed && rig.journal.firstIndex == LogIndex(501))
-            #expect(rig.journal.lastIndex == LogIndex(501) && rig.journal.segments.count == 1)
-            #expect(try recovered(from: rig.disk.durableCopy()).isState(of: rig.last))
-            rig.append(3, term: 4)
-            rig.flush()
-            let old = rig.journal.readEntries(for: NodeID(1), from: LogIndex(1), maxBytes: 9, into: &rig.effects)
-            let new = rig.journal.readEntries(for: NodeID(1), from: LogIndex(502), maxBytes: 9, into: &rig.effects)
-            #expect(!old && new && rig.violations.isEmpty)
-            #expect(try recovered(from: rig.disk.durableCopy()).isState(of: rig.last))
+            #expect(try recovered(from: harness.disk.durableCopy()) == harness.last)
+            harness.append(Request(term: Term(4), votedFor: NodeID(1)))
+            harness.install(LogIndex(500), Term(4), resetsLog: true, entries: [Request.item(501, 4, [5])])
+            harness.flush()
+            #expect(harness.journal.snapshot == installed && harness.journal.firstIndex == LogIndex(501))
+            #expect(harness.journal.lastIndex == LogIndex(501) && harness.journal.segments.count == 1)
+            #expect(try recovered(from: harness.disk.durableCopy()).isState(of: harness.last))
+            harness.append(3, term: 4)
+            harness.flush()
+            let old = harness.journal.readEntries(
+                for: NodeID(1), from: LogIndex(1), maxBytes: 9, into: &harness.effects)
+            let new = harness.journal.readEntries(
+                for: NodeID(1), from: LogIndex(502), maxBytes: 9, into: &harness.effects)
+            #expect(!old && new && harness.violations.isEmpty)
+            #expect(try recovered(from: harness.disk.durableCopy()).isState(of: harness.last))
         }
     }
 
     @Test func logWithTheSnapshotsEntryIsKept() throws {
-        var rig = try longLog(3)
+        var harness = try longLog(3)
         // The log gets the entry while the snapshot is being received.
-        let receipt = rig.receive(LogIndex(7), Term(1))
-        rig.performAll()
-        rig.append(6)
-        rig.flush()
-        rig.install(LogIndex(7), Term(1), resetsLog: false)
-        rig.flush()
-        #expect(receipt == .complete && rig.journal.snapshot?.id.lastIndex == LogIndex(7))
-        let found = try recovered(from: rig.disk.durableCopy())
-        #expect(found.isState(of: rig.last) && found.entries.count == 2)
+        let receipt = harness.receive(LogIndex(7), Term(1))
+        harness.performAll()
+        harness.append(6)
+        harness.flush()
+        harness.install(LogIndex(7), Term(1), resetsLog: false)
+        harness.flush()
+        #expect(receipt == .complete && harness.journal.snapshot?.id.lastIndex == LogIndex(7))
+        let found = try recovered(from: harness.disk.durableCopy())
+        #expect(found.isState(of: harness.last) && found.entries.count == 2)
         // If the log has the entry from the start, the snapshot is not received.
-        #expect(rig.receive(LogIndex(8), Term(1)) == .notNeeded)
-        #expect(rig.receive(LogIndex(6), Term(3)) == .notNeeded)
-        #expect(rig.violations.isEmpty)
+        #expect(harness.receive(LogIndex(8), Term(1)) == .notNeeded)
+        #expect(harness.receive(LogIndex(6), Term(3)) == .notNeeded)
+        #expect(harness.violations.isEmpty)
     }
 
     @Test func interruptedTransferContinues() throws {
-        var rig = try longLog()
-        let (bytes, id) = Rig.file(LogIndex(90), Term(2), count: 3_000)
-        func offer(_ range: Range<Int>, _ rig: inout Rig) -> SnapshotReceipt {
-            let receipt = rig.journal.receiveSnapshot(
-                id, from: range.lowerBound, bytes: bytes.span.bytes.extracting(range), now: rig.now, into: &rig.effects)
-            rig.performAll()
+        var harness = try longLog()
+        let (bytes, id) = JournalHarness.file(LogIndex(90), Term(2), count: 3_000)
+        func offer(_ range: Range<Int>, _ harness: inout JournalHarness) -> SnapshotReceipt {
+            let receipt = harness.journal.receiveSnapshot(
+                id, from: range.lowerBound, bytes: bytes.span.bytes.extracting(range), now: harness.now,
+                into: &harness.effects)
+            harness.performAll()
             return receipt
         }
         let receipts = [
-            offer(0..<100, &rig), offer(100..<700, &rig),
+            offer(0..<100, &harness), offer(100..<700, &harness),
             // A repeated piece, one from further on, and the first one again.
-            offer(100..<700, &rig), offer(900..<1_000, &rig), offer(0..<100, &rig),
-            offer(700..<701, &rig), offer(701..<bytes.count, &rig), offer(0..<100, &rig),
+            offer(100..<700, &harness), offer(900..<1_000, &harness), offer(0..<100, &harness),
+            offer(700..<701, &harness), offer(701..<bytes.count, &harness), offer(0..<100, &harness),
         ]
         #expect(
             receipts == [
@@ -81,22 +85,22 @@ struct SnapshotReceivingTests {
                 .next(offset: 701), .complete, .complete,
             ])
         // The file is identical to the sender's.
-        #expect(rig.snapshotFiles.map { rig.disk.contents($0) } == [bytes])
-        rig.journal.discardReceivedSnapshot(into: &rig.effects)
-        rig.performAll()
-        #expect(rig.snapshotFiles.isEmpty && rig.violations.isEmpty)
-        let again = offer(0..<100, &rig)
+        #expect(harness.snapshotFiles.map { harness.disk.contents($0) } == [bytes])
+        harness.journal.discardReceivedSnapshot(into: &harness.effects)
+        harness.performAll()
+        #expect(harness.snapshotFiles.isEmpty && harness.violations.isEmpty)
+        let again = offer(0..<100, &harness)
         #expect(again == .next(offset: 100))
     }
 
     @Test func receivedSnapshotNeedsLimitedMemory() throws {
-        var rig = try longLog()
-        let (bytes, id) = Rig.file(LogIndex(90), Term(2), count: 9_000)
+        var harness = try longLog()
+        let (bytes, id) = JournalHarness.file(LogIndex(90), Term(2), count: 9_000)
         var offset = 0
         for _ in 0..<50 {
-            let receipt = rig.journal.receiveSnapshot(
-                id, from: offset, bytes: bytes.span.bytes.extracting(offset..<offset + 100), now: rig.now,
-                into: &rig.effects)
+            let receipt = harness.journal.receiveSnapshot(
+                id, from: offset, bytes: bytes.span.bytes.extracting(offset..<offset + 100), now: harness.now,
+                into: &harness.effects)
             guard case .next(let next) = receipt else {
                 Issue.record("\(receipt)")
                 return
@@ -107,9 +111,9 @@ struct SnapshotReceivingTests {
     }
 
     @Test func wrongSnapshotDataIsRejected() throws {
-        let (bytes, id) = Rig.file(LogIndex(90), Term(2))
-        let other = Rig.file(LogIndex(91), Term(2)).bytes
-        var foreign = Rig.header(LogIndex(90), Term(2))
+        let (bytes, id) = JournalHarness.file(LogIndex(90), Term(2))
+        let other = JournalHarness.file(LogIndex(91), Term(2)).bytes
+        var foreign = JournalHarness.header(LogIndex(90), Term(2))
         foreign.cluster = ClusterID(high: 7, low: 7)
         var writer = SnapshotFileWriter(foreign)
         let foreignID = writer.finish()
@@ -125,79 +129,81 @@ struct SnapshotReceivingTests {
             (flipped, id), (other, id), (bytes + [0], longer), (bytes, shorter), (bytes, mistaken),
             (writer.output, foreignID),
         ] {
-            var rig = try longLog()
-            let receipt = rig.journal.receiveSnapshot(
-                id, from: 0, bytes: bytes.span.bytes, now: rig.now, into: &rig.effects)
+            var harness = try longLog()
+            let receipt = harness.journal.receiveSnapshot(
+                id, from: 0, bytes: bytes.span.bytes, now: harness.now, into: &harness.effects)
             guard case .rejected = receipt else {
                 Issue.record("\(receipt)")
                 continue
             }
-            rig.performAll()
-            #expect(!rig.journal.isWritingSnapshot && rig.disk.fileNames.filter { $0.hasSuffix("received.tmp") } == [])
+            harness.performAll()
+            #expect(
+                !harness.journal.isWritingSnapshot
+                    && harness.disk.fileNames.filter { $0.hasSuffix("received.tmp") } == [])
             // The correct snapshot is accepted afterwards.
-            let right = rig.receive(LogIndex(90), Term(2))
-            #expect(right == .complete && rig.violations.isEmpty)
+            let right = harness.receive(LogIndex(90), Term(2))
+            #expect(right == .complete && harness.violations.isEmpty)
         }
     }
 
     @Test func receivedSnapshotReplacesALocalOne() throws {
-        var rig = try longLog()
-        rig.takeSnapshot(count: 5_000)
-        let first = rig.receive(LogIndex(80), Term(2))
-        rig.performAll()
-        #expect(first == .complete && rig.journal.snapshot == nil)
-        rig.install(LogIndex(80), Term(2), resetsLog: true)
-        rig.flush()
-        #expect(rig.journal.snapshot?.id.lastIndex == LogIndex(80) && rig.snapshotFiles.count == 1)
+        var harness = try longLog()
+        harness.takeSnapshot(count: 5_000)
+        let first = harness.receive(LogIndex(80), Term(2))
+        harness.performAll()
+        #expect(first == .complete && harness.journal.snapshot == nil)
+        harness.install(LogIndex(80), Term(2), resetsLog: true)
+        harness.flush()
+        #expect(harness.journal.snapshot?.id.lastIndex == LogIndex(80) && harness.snapshotFiles.count == 1)
         // A local snapshot that is not installed yet.
-        rig.append(4, term: 2)
-        rig.flush()
-        rig.takeSnapshot()
-        rig.performAll()
-        #expect(rig.snapshotFiles.count == 2)
-        let second = rig.receive(LogIndex(200), Term(2))
-        rig.performAll()
-        rig.install(LogIndex(200), Term(2), resetsLog: true)
-        rig.flush()
-        #expect(second == .complete && rig.snapshotFiles.count == 1 && rig.violations.isEmpty)
-        #expect(try recovered(from: rig.disk.durableCopy()).isState(of: rig.last))
+        harness.append(4, term: 2)
+        harness.flush()
+        harness.takeSnapshot()
+        harness.performAll()
+        #expect(harness.snapshotFiles.count == 2)
+        let second = harness.receive(LogIndex(200), Term(2))
+        harness.performAll()
+        harness.install(LogIndex(200), Term(2), resetsLog: true)
+        harness.flush()
+        #expect(second == .complete && harness.snapshotFiles.count == 1 && harness.violations.isEmpty)
+        #expect(try recovered(from: harness.disk.durableCopy()).isState(of: harness.last))
     }
 
     @Test func snapshotsAreReadInPieces() throws {
-        var rig = try longLog()
-        rig.takeAndInstallSnapshot(count: 2_000)
-        let id = try #require(rig.journal.snapshot?.id)
+        var harness = try longLog()
+        harness.takeAndInstallSnapshot(count: 2_000)
+        let id = try #require(harness.journal.snapshot?.id)
         var bytes: [UInt8] = []
         while bytes.count < id.byteCount {
-            let begun = rig.journal.readSnapshot(
-                for: .peer(NodeID(2)), id, from: bytes.count, count: 700, into: &rig.effects)
+            let begun = harness.journal.readSnapshot(
+                for: .peer(NodeID(2)), id, from: bytes.count, count: 700, into: &harness.effects)
             #expect(begun)
-            let result = performRead(&rig) { bytes += $0 }
+            let result = performRead(&harness) { bytes += $0 }
             guard case .piece(.peer(NodeID(2)), id, _) = result else {
                 Issue.record("\(result)")
                 return
             }
         }
-        #expect(bytes == Rig.file(id.lastIndex, id.lastTerm, count: 2_000).bytes)
-        let behind = rig.journal.readSnapshot(
-            for: .peer(NodeID(2)), id, from: bytes.count, count: 1, into: &rig.effects)
+        #expect(bytes == JournalHarness.file(id.lastIndex, id.lastTerm, count: 2_000).bytes)
+        let behind = harness.journal.readSnapshot(
+            for: .peer(NodeID(2)), id, from: bytes.count, count: 1, into: &harness.effects)
         // Another snapshot is installed before the read has completed.
-        let last = rig.journal.readSnapshot(for: .peer(NodeID(2)), id, from: 0, count: 10, into: &rig.effects)
-        let read = rig.effects
-        rig.effects = []
-        rig.takeAndInstallSnapshot()
-        rig.effects = read
-        #expect(!behind && last && performRead(&rig) { _ in } == .replaced(for: .peer(NodeID(2)), id))
-        let old = rig.journal.readSnapshot(for: .peer(NodeID(2)), id, from: 0, count: 10, into: &rig.effects)
-        #expect(!old && rig.effects.isEmpty)
+        let last = harness.journal.readSnapshot(for: .peer(NodeID(2)), id, from: 0, count: 10, into: &harness.effects)
+        let read = harness.effects
+        harness.effects = []
+        harness.takeAndInstallSnapshot()
+        harness.effects = read
+        #expect(!behind && last && performRead(&harness) { _ in } == .replaced(for: .peer(NodeID(2)), id))
+        let old = harness.journal.readSnapshot(for: .peer(NodeID(2)), id, from: 0, count: 10, into: &harness.effects)
+        #expect(!old && harness.effects.isEmpty)
     }
 
-    private func performRead(_ rig: inout Rig, _ body: ([UInt8]) -> Void) -> SnapshotReadResult {
+    private func performRead(_ harness: inout JournalHarness, _ body: ([UInt8]) -> Void) -> SnapshotReadResult {
         var result = SnapshotReadResult.unknown
-        while !rig.effects.isEmpty {
-            let (completion, bytes) = rig.disk.perform(rig.effects.removeFirst(), of: rig.journal)
-            guard rig.journal.isSnapshotRead(completion.number) else { continue }
-            result = rig.journal.handleSnapshotReadCompletion(completion, bytes: bytes.span.bytes)
+        while !harness.effects.isEmpty {
+            let (completion, bytes) = harness.disk.perform(harness.effects.removeFirst(), of: harness.journal)
+            guard harness.journal.isSnapshotRead(completion.number) else { continue }
+            result = harness.journal.handleSnapshotReadCompletion(completion, bytes: bytes.span.bytes)
             if case .piece = result { body(bytes) }
         }
         return result
@@ -208,62 +214,62 @@ extension SnapshotReceivingTests {
     /// After a reset of the log, old entries with greater indices than the snapshot do not continue it, even if another
     /// snapshot was installed since.
     @Test func voidEntriesDoNotContinueTheSnapshot() throws {
-        var rig = try Rig.initialized(segmentBytes: 1 << 16)
-        rig.append(60)
-        rig.flush()
-        #expect(rig.receive(LogIndex(40), Term(5)) == .complete)
-        rig.performAll()
-        rig.append(Request(term: Term(5), votedFor: nil))
-        rig.install(LogIndex(40), Term(5), resetsLog: true, entries: [Request.item(41, 5, [1])])
-        rig.flush()
-        #expect(try recovered(from: rig.disk.durableCopy()).isState(of: rig.last))
-        rig.takeSnapshot()
-        rig.performAll()
-        rig.append(1, term: 5)
-        rig.flush()
-        #expect(rig.journal.snapshot?.id.lastIndex == LogIndex(41) && rig.violations.isEmpty)
-        let found = try recovered(from: rig.disk.durableCopy())
-        #expect(found.isState(of: rig.last) && found.base?.id.lastTerm == Term(5))
+        var harness = try JournalHarness.initialized(segmentBytes: 1 << 16)
+        harness.append(60)
+        harness.flush()
+        #expect(harness.receive(LogIndex(40), Term(5)) == .complete)
+        harness.performAll()
+        harness.append(Request(term: Term(5), votedFor: nil))
+        harness.install(LogIndex(40), Term(5), resetsLog: true, entries: [Request.item(41, 5, [1])])
+        harness.flush()
+        #expect(try recovered(from: harness.disk.durableCopy()).isState(of: harness.last))
+        harness.takeSnapshot()
+        harness.performAll()
+        harness.append(1, term: 5)
+        harness.flush()
+        #expect(harness.journal.snapshot?.id.lastIndex == LogIndex(41) && harness.violations.isEmpty)
+        let found = try recovered(from: harness.disk.durableCopy())
+        #expect(found.isState(of: harness.last) && found.base?.id.lastTerm == Term(5))
     }
 
     @Test func uninitializedNodeAcceptsASnapshot() throws {
-        var rig = try Rig()
-        let receipt = rig.receive(LogIndex(40), Term(3))
-        rig.performAll()
-        rig.journal.setCluster(Rig.cluster)
-        rig.append(Request(term: Term(3), votedFor: nil))
-        rig.install(LogIndex(40), Term(3), resetsLog: true, entries: [Request.item(41, 3, [1])])
-        rig.flush()
-        #expect(receipt == .complete && rig.journal.firstIndex == LogIndex(41) && rig.violations.isEmpty)
-        try rig.reopen()
-        #expect(rig.last.base?.id.lastIndex == LogIndex(40) && rig.last.entries.count == 1)
-        #expect(rig.journal.identity.cluster == Rig.cluster)
+        var harness = try JournalHarness()
+        let receipt = harness.receive(LogIndex(40), Term(3))
+        harness.performAll()
+        harness.journal.setCluster(JournalHarness.cluster)
+        harness.append(Request(term: Term(3), votedFor: nil))
+        harness.install(LogIndex(40), Term(3), resetsLog: true, entries: [Request.item(41, 3, [1])])
+        harness.flush()
+        #expect(receipt == .complete && harness.journal.firstIndex == LogIndex(41) && harness.violations.isEmpty)
+        try harness.reopen()
+        #expect(harness.last.base?.id.lastIndex == LogIndex(40) && harness.last.entries.count == 1)
+        #expect(harness.journal.identity.cluster == JournalHarness.cluster)
     }
 
     /// The last written batch installs another snapshot.
     @Test func obsoleteReceivedSnapshotIsDiscarded() throws {
-        var rig = try longLog()
-        rig.takeSnapshot(at: LogIndex(20))
-        rig.performAll()
-        rig.append(1)
-        rig.submit()
-        while rig.journal.snapshot == nil, rig.performOne() {}
-        #expect(rig.journal.snapshot?.id.lastIndex == LogIndex(20))
-        let receipt = rig.receive(LogIndex(50), Term(2))
+        var harness = try longLog()
+        harness.takeSnapshot(at: LogIndex(20))
+        harness.performAll()
+        harness.append(1)
+        harness.submit()
+        while harness.journal.snapshot == nil, harness.performOne() {}
+        #expect(harness.journal.snapshot?.id.lastIndex == LogIndex(20))
+        let receipt = harness.receive(LogIndex(50), Term(2))
         #expect(receipt == .complete)
-        while rig.progress.last.map({ if case .snapshotReceived = $0 { false } else { true } }) ?? true,
-            rig.performOne()
+        while harness.progress.last.map({ if case .snapshotReceived = $0 { false } else { true } }) ?? true,
+            harness.performOne()
         {}
-        guard case .snapshotReceived = rig.progress.last else {
-            Issue.record("the snapshot was not received: \(rig.progress)")
+        guard case .snapshotReceived = harness.progress.last else {
+            Issue.record("the snapshot was not received: \(harness.progress)")
             return
         }
-        rig.journal.discardReceivedSnapshot(into: &rig.effects)
-        rig.performAll()
-        #expect(!rig.journal.isBusyWithSnapshot && rig.snapshotFiles.count == 1 && rig.violations.isEmpty)
-        rig.append(1)
-        rig.flush()
-        let isTaken = rig.takeSnapshot()
+        harness.journal.discardReceivedSnapshot(into: &harness.effects)
+        harness.performAll()
+        #expect(!harness.journal.isBusyWithSnapshot && harness.snapshotFiles.count == 1 && harness.violations.isEmpty)
+        harness.append(1)
+        harness.flush()
+        let isTaken = harness.takeSnapshot()
         #expect(isTaken)
     }
 }

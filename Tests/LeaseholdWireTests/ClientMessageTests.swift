@@ -5,7 +5,7 @@ import Raft
 import Testing
 
 struct ClientMessageTests {
-    static let head = ResponseHeader(
+    static let header = ResponseHeader(
         correlation: CorrelationID(0x0102_0304_0506_0708), logTime: LogTime(99),
         minRenewalInterval: .milliseconds(1_500),
         kind: .outcome)
@@ -26,23 +26,23 @@ struct ClientMessageTests {
 
     @Test func commandRequestRoundTrips() throws {
         let command: [UInt8] = [5, 4, 3, 2, 1]
-        let head = ClientRequestHeader(
+        let header = ClientRequestHeader(
             correlation: CorrelationID(.max), timeout: Nanoseconds(1_000_001), operation: .command)
         var frame: [UInt8] = []
-        let fits = head.encodeFrame(body: command.span.bytes, into: &frame)
+        let fits = header.encodeFrame(body: command.span.bytes, into: &frame)
         let body = try body(of: frame, .request)
         let view = try ClientRequestView(decoding: body.span.bytes)
         let (correlation, remaining, operation) = (view.correlation, view.timeout, view.operation)
         let received = view.body.withUnsafeBytes { Array($0) }
         #expect(fits && received == command)
-        #expect(correlation == head.correlation && remaining == .milliseconds(2) && operation == .command)
+        #expect(correlation == header.correlation && remaining == .milliseconds(2) && operation == .command)
     }
 
     @Test func requestOfAnUnknownKindKeepsItsCorrelationID() throws {
         var frame: [UInt8] = []
-        let head = ClientRequestHeader(correlation: CorrelationID(7), timeout: .seconds(1), operation: .status)
+        let header = ClientRequestHeader(correlation: CorrelationID(7), timeout: .seconds(1), operation: .status)
         let none: [UInt8] = []
-        _ = head.encodeFrame(body: none.span.bytes, into: &frame)
+        _ = header.encodeFrame(body: none.span.bytes, into: &frame)
         var body = try body(of: frame, .request)
         body[12] = 99
         let view = try ClientRequestView(decoding: body.span.bytes)
@@ -67,18 +67,18 @@ struct ClientMessageTests {
     @Test func responsesRoundTrip() throws {
         let outcome: [UInt8] = [1, 2, 3]
         var frame: [UInt8] = []
-        Self.head.encodeFrame(body: outcome.span.bytes, into: &frame)
+        Self.header.encodeFrame(body: outcome.span.bytes, into: &frame)
         let body = try body(of: frame, .response)
         let view = try ClientResponseView(decoding: body.span.bytes)
-        let (head, received) = (view.header, view.body.withUnsafeBytes { Array($0) })
-        #expect(head == Self.head && received == outcome)
+        let (header, received) = (view.header, view.body.withUnsafeBytes { Array($0) })
+        #expect(header == Self.header && received == outcome)
     }
 
     @Test func refusalsRoundTrip() throws {
         for code in RefusalCode.allCases {
             let refusal = Refusal(code, retryAfter: .milliseconds(250), message: "busy")
             var frame: [UInt8] = []
-            refusal.encodeFrame(Self.head, into: &frame)
+            refusal.encodeFrame(Self.header, into: &frame)
             let body = try body(of: frame, .response)
             let view = try ClientResponseView(decoding: body.span.bytes)
             let kind = view.header.kind
@@ -90,7 +90,7 @@ struct ClientMessageTests {
     @Test func notLeaderResponseNamesTheLeader() throws {
         for hint in [LeaderHint.none, LeaderHint(node: NodeID(3), clientAddress: "[::1]:7403", term: Term(9))] {
             var frame: [UInt8] = []
-            hint.encodeFrame(Self.head, into: &frame)
+            hint.encodeFrame(Self.header, into: &frame)
             let body = try body(of: frame, .response)
             let view = try ClientResponseView(decoding: body.span.bytes)
             let kind = view.header.kind
@@ -209,7 +209,7 @@ struct ClientMessageTests {
     @Test func invalidRequestResponseNamesTheError() throws {
         let error = LeaseError.ttlOutOfRange(minimum: .milliseconds(500), maximum: .seconds(86_400))
         var frame: [UInt8] = []
-        Self.head.encodeFrame(invalidRequest: error, into: &frame)
+        Self.header.encodeFrame(invalidRequest: error, into: &frame)
         let body = try body(of: frame, .response)
         let view = try ClientResponseView(decoding: body.span.bytes)
         let kind = view.header.kind
@@ -247,7 +247,7 @@ struct ClientMessageTests {
         #expect(tally.refused > 0 && tally.accepted > 0)
         var frame: [UInt8] = []
         let leader = LeaderHint(node: NodeID(3), clientAddress: "127.0.0.1:7403", term: Term(9))
-        leader.encodeTransferredFrame(Self.head, into: &frame)
+        leader.encodeTransferredFrame(Self.header, into: &frame)
         let body = try body(of: frame, .response)
         let view = try ClientResponseView(decoding: body.span.bytes)
         let (kind, decoded) = (view.header.kind, try LeaderHint(decoding: view.body))
@@ -278,8 +278,8 @@ struct ClientMessageTests {
         var status: [UInt8] = []
         Self.status.encode(into: &status)
         var frames = [[UInt8]](repeating: [], count: 4)
-        Refusal(.overloaded, retryAfter: .milliseconds(9), message: "busy").encodeFrame(Self.head, into: &frames[0])
-        LeaderHint(node: NodeID(3), clientAddress: "[::1]:7403").encodeFrame(Self.head, into: &frames[1])
+        Refusal(.overloaded, retryAfter: .milliseconds(9), message: "busy").encodeFrame(Self.header, into: &frames[0])
+        LeaderHint(node: NodeID(3), clientAddress: "[::1]:7403").encodeFrame(Self.header, into: &frames[1])
         Pong(correlation: CorrelationID(5), logTime: LogTime(6), leader: .none).encodeFrame(into: &frames[2])
         ConnectionErrorMessage(code: .slowReader, message: "too slow").encodeFrame(into: &frames[3])
         let refusal = Array(frames[0].dropFirst(FrameHeader.byteCount))

@@ -21,10 +21,10 @@ struct SnapshotRequestTests {
         var frame: [UInt8] = []
         switch answer {
         case .begun(let reference):
-            SnapshotResponse.encodeFrame(begun: reference, ClientMessageTests.head, into: &frame)
+            SnapshotResponse.encodeFrame(begun: reference, ClientMessageTests.header, into: &frame)
         case .piece(let piece):
             SnapshotResponse.encodeFrame(
-                piece: piece.bytes.span.bytes, at: piece.offset, of: piece.reference, ClientMessageTests.head,
+                piece: piece.bytes.span.bytes, at: piece.offset, of: piece.reference, ClientMessageTests.header,
                 into: &frame)
         }
         let body = try body(of: frame, .response)

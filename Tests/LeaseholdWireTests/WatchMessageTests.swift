@@ -9,14 +9,15 @@ struct WatchMessageTests {
         var machine = StateMachine()
         var output = ApplyOutput()
         var events: [(WatchedEvent, [UInt8])] = []
-        func head(_ sequence: UInt64) -> RequestHeader {
+        func makeHeader(_ sequence: UInt64) -> RequestHeader {
             let request = RequestID(instance: ClientInstance(7), sequence: RequestSequence(sequence))
             return RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: .zero)
         }
         let acquire = Acquire(name: "jobs/a", holder: "host:1", ttl: .seconds(2), value: [1, 2, 0xFF])
         let claim = ClaimReference(id: ClaimID(1), name: "jobs/a")
         let commands: [Command] = [
-            .acquire(head(1), acquire), .update(head(2), Update(claim: claim, value: [])), .release(head(3), claim),
+            .acquire(makeHeader(1), acquire), .update(makeHeader(2), Update(claim: claim, value: [])),
+            .release(makeHeader(3), claim),
         ]
         for (number, command) in commands.enumerated() {
             var payload: [UInt8] = []
@@ -113,7 +114,7 @@ struct WatchMessageTests {
         let end = try CancelWatchRequest(decoding: ended.span.bytes)
         #expect(end.watch == CorrelationID(4))
         var answered: [UInt8] = []
-        WatchStartedResponse(topic: 3, position: position).encodeFrame(ClientMessageTests.head, into: &answered)
+        WatchStartedResponse(topic: 3, position: position).encodeFrame(ClientMessageTests.header, into: &answered)
         let frame = try body(of: answered, .response)
         let view = try ClientResponseView(decoding: frame.span.bytes)
         let kind = view.header.kind

@@ -39,12 +39,12 @@ struct FleetCoverageTests {
 
     /// This applies to any seeds and profiles: many expirations without a check prove nothing.
     @Test func uncheckedExpirationsMakeFleetEmpty() {
-        for (expiries, judged) in [(99, 0), (100, 0), (100, 1)] as [(UInt64, UInt64)] {
+        for (expiries, checked) in [(99, 0), (100, 0), (100, 1)] as [(UInt64, UInt64)] {
             var tally = FleetResults()
             var result = SeedResult(number: 1, outcome: .passed)
-            (result.statistics.expirations, result.statistics.checkedExpirations) = (expiries, judged)
+            (result.statistics.expirations, result.statistics.checkedExpirations) = (expiries, checked)
             tally.add(Job(seed: 1, profile: .clocks), .answered(result))
-            #expect(tally.outcome == (expiries == 100 && judged == 0 ? .empty : .passed))
+            #expect(tally.outcome == (expiries == 100 && checked == 0 ? .empty : .passed))
         }
     }
 

@@ -75,25 +75,26 @@ struct SettingsWorkTests {
     @Test func modelAndStateMachineRejectTheSameSettings() throws {
         var (machine, model, output) = (StateMachine(), ReferenceModel(), ApplyOutput())
         var sequence: UInt64 = 0
-        func tell(_ changes: [SettingChange]) throws -> [Outcome?] {
+        func apply(_ changes: [SettingChange]) throws -> [Outcome?] {
             sequence += 1
-            let head = RequestHeader(
+            let header = RequestHeader(
                 request: RequestID(instance: ClientInstance(1), sequence: RequestSequence(sequence)),
                 lowestUnanswered: RequestSequence(sequence), newestSeen: .zero)
             var bytes: [UInt8] = []
-            Command.settings(head, changes).encode(into: &bytes)
+            Command.settings(header, changes).encode(into: &bytes)
             let stamp = EntryStamp(index: LogIndex(sequence), logTime: .zero, wallTime: WallTime(0))
             try machine.apply(bytes.span.bytes, at: stamp, into: &output)
-            let header = EntryHeader(
+            let entry = EntryHeader(
                 index: LogIndex(sequence), term: Term(1), logTime: .zero, wallTime: WallTime(0), kind: .command,
                 payloadCount: bytes.count)
-            return [output.outcome, model.apply(header, bytes).outcome]
+            return [output.outcome, model.apply(entry, bytes).outcome]
         }
         let invalid: [Outcome?] = [.refused(.settingInvalid), .refused(.settingInvalid)]
-        #expect(try tell([SettingChange(.claims, 0)]) == invalid)
+        #expect(try apply([SettingChange(.claims, 0)]) == invalid)
         #expect(
-            try tell([SettingChange(.ttlMinimum, 2_000_000_000), SettingChange(.ttlMaximum, 1_000_000_000)]) == invalid)
-        #expect(try tell([SettingChange(.claims, 1)]) == [.settingsChanged, .settingsChanged])
+            try apply([SettingChange(.ttlMinimum, 2_000_000_000), SettingChange(.ttlMaximum, 1_000_000_000)]) == invalid
+        )
+        #expect(try apply([SettingChange(.claims, 1)]) == [.settingsChanged, .settingsChanged])
         #expect(machine.settings == model.settings)
     }
 }

@@ -69,7 +69,7 @@ extension SimulatedClient {
         var random = randomSource(.transfer, tenure.details.claim.rawValue)
         guard random.below(100) < UInt64(contention.transfers) else { return false }
         let waiting = world.checks.claims.waiters(for: tenure.name)
-        // Occasionally the client is told of a waiter that does not exist.
+        // Occasionally the client names a waiter that does not exist.
         guard !waiting.isEmpty || random.chance(1, in: 8) else { return false }
         let isMistaken = waiting.isEmpty || random.chance(1, in: 16)
         let successor = isMistaken ? tenure.details.claim : waiting[Int(random.below(UInt64(waiting.count)))]

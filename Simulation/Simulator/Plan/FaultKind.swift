@@ -103,8 +103,8 @@ public enum FaultKind: String, Codable, CaseIterable, Hashable, Sendable {
     /// Kills the process before, during or after the `strength`th disk operation from now that changes something, or
     /// when the fault ends. The machine keeps what was done.
     case crashAtWrite
-    /// Restarts nodes with new peer addresses when the fault ends. They learn the addresses of all nodes, but nobody
-    /// else is told. With a strength of 1 their ports change too.
+    /// Restarts nodes with new peer addresses when the fault ends. They learn the addresses of all nodes, but the other
+    /// nodes do not learn theirs. With a strength of 1 their ports change too.
     case relocation
 
     // MARK: Data directories

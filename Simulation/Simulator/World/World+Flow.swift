@@ -3,7 +3,7 @@ import LeaseholdReplica
 
 /// Output and input of connections.
 ///
-/// Socket buffers limit what is in transit, and ``ConnectionFlow`` decides when to read and write, as in the server's
+/// Socket buffers limit what is in transit, and `FlowControl` decides when to read and write, as in the server's
 /// event loop.
 extension World {
     /// Size of both socket buffers in one direction, in bytes.

@@ -121,7 +121,7 @@ extension World {
     }
 
     /// Records a duplicated packet. Streams never duplicate packets, so a request may take effect here after its client
-    /// was told that it had none.
+    /// has received a refusal.
     private func recordDuplicate(of bytes: [UInt8], from process: Int, sentAt: UInt64) {
         guard process < nodes.count else {
             return duplicatePackets.append((client: process - nodes.count + 1, sentAt: sentAt))

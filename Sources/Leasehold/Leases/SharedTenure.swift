@@ -212,7 +212,7 @@ final class SharedTenure: Sendable {
 
 extension SharedTenure: ManagedTenure {
     /// Reads or changes the validity under the lock. The clock is read under the lock too, so that an extension is
-    /// never judged by an older time.
+    /// never checked against an older time.
     func withValidity<Answer>(_ body: (inout TenureValidity, MonotonicTime) -> Answer) -> Answer {
         state.withLock { state in body(&state.validity, now) }
     }

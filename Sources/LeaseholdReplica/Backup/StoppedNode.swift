@@ -25,7 +25,7 @@ public struct StoppedNode: Sendable {
     ///   - disk: The data directory. Nothing else may use it meanwhile.
     ///   - seed: A random number for lookup tables.
     ///   - includesUncommitted: Whether the state includes entries that are not known to be committed. That is safe for
-    ///     a restore: no client was told that one of these commands was not done.
+    ///     a restore: none of these commands was reported to a client as not done.
     ///   - knownLevel: The highest command level to accept, by default that of this version.
     public init(
         recoveredFrom disk: inout some Disk, seed: UInt64, includesUncommitted: Bool = false, knownLevel: UInt64? = nil

@@ -171,7 +171,7 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case watchDenied
     /// A connection of a blocked principal was refused or ended.
     case blockedPrincipalRefused
-    /// A client was told that its waiting claim was granted.
+    /// A client was notified that its waiting claim was granted.
     case grantNotified
 
     // MARK: Outages and forwarding
@@ -184,7 +184,7 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case forwardingRefused
     /// A forwarded request reached a node that does not lead.
     case forwardedRequestRefused
-    /// The response to a forwarded request arrived after the client was told that its outcome is unknown.
+    /// The response to a forwarded request arrived after its outcome was reported as unknown.
     case lateForwardedResponseDropped
     /// The outcome of a forwarded attempt was reported as unknown.
     case forwardedAttemptLost

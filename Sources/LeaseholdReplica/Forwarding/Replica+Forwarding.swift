@@ -121,8 +121,8 @@ extension Replica {
         return machine.record(named: command.name)?.byteCount ?? 0
     }
 
-    /// Records that requests of a client are forwarded. This node now tells the client about grants. The operator is
-    /// told at long intervals that clients cannot reach the leader.
+    /// Records that requests of a client are forwarded. This node now tells the client about grants. The log
+    /// reports at long intervals that clients cannot reach the leader.
     private mutating func recordForwarding(for client: ConnectionID, to leader: NodeID, now: TimeReading) {
         guard sessions[client]?.usesForwarding == false else { return }
         sessions.update(client) { $0.usesForwarding = true }

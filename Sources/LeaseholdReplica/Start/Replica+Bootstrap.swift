@@ -34,7 +34,8 @@ extension Replica {
                 Bootstrap.response(
                     toAnnouncementOf: sender.node, incarnation, membership: raft.membership, bootstrapPayload: $0)
             } ?? .refused(.joinedLater)
-        // A member that was added later stops asking once it is told so. After that, its entry must not be rolled back.
+        // A member that was added later stops asking once it gets this answer. After that, its entry must not be rolled
+        // back.
         if response == .refused(.joinedLater),
             raft.committedMembership.member(sender.node)?.incarnation != incarnation
         {

@@ -6,7 +6,7 @@ internal import Raft
 ///
 /// An operator scales from three nodes to five by starting all of them with a list of five. The new nodes wait until
 /// all listed nodes show an empty data directory, which the old ones never will. So the leader adds a listed node with
-/// an unused ID as a learner. That changes no quorum, and is what `--join` requests. The new node is told
+/// an unused ID as a learner. That changes no quorum, and is what `--join` requests. The new node gets a refusal
 /// (``BootstrapRefusal/joinedLater``) and waits for the log. Only an operator promotes it to a voter.
 extension Replica {
     // MARK: In the existing cluster

@@ -11,7 +11,7 @@ internal import LeaseholdWire
 ///
 /// A watch is *behind* if it began in the past, or if its client did not read when a round reached it. Such a watch is
 /// served from the ``EventLog`` on its own until it has caught up. If the log has discarded its next event, the watch
-/// ends, and the client is told to resync. So slow clients cost no memory and delay nobody.
+/// ends, and the client must resync. So slow clients cost no memory and delay nobody.
 struct Watchers: Sendable {
     /// One watch.
     struct Watch: BitwiseCopyable, Sendable {

@@ -105,7 +105,7 @@ public struct Bootstrap: Sendable {
     /// the same incarnation for it, and a refusal otherwise.
     ///
     /// This is safe however long the log is by now, because that incarnation has neither voted nor acknowledged
-    /// anything. A member that was added later is not in the bootstrap entry. It is told to wait for the leader.
+    /// anything. A member that was added later is not in the bootstrap entry. It must wait for the leader.
     public static func response(
         toAnnouncementOf sender: NodeID, _ incarnation: Incarnation, membership: Membership, bootstrapPayload: [UInt8]
     ) -> BootstrapMessage {

@@ -96,9 +96,9 @@ package enum RaftMark: UInt8, CoverageMark {
     case removedPeerNotified
     /// A removed peer did not respond in time.
     case removedPeerTimedOut
-    /// A node that asked for votes was told that it is not a member.
+    /// A node that asked for votes was sent a removal notice.
     case removalNoticeSent
-    /// A node stopped campaigning because it was told that it is not a member.
+    /// A node stopped campaigning because it received a removal notice.
     case campaignEndedByRemovalNotice
     /// A message of a removed node was ignored.
     case removedNodeIgnored

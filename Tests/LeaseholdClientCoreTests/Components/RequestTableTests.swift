@@ -73,8 +73,8 @@ struct RequestTableTests {
 
     private func lowestUnanswered(_ body: [UInt8]) throws -> RequestSequence? {
         switch try Command(decoding: body.span.bytes) {
-        case .cancel(let head, _): head.lowestUnanswered
-        case .release(let head, _): head.lowestUnanswered
+        case .cancel(let header, _): header.lowestUnanswered
+        case .release(let header, _): header.lowestUnanswered
         default: nil
         }
     }

@@ -215,7 +215,7 @@ struct ClientHarness {
         return pings
     }
 
-    func head(_ request: SentRequest, _ kind: ResponseKind, renewEvery: Nanoseconds = .zero) -> ResponseHeader {
+    func makeHeader(_ request: SentRequest, _ kind: ResponseKind, renewEvery: Nanoseconds = .zero) -> ResponseHeader {
         ResponseHeader(
             correlation: request.correlation, logTime: LogTime(9_000), minRenewalInterval: renewEvery, kind: kind)
     }
@@ -226,7 +226,7 @@ struct ClientHarness {
         var body: [UInt8] = []
         outcome.encode(statuses: statuses.span, into: &body)
         var bytes: [UInt8] = []
-        head(request, .outcome, renewEvery: renewEvery).encodeFrame(body: body.span.bytes, into: &bytes)
+        makeHeader(request, .outcome, renewEvery: renewEvery).encodeFrame(body: body.span.bytes, into: &bytes)
         receive(request.connection, bytes)
     }
 
@@ -237,7 +237,7 @@ struct ClientHarness {
 
     mutating func notLeader(_ request: SentRequest, _ leader: UInt64?, term: UInt64 = 1) {
         var bytes: [UInt8] = []
-        ClientHarness.hint(leader, term).encodeFrame(head(request, .notLeader), into: &bytes)
+        ClientHarness.hint(leader, term).encodeFrame(makeHeader(request, .notLeader), into: &bytes)
         receive(request.connection, bytes)
     }
 
@@ -245,13 +245,13 @@ struct ClientHarness {
     mutating func answerAttemptUnknown(_ request: SentRequest, _ leader: UInt64?, term: UInt64 = 1) {
         var bytes: [UInt8] = []
         ClientHarness.hint(leader, term).encodeAttemptOutcomeUnknownFrame(
-            head(request, .attemptOutcomeUnknown), into: &bytes)
+            makeHeader(request, .attemptOutcomeUnknown), into: &bytes)
         receive(request.connection, bytes)
     }
 
     mutating func refuse(_ request: SentRequest, _ refusal: Refusal) {
         var bytes: [UInt8] = []
-        refusal.encodeFrame(head(request, .refused), into: &bytes)
+        refusal.encodeFrame(makeHeader(request, .refused), into: &bytes)
         receive(request.connection, bytes)
     }
 

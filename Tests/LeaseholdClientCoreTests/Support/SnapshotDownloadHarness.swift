@@ -123,7 +123,7 @@ struct SnapshotDownloadHarness {
             ReadMetadata(index: LogIndex(100)).encode(into: &body)
             StateMachine().encodeList(
                 prefix: [UInt8]().span.bytes, after: [UInt8]().span.bytes, limit: 1, into: &body)
-            client.head(request, .page).encodeFrame(body: body.span.bytes, into: &frame)
+            client.makeHeader(request, .page).encodeFrame(body: body.span.bytes, into: &frame)
         case .members:
             let members = (1...UInt64(nodes.count)).map {
                 Member(
@@ -132,7 +132,7 @@ struct SnapshotDownloadHarness {
             }
             guard let membership = Membership(clusterID: cluster, members: members, voters: members.map(\.id))
             else { return }
-            MemberList(membership).encodeFrame(client.head(request, .members), into: &frame)
+            MemberList(membership).encodeFrame(client.makeHeader(request, .members), into: &frame)
         case .snapshot:
             guard let requestCount = try? SnapshotRequest(decoding: request.body.span.bytes) else {
                 Issue.record("the request cannot be read")
@@ -154,15 +154,16 @@ struct SnapshotDownloadHarness {
         _ requestCount: SnapshotRequest, _ request: SentRequest, by node: Int, into frame: inout [UInt8]
     ) {
         func refuse(_ code: RefusalCode) {
-            Refusal(code, retryAfter: .milliseconds(100)).encodeFrame(client.head(request, .refused), into: &frame)
+            Refusal(code, retryAfter: .milliseconds(100)).encodeFrame(
+                client.makeHeader(request, .refused), into: &frame)
         }
         if let refusal = nodes[node].refusal { return refuse(refusal) }
-        let head = client.head(request, .snapshot)
+        let header = client.makeHeader(request, .snapshot)
         switch requestCount {
         case .begin(let index):
             guard nodes[node].applied >= index else { return refuse(.notReady) }
             if let snapshot = nodes[node].snapshot, snapshot.reference.index >= index {
-                return SnapshotResponse.encodeFrame(begun: snapshot.reference, head, into: &frame)
+                return SnapshotResponse.encodeFrame(begun: snapshot.reference, header, into: &frame)
             }
             nodes[node].requestsUntilSnapshot -= 1
             if nodes[node].requestsUntilSnapshot == 0 { nodes[node].snapshot = Self.snapshot(nodes[node].applied) }
@@ -172,7 +173,7 @@ struct SnapshotDownloadHarness {
                 return refuse(.snapshotGone)
             }
             let piece = Array(snapshot.bytes[offset..<min(offset + count, snapshot.bytes.count)])
-            SnapshotResponse.encodeFrame(piece: piece.span.bytes, at: offset, of: reference, head, into: &frame)
+            SnapshotResponse.encodeFrame(piece: piece.span.bytes, at: offset, of: reference, header, into: &frame)
         }
     }
 

@@ -48,9 +48,10 @@ struct SnapshotCommandTests {
         var output = ApplyOutput()
         for number in 1...2 as ClosedRange<UInt64> {
             let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(number))
-            let head = RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: .zero)
+            let header = RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: .zero)
             var payload: [UInt8] = []
-            Command.acquire(head, Acquire(name: "jobs/\(number)", holder: "h", ttl: .seconds(9))).encode(into: &payload)
+            Command.acquire(header, Acquire(name: "jobs/\(number)", holder: "h", ttl: .seconds(9))).encode(
+                into: &payload)
             let stamp = EntryStamp(index: LogIndex(number + 1), logTime: LogTime(5_000_000), wallTime: saved)
             try machine.apply(payload.span.bytes, at: stamp, into: &output)
         }
@@ -64,10 +65,10 @@ struct SnapshotCommandTests {
             ]
             for (index, command) in changes {
                 let request = RequestID(instance: administrator, sequence: RequestSequence(index))
-                let head = RequestHeader(
+                let header = RequestHeader(
                     request: request, lowestUnanswered: request.sequence, newestSeen: .zero, principal: "admin/ana")
                 var payload: [UInt8] = []
-                command(head).encode(into: &payload)
+                command(header).encode(into: &payload)
                 let stamp = EntryStamp(index: LogIndex(index), logTime: LogTime(5_000_000), wallTime: saved)
                 try machine.apply(payload.span.bytes, at: stamp, into: &output)
                 if case .refused(let error) = output.outcome { Issue.record("\(error)") }

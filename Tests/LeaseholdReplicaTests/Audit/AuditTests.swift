@@ -40,8 +40,8 @@ struct AuditTests {
         defer { node.replica.auditLinesWritten(node.replica.auditLines.count) }
         return lines(node).map { line in
             // The first entry has no time.
-            let head = line.firstRange(of: #"Z","#) ?? line.firstRange(of: #""index":1,"#)
-            return head.map { "{" + line[$0.upperBound...] } ?? line
+            let prefix = line.firstRange(of: #"Z","#) ?? line.firstRange(of: #""index":1,"#)
+            return prefix.map { "{" + line[$0.upperBound...] } ?? line
         }
     }
 

@@ -49,8 +49,8 @@ struct ScriptedDirectory {
             from: &disk, node: Self.node, configuration: Self.configuration, seed: 4, visitor: &visitor)
         journal.setCluster(Self.cluster)
         term = 1
-        let birth = try Self.membership(ids).encoded()
-        append(.membership, birth, hardState: true)
+        let bootstrapEntry = try Self.membership(ids).encoded()
+        append(.membership, bootstrapEntry, hardState: true)
     }
 
     /// Continues with an existing directory.

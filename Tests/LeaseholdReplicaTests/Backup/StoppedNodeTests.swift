@@ -128,11 +128,11 @@ struct StoppedNodeTests {
     @Test func uninitializedDirectoryHasNoBackup() throws {
         var empty = SimulatedDisk()
         #expect(throws: BackupError.journal(.notInitialized)) { try StoppedNode(recoveredFrom: &empty, seed: 1) }
-        var unborn = SimulatedDisk()
+        var uninitialized = SimulatedDisk()
         try JournalDirectory.initialize(
-            on: &unborn, identity: DirectoryIdentity(node: NodeID(1), incarnation: Incarnation(1)),
+            on: &uninitialized, identity: DirectoryIdentity(node: NodeID(1), incarnation: Incarnation(1)),
             configuration: ScriptedDirectory.configuration, seed: 3)
-        #expect(throws: BackupError.nothingCommitted) { try StoppedNode(recoveredFrom: &unborn, seed: 1) }
+        #expect(throws: BackupError.nothingCommitted) { try StoppedNode(recoveredFrom: &uninitialized, seed: 1) }
         // After the bootstrap, the node does not know of a commit yet.
         #expect(throws: BackupError.nothingCommitted) { try ScriptedDirectory().readStoppedNode() }
     }

@@ -123,13 +123,13 @@ struct BootstrapTests {
     @Test func announcementToAnotherIncarnationDoesNotCount() throws {
         let configuration = BootstrapConfiguration(
             id: NodeID(1), incarnation: Incarnation(11), listed: members([1, 2]))
-        var birth = try #require(Bootstrap(configuration: configuration, seed: 1, now: at(milliseconds: 0)))
+        var bootstrap = try #require(Bootstrap(configuration: configuration, seed: 1, now: at(milliseconds: 0)))
         var effects: [BootstrapEffect] = []
         let list = [NodeID(1), NodeID(2)]
         func show(heard: UInt64, at time: Int64) {
             let presence = BootstrapMessage.announcement(
                 listed: list, incarnation: Incarnation(22), heard: Incarnation(heard))
-            birth.step(.received(from: NodeID(2), presence), now: at(milliseconds: time), into: &effects)
+            bootstrap.step(.received(from: NodeID(2), presence), now: at(milliseconds: time), into: &effects)
         }
         func isStored() -> Bool { effects.contains { if case .store = $0 { true } else { false } } }
         show(heard: 0, at: 1)
@@ -142,13 +142,13 @@ struct BootstrapTests {
     @Test func announcementExpires() throws {
         let configuration = BootstrapConfiguration(
             id: NodeID(1), incarnation: Incarnation(11), listed: members([1, 2, 3]))
-        var birth = try #require(Bootstrap(configuration: configuration, seed: 1, now: at(milliseconds: 0)))
+        var bootstrap = try #require(Bootstrap(configuration: configuration, seed: 1, now: at(milliseconds: 0)))
         var effects: [BootstrapEffect] = []
         let list = [NodeID(1), NodeID(2), NodeID(3)]
         func show(_ id: UInt64, at time: Int64) {
             let presence = BootstrapMessage.announcement(
                 listed: list, incarnation: Incarnation(id), heard: Incarnation(11))
-            birth.step(.received(from: NodeID(id), presence), now: at(milliseconds: time), into: &effects)
+            bootstrap.step(.received(from: NodeID(id), presence), now: at(milliseconds: time), into: &effects)
         }
         func isStored() -> Bool { effects.contains { if case .store = $0 { true } else { false } } }
         show(2, at: 1)
@@ -203,11 +203,11 @@ struct BootstrapTests {
     @Test func malformedBootstrapEntryIsIgnored() throws {
         let configuration = BootstrapConfiguration(
             id: NodeID(2), incarnation: Incarnation(22), listed: members([1, 2]))
-        var birth = try #require(Bootstrap(configuration: configuration, seed: 1, now: at(milliseconds: 0)))
+        var bootstrap = try #require(Bootstrap(configuration: configuration, seed: 1, now: at(milliseconds: 0)))
         var effects: [BootstrapEffect] = []
-        birth.step(
+        bootstrap.step(
             .received(from: NodeID(1), .initialized(payload: [1, 2, 3])), now: at(milliseconds: 1), into: &effects)
         #expect(effects.isEmpty)
-        #expect(birth.deadline != .never)
+        #expect(bootstrap.deadline != .never)
     }
 }

@@ -34,8 +34,8 @@ struct LogClockTests {
     @Test func newLeaderContinuesTheLogTimeOfItsLastEntry() throws {
         var recovered = RaftRecovery(logMemoryBytes: 1 << 20)
         try recovered.recordHardState(term: Term(1), votedFor: nil)
-        let birth = EntryBatch(membership([1]), at: 1, term: 1)
-        try recovered.append(birth.headers[0], payload: birth.payload(at: 0))
+        let bootstrapEntry = EntryBatch(membership([1]), at: 1, term: 1)
+        try recovered.append(bootstrapEntry.headers[0], payload: bootstrapEntry.payload(at: 0))
         try recovered.append(EntryHeader(2, term: 1, logTime: 77_000), payload: RawSpan())
         var node = ScriptedNode(1, recovered)
         #expect(node.raft.leaderLogTime == nil)

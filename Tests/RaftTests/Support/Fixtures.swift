@@ -78,8 +78,8 @@ func recovery(
 ) throws -> RaftRecovery {
     var recovery = RaftRecovery(logMemoryBytes: logMemoryBytes)
     try recovery.recordHardState(term: Term(max(term ?? 1, terms.last ?? 1)), votedFor: votedFor.map(NodeID.init))
-    let birth = EntryBatch(membership, at: 1, term: 1)
-    try recovery.append(birth.headers[0], payload: birth.payload(at: 0))
+    let bootstrapEntry = EntryBatch(membership, at: 1, term: 1)
+    try recovery.append(bootstrapEntry.headers[0], payload: bootstrapEntry.payload(at: 0))
     let rest = EntryBatch(after: 1, terms: terms)
     for position in 0..<rest.count { try recovery.append(rest.headers[position], payload: rest.payload(at: position)) }
     try recovery.commit(through: LogIndex(commit))

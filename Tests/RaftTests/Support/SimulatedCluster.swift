@@ -72,10 +72,10 @@ final class SimulatedCluster {
         random = RandomSource(seed: seed)
         self.configure = configure
         self.logMemoryBytes = logMemoryBytes
-        let birth = EntryBatch(membership(Array(1...count)), at: 1, term: 1)
+        let bootstrapEntry = EntryBatch(membership(Array(1...count)), at: 1, term: 1)
         var bytes: [UInt8] = []
-        bytes.append(bytes: birth.payload(at: 0))
-        let first = DiskImage.StoredEntry(header: birth.headers[0], payload: bytes)
+        bytes.append(bytes: bootstrapEntry.payload(at: 0))
+        let first = DiskImage.StoredEntry(header: bootstrapEntry.headers[0], payload: bytes)
         checker.recordEntry(first, after: .zero)
         for id in ids {
             var disk = DiskImage()

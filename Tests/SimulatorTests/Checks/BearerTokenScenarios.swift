@@ -23,10 +23,10 @@ enum BearerTokenScenarios {
 
     /// A leader accepts a command through a token, or through an unknown one.
     private static func accept(at time: UInt64, isKnown: Bool = true, _ findings: inout Findings) {
-        var head = ClaimFixture.head(1)
+        var header = ClaimFixture.makeHeader(1)
         let instance = BearerTokenClient.instance(for: isKnown ? token : nil)
-        head.request = RequestID(instance: instance, sequence: RequestSequence(1))
-        ledger(isRevoked: true).checkCommand(of: head, ClaimFixture.entry(10, time), &findings)
+        header.request = RequestID(instance: instance, sequence: RequestSequence(1))
+        ledger(isRevoked: true).checkCommand(of: header, ClaimFixture.entry(10, time), &findings)
     }
 
     /// A node refuses a token. Entry 20 was committed when the token arrived.

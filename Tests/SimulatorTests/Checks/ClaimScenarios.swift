@@ -94,7 +94,7 @@ enum ClaimScenarios {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             let other = RequestID(instance: ClientInstance(7), sequence: RequestSequence(4))
-            let command = Command.cancel(ClaimFixture.head(6), Cancel(target: other, name: "a"))
+            let command = Command.cancel(ClaimFixture.makeHeader(6), Cancel(target: other, name: "a"))
             bench.ledger.checkEnd(ClaimID(5), .cancelled, ClaimFixture.entry(6, 100), command, &$0)
         },
         .init(20, "a request is granted twice") {
@@ -200,7 +200,7 @@ enum ClaimScenarios {
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: $0.now + 100, &$0)
             exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: $0.now + 100, &$0)
         },
-        .init(12, "a client is told too early that its lease has ended") {
+        .init(12, "a client learns too early that its lease has ended") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             exclusion.recordEnd("a", FencingToken(5), of: 3, "client 1", isRevoked: true, &$0)

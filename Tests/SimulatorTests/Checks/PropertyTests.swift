@@ -115,25 +115,25 @@ struct PropertyTests {
     @Test func onlyRequiredExpirationsAreCounted() {
         var bench = ClaimFixture()
         var findings = Findings()
-        func judge(_ now: UInt64) {
+        func checkAt(_ now: UInt64) {
             findings.now = now
             bench.ledger.checkExpirationDelays(healthySince: 1, logTimeAtStart: 0, bounds: .init(), &findings) { _ in 0
             }
         }
         bench.grant(1, 0, &findings)
         bench.expire(1, 2, 2_000, &findings)
-        judge(60_000_000_000)
+        checkAt(60_000_000_000)
         #expect(bench.ledger.expirations == 1 && bench.ledger.checkedExpirations == 0)
         bench.grant(3, 2_000, &findings)
         bench.expire(3, 4, 4_000, &findings)
-        judge(2_000_000_000)
+        checkAt(2_000_000_000)
         #expect(bench.ledger.expirations == 2 && bench.ledger.checkedExpirations == 0)
-        judge(60_000_000_000)
+        checkAt(60_000_000_000)
         #expect(bench.ledger.checkedExpirations == 1)
         bench.grant(5, 4_000, &findings)
         bench.expire(5, 6, 6_000, &findings)
         bench.ledger.stopDelayChecks()
-        judge(120_000_000_000)
+        checkAt(120_000_000_000)
         #expect(bench.ledger.expirations == 3 && bench.ledger.checkedExpirations == 1)
         #expect(findings.violations == [])
     }

@@ -39,7 +39,7 @@ struct HistoryFixture {
     }
 
     /// The header of a client's new request. `settles` acknowledges earlier requests.
-    mutating func head(_ client: Int, settles: Bool = true) -> RequestHeader {
+    mutating func makeHeader(_ client: Int, settles: Bool = true) -> RequestHeader {
         sequences[client] += 1
         if settles { marks[client] = sequences[client] }
         let id = RequestID(
@@ -82,14 +82,14 @@ struct HistoryFixture {
     }
 
     mutating func acquire(_ client: Int, _ name: String, ttl: Int64 = 1_000, value: [UInt8] = []) {
-        let head = head(client)
+        let header = makeHeader(client)
         let acquire = Acquire(name: name, holder: "c\(client)", ttl: .milliseconds(ttl), value: value)
-        call(client, .acquire(acquire, isManaged: false), .acquire(head, acquire), head.request)
+        call(client, .acquire(acquire, isManaged: false), .acquire(header, acquire), header.request)
     }
 
     mutating func release(_ client: Int, _ claim: ClaimID, _ name: String = "a") {
-        let (head, reference) = (head(client), ClaimReference(id: claim, name: name))
-        call(client, .release(reference), .release(head, reference), head.request)
+        let (header, reference) = (makeHeader(client), ClaimReference(id: claim, name: name))
+        call(client, .release(reference), .release(header, reference), header.request)
     }
 
     mutating func renew(_ client: Int, _ items: [Renewal]) { call(client, .renew(items), .renew(items), nil) }

@@ -44,7 +44,7 @@ struct HistoryFormatTests {
         #expect(try History(lines: Array(history.lines().utf8)) == history)
     }
 
-    static let head = #"{"history":1,"seed":7,"clocks":1}"#
+    static let header = #"{"history":1,"seed":7,"clocks":1}"#
     static let call =
         #"{"call":0,"client":1,"from":10,"to":20,"ask":"get","name":"a","stale":0,"result":"notDone"}"#
 
@@ -60,20 +60,20 @@ struct HistoryFormatTests {
         (#"{"history":1,"seed":-1,"clocks":1}"#, 1, "\"seed\" is not an unsigned"),
         (#"{"history":1,"seed":1.5,"clocks":1}"#, 1, "only integers"),
         (#"{"history":1,"seed":18446744073709551616,"clocks":1}"#, 1, "64-bit"),
-        (head + "\n" + call.dropLast(), 2, "expected }"),
-        (head + "\n" + call + call, 2, "unexpected text after the value"),
-        (head + "\n\n" + call + "\n" + call, 4, "expected call 1, found call 0"),
-        (head + "\n{\"something\":1}", 2, "neither"),
-        (head + "\n" + call.replacing("get", with: "fetch"), 2, "unknown request: fetch"),
-        (head + "\n" + call.replacing("notDone", with: "maybe"), 2, "unknown result: maybe"),
-        (head + "\n" + call.replacing("notDone", with: "done"), 2, "\"answer\" is missing"),
-        (head + "\n" + call.replacing("\"to\":20", with: "\"to\":9"), 2, "ends before it starts"),
-        (head + "\n" + call.replacing("\"name\":\"a\"", with: "\"name\":5"), 2, "\"name\" is not a string"),
-        (head + "\n" + call.replacing("\"client\":1", with: "\"client\":\"x\""), 2, "\"client\" is not an unsigned"),
-        (head + "\n" + call.replacing("\"client\":1", with: "\"client\":1,\"client\":2"), 2, "duplicate key"),
-        (head + "\n" + call.replacing("\"a\"", with: "\"\\x\""), 2, "invalid escape"),
-        (head + "\n" + call.replacing("\"a\"", with: "\"a"), 2, "expected"),
-        (head + "\n" + String(repeating: "[", count: 100_000), 2, "nested too deeply"),
+        (header + "\n" + call.dropLast(), 2, "expected }"),
+        (header + "\n" + call + call, 2, "unexpected text after the value"),
+        (header + "\n\n" + call + "\n" + call, 4, "expected call 1, found call 0"),
+        (header + "\n{\"something\":1}", 2, "neither"),
+        (header + "\n" + call.replacing("get", with: "fetch"), 2, "unknown request: fetch"),
+        (header + "\n" + call.replacing("notDone", with: "maybe"), 2, "unknown result: maybe"),
+        (header + "\n" + call.replacing("notDone", with: "done"), 2, "\"answer\" is missing"),
+        (header + "\n" + call.replacing("\"to\":20", with: "\"to\":9"), 2, "ends before it starts"),
+        (header + "\n" + call.replacing("\"name\":\"a\"", with: "\"name\":5"), 2, "\"name\" is not a string"),
+        (header + "\n" + call.replacing("\"client\":1", with: "\"client\":\"x\""), 2, "\"client\" is not an unsigned"),
+        (header + "\n" + call.replacing("\"client\":1", with: "\"client\":1,\"client\":2"), 2, "duplicate key"),
+        (header + "\n" + call.replacing("\"a\"", with: "\"\\x\""), 2, "invalid escape"),
+        (header + "\n" + call.replacing("\"a\"", with: "\"a"), 2, "expected"),
+        (header + "\n" + String(repeating: "[", count: 100_000), 2, "nested too deeply"),
     ]
 
     @Test(arguments: damaged) func errorsIncludeTheLineNumber(text: String, line: Int, word: String) {
@@ -88,7 +88,7 @@ struct HistoryFormatTests {
         let error = #expect(throws: HistoryError.self) { try History(lines: Array(text.utf8)) }
         #expect(error?.message.contains("it is truncated") == true)
         // A file without the number of lines is accepted.
-        let short = try History(lines: Array((Self.head + "\n" + Self.call).utf8))
+        let short = try History(lines: Array((Self.header + "\n" + Self.call).utf8))
         #expect(short.operations.count == 1)
     }
 

@@ -188,9 +188,9 @@ struct ImpossibleHistoryTests {
     ]
 
     @Test(arguments: stories) func impossibleHistoryIsFound(story: HistoryScenario) {
-        let judgement = LinearizabilityChecker().check(story.history)
-        #expect(judgement.violations.count == 1)
-        #expect(judgement.undecidedNames == [])
+        let result = LinearizabilityChecker().check(story.history)
+        #expect(result.violations.count == 1)
+        #expect(result.undecidedNames == [])
     }
 
     @Test func violationNamesTheCallAndTheConflict() throws {
@@ -209,8 +209,8 @@ struct ImpossibleHistoryTests {
     }
 
     @Test func undecidedSearchIsReported() {
-        var judge = LinearizabilityChecker()
-        judge.maxSteps = 1_000
+        var checker = LinearizabilityChecker()
+        checker.maxSteps = 1_000
         // Twenty simultaneous calls without a valid order. The search would have to try every subset.
         let story = HistoryScenario("hard") { story in
             for client in 1...20 {
@@ -222,7 +222,7 @@ struct ImpossibleHistoryTests {
             story.acquire(30, 999, 999, .unknown)
             story.release(1, 10, 1_001, 1_002)
         }
-        let judgement = judge.check(story.history)
-        #expect(judgement.undecidedNames == ["a"] && judgement.violations == [])
+        let result = checker.check(story.history)
+        #expect(result.undecidedNames == ["a"] && result.violations == [])
     }
 }

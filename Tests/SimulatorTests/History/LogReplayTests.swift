@@ -7,105 +7,107 @@ import Testing
 
 /// The checker that uses the log.
 struct LogReplayTests {
-    private func violated(_ history: History, _ rig: HistoryFixture) -> [Int] {
-        LogReplayChecker.check(history, rig.log).violations.map(\.property)
+    private func violated(_ history: History, _ fixture: HistoryFixture) -> [Int] {
+        LogReplayChecker.check(history, fixture.log).violations.map(\.property)
     }
 
     private func held() -> HistoryFixture {
-        var rig = HistoryFixture()
-        rig.pulse()
-        rig.acquire(1, "a", value: [7])
-        return rig
+        var fixture = HistoryFixture()
+        fixture.pulse()
+        fixture.acquire(1, "a", value: [7])
+        return fixture
     }
 
     /// Settings must have been valid between request and response.
     @Test func settingsReadsMatchTheirTime() {
-        var rig = HistoryFixture()
-        rig.pulse()
+        var fixture = HistoryFixture()
+        fixture.pulse()
         var changed = Settings.initial
         changed.endedClaims = 7
-        rig.wait(10)
-        let head = rig.head(1)
+        fixture.wait(10)
+        let header = fixture.makeHeader(1)
         let changes = [SettingChange(.endedClaims, 7)]
-        rig.call(1, .changeSettings(changes), .settings(head, changes), head.request)
-        let after = rig.now
-        func judged(_ asked: UInt64, _ completedAt: UInt64, _ settings: Settings) -> [Int] {
+        fixture.call(1, .changeSettings(changes), .settings(header, changes), header.request)
+        let after = fixture.now
+        func violations(_ asked: UInt64, _ completedAt: UInt64, _ settings: Settings) -> [Int] {
             let read = LogReplayChecker.SettingsRead(
                 client: 1, invokedAt: asked, completedAt: completedAt, settings: settings)
-            return LogReplayChecker.check(rig.history, rig.log, settings: [read]).violations.map(\.property)
+            return LogReplayChecker.check(fixture.history, fixture.log, settings: [read]).violations.map(\.property)
         }
-        #expect(judged(0, 1, .initial) == [] && judged(0, after, .initial) == [])
-        #expect(judged(0, after, changed) == [] && judged(after, after, changed) == [])
-        #expect(judged(0, 1, changed) == [18])
-        #expect(judged(after, after, .initial) == [18])
+        #expect(violations(0, 1, .initial) == [] && violations(0, after, .initial) == [])
+        #expect(violations(0, after, changed) == [] && violations(after, after, changed) == [])
+        #expect(violations(0, 1, changed) == [18])
+        #expect(violations(after, after, .initial) == [18])
     }
 
     /// What clients learn about rights must have been true between request and response.
     @Test func observedRightsMatchTheRules() {
-        let rig = held()
-        func judged(_ fact: LogReplayChecker.RightsObservation.Fact) -> [Int] {
+        let fixture = held()
+        func violations(_ fact: LogReplayChecker.RightsObservation.Fact) -> [Int] {
             let observation = LogReplayChecker.RightsObservation(
-                client: 1, invokedAt: 0, completedAt: rig.now, fact: fact)
-            return LogReplayChecker.check(rig.history, rig.log, rights: [observation]).violations.map(\.property)
+                client: 1, invokedAt: 0, completedAt: fixture.now, fact: fact)
+            return LogReplayChecker.check(fixture.history, fixture.log, rights: [observation]).violations.map(
+                \.property)
         }
-        #expect(judged(.allowed(principal: "client/a", .hold, name: "a")) == [])
-        #expect(judged(.denied(principal: "client/a", .hold, name: "a")) == [17])
-        #expect(judged(.denied(principal: "client/a", .manage, name: "a")) == [])
-        #expect(judged(.changed(.block("client/a"), version: 0)) == [17])
+        #expect(violations(.allowed(principal: "client/a", .hold, name: "a")) == [])
+        #expect(violations(.denied(principal: "client/a", .hold, name: "a")) == [17])
+        #expect(violations(.denied(principal: "client/a", .manage, name: "a")) == [])
+        #expect(violations(.changed(.block("client/a"), version: 0)) == [17])
     }
 
     /// Answers about tokens, past tenures and queues must match their entry, which must not be older than the request.
     @Test func queriesMatchTheirTime() {
-        var rig = held()
-        rig.wait(10)
-        let before = rig.now
-        rig.release(1, ClaimID(2))
-        rig.wait(10)
-        func judged(_ asked: UInt64, _ index: UInt64, _ answer: LeaseQuery.Answer) -> [Int] {
+        var fixture = held()
+        fixture.wait(10)
+        let before = fixture.now
+        fixture.release(1, ClaimID(2))
+        fixture.wait(10)
+        func violations(_ asked: UInt64, _ index: UInt64, _ answer: LeaseQuery.Answer) -> [Int] {
             let inquiry = LeaseQuery(
-                client: 2, invokedAt: asked, completedAt: rig.now, name: "a", index: LogIndex(index), answer: answer)
-            return LogReplayChecker.check(rig.history, rig.log, queries: [inquiry]).violations.map(\.property)
+                client: 2, invokedAt: asked, completedAt: fixture.now, name: "a", index: LogIndex(index), answer: answer
+            )
+            return LogReplayChecker.check(fixture.history, fixture.log, queries: [inquiry]).violations.map(\.property)
         }
         let token = FencingToken(2)
         let holds = LeaseQuery.Answer.tokenStatus(.current(validFor: .seconds(1)), of: token)
         let isOver = LeaseQuery.Answer.tokenStatus(.notCurrent(newest: nil), of: token)
-        #expect(judged(before, 2, holds) == [] && judged(before, 3, isOver) == [])
-        #expect(judged(before, 3, holds) == [18] && judged(before, 2, isOver) == [18])
-        #expect(judged(rig.now, 2, holds) == [18], "a deposed leader says so")
-        #expect(judged(rig.now, 3, .queue([])) == [] && judged(rig.now, 3, .history([])) == [18])
-        #expect(judged(rig.now, 4, isOver) == [18], "there is no such entry")
+        #expect(violations(before, 2, holds) == [] && violations(before, 3, isOver) == [])
+        #expect(violations(before, 3, holds) == [18] && violations(before, 2, isOver) == [18])
+        #expect(violations(fixture.now, 2, holds) == [18], "a deposed leader says so")
+        #expect(violations(fixture.now, 3, .queue([])) == [] && violations(fixture.now, 3, .history([])) == [18])
+        #expect(violations(fixture.now, 4, isOver) == [18], "there is no such entry")
     }
 
     /// The client core must send what its client requested.
     @Test func changedRequestIsFound() {
         for (isChanged, isWaiting) in [(false, false), (true, false), (false, true)] {
-            var rig = HistoryFixture()
-            rig.pulse()
-            let head = rig.head(1)
+            var fixture = HistoryFixture()
+            fixture.pulse()
+            let header = fixture.makeHeader(1)
             let wait: Wait = isWaiting ? .upTo(.seconds(3)) : .none
             let asked = Acquire(
                 name: "a", holder: "x", ttl: .seconds(1), wait: wait, lockDelay: .seconds(isChanged ? 5 : 0))
             // A waiting client may repeat its acquire with the remaining wait time.
             let sent = Acquire(name: "a", holder: "x", ttl: .seconds(1), wait: isWaiting ? .upTo(.seconds(2)) : .none)
-            rig.call(1, .acquire(asked, isManaged: false), .acquire(head, sent), head.request)
-            #expect(violated(rig.history, rig) == (isChanged ? [20] : []))
+            fixture.call(1, .acquire(asked, isManaged: false), .acquire(header, sent), header.request)
+            #expect(violated(fixture.history, fixture) == (isChanged ? [20] : []))
         }
     }
 
     /// An acquire may return an earlier claim that a renewal has found valid.
     @Test func resumedClaimNeedsNoEntry() {
         for isTrue in [true, false] {
-            var rig = held()
-            rig.wait(10)
+            var fixture = held()
+            fixture.wait(10)
             let acquire = Acquire(name: "a", holder: "c1", ttl: .seconds(1))
-            let number = rig.begin(1, .acquire(acquire, isManaged: true))
-            rig.history.setResumedClaim(of: number, ClaimID(2))
-            let (_, statuses) = rig.commit(.renew([Renewal(claimID: ClaimID(2), name: "a")]))
+            let number = fixture.begin(1, .acquire(acquire, isManaged: true))
+            fixture.history.setResumedClaim(of: number, ClaimID(2))
+            let (_, statuses) = fixture.commit(.renew([Renewal(claimID: ClaimID(2), name: "a")]))
             let status = isTrue ? statuses[0] : .holding(token: FencingToken(3), validFor: .seconds(1))
-            rig.wait(1)
-            rig.history.recordCompletion(
-                of: number, .done(.outcome(.acquired(claim: ClaimID(2), status))), validUntil: [0], at: rig.now)
-            #expect(violated(rig.history, rig) == (isTrue ? [] : [20]))
+            fixture.wait(1)
+            fixture.history.recordCompletion(
+                of: number, .done(.outcome(.acquired(claim: ClaimID(2), status))), validUntil: [0], at: fixture.now)
+            #expect(violated(fixture.history, fixture) == (isTrue ? [] : [20]))
         }
     }
 
@@ -119,271 +121,272 @@ struct LogReplayTests {
 
     @Test(arguments: 1...12 as ClosedRange<UInt64>) func modelMatchesStateMachine(seed: UInt64) {
         var random = RandomSource(seed: seed)
-        var rig = HistoryFixture()
-        rig.pulse()
-        var heads: [(RequestHeader, Command, Operation.Input)] = []
+        var fixture = HistoryFixture()
+        fixture.pulse()
+        var requests: [(RequestHeader, Command, Operation.Input)] = []
         for _ in 0..<Self.steps {
             let client = Int(random.below(4)) + 1
             let name = ["a", "b", "bc", "c"][Int(random.below(4))]
-            let last = rig.log.lastIndex.rawValue
+            let last = fixture.log.lastIndex.rawValue
             let claim = ClaimID(last - min(last, random.below(30)))
             switch random.below(12) {
             case 0, 1, 2:
-                rig.acquire(client, name, ttl: Int64(500 + random.below(3_000)), value: [UInt8(random.below(9))])
-            case 3: rig.release(client, claim, random.chance(1, in: 3) ? "" : name)
+                fixture.acquire(client, name, ttl: Int64(500 + random.below(3_000)), value: [UInt8(random.below(9))])
+            case 3: fixture.release(client, claim, random.chance(1, in: 3) ? "" : name)
             case 4:
-                rig.renew(
+                fixture.renew(
                     client, (0..<3).map { Renewal(claimID: ClaimID(claim.rawValue + $0), name: $0 == 0 ? name : "") })
             case 5:
-                let head = rig.head(client)
+                let header = fixture.makeHeader(client)
                 let update = Update(
                     claim: ClaimReference(id: claim, name: random.chance(1, in: 2) ? name : ""), value: [1, 2])
-                rig.call(client, .update(update), .update(head, update), head.request)
+                fixture.call(client, .update(update), .update(header, update), header.request)
             case 6:
-                let head = rig.head(client)
+                let header = fixture.makeHeader(client)
                 let target = RequestID(
                     instance: ClientInstance(100 + 1 + random.below(4)),
-                    sequence: RequestSequence(1 + random.below(head.request.sequence.rawValue + 3)))
+                    sequence: RequestSequence(1 + random.below(header.request.sequence.rawValue + 3)))
                 let cancel = Cancel(target: target, name: name)
-                rig.call(client, .cancel(cancel), .cancel(head, cancel), head.request)
-            case 7: rig.get(client, name, stale: random.chance(1, in: 2))
+                fixture.call(client, .cancel(cancel), .cancel(header, cancel), header.request)
+            case 7: fixture.get(client, name, stale: random.chance(1, in: 2))
             case 8:
-                rig.list(
+                fixture.list(
                     client, ["", "b", "bc", "x"][Int(random.below(4))], after: random.chance(1, in: 2) ? "" : "b",
                     limit: Int(random.below(4)))
             case 9:
                 // The command is remembered and repeated later.
-                let head = rig.head(client, settles: false)
+                let header = fixture.makeHeader(client, settles: false)
                 let acquire = Acquire(name: name, holder: "c\(client)", ttl: .seconds(1))
-                heads.append((head, .acquire(head, acquire), .acquire(acquire, isManaged: false)))
-                rig.call(client, .acquire(acquire, isManaged: false), .acquire(head, acquire), head.request)
+                requests.append((header, .acquire(header, acquire), .acquire(acquire, isManaged: false)))
+                fixture.call(client, .acquire(acquire, isManaged: false), .acquire(header, acquire), header.request)
             case 10:
-                guard let (_, command, _) = heads.popLast() else { break }
-                rig.commit(command)
-            default: rig.wait(Int64(random.below(random.chance(1, in: 40) ? 700_000 : 900)))
+                guard let (_, command, _) = requests.popLast() else { break }
+                fixture.commit(command)
+            default: fixture.wait(Int64(random.below(random.chance(1, in: 40) ? 700_000 : 900)))
             }
-            if random.chance(1, in: 8) { rig.pulse() }
+            if random.chance(1, in: 8) { fixture.pulse() }
         }
-        let state = LogReplayChecker.NodeLeases(label: "node 1", page: rig.machine.list(prefix: "", limit: 1_000))
-        let judgement = LogReplayChecker.check(rig.history, rig.log, nodeLeases: [state])
-        #expect(judgement.violations == [])
-        #expect(judgement.comparedCount > Self.steps / 2 && judgement.firstMissingEntry == nil)
+        let state = LogReplayChecker.NodeLeases(label: "node 1", page: fixture.machine.list(prefix: "", limit: 1_000))
+        let result = LogReplayChecker.check(fixture.history, fixture.log, nodeLeases: [state])
+        #expect(result.violations == [])
+        #expect(result.comparedCount > Self.steps / 2 && result.firstMissingEntry == nil)
     }
 
     @Test func wrongTokenIsFound() {
-        let rig = held()
+        let fixture = held()
         let other = Outcome.acquired(
             claim: ClaimID(2), .holding(token: FencingToken(9), validFor: .milliseconds(1_000)))
-        #expect(violated(rig.history, rig) == [])
-        #expect(violated(rig.lastCall(says: .outcome(other)), rig) == [17])
+        #expect(violated(fixture.history, fixture) == [])
+        #expect(violated(fixture.lastCall(says: .outcome(other)), fixture) == [17])
     }
 
     @Test func tooLongValidityIsFound() {
-        let rig = held()
+        let fixture = held()
         let other = Outcome.acquired(
             claim: ClaimID(2), .holding(token: FencingToken(2), validFor: .milliseconds(1_001)))
-        #expect(violated(rig.lastCall(says: .outcome(other)), rig) == [17])
+        #expect(violated(fixture.lastCall(says: .outcome(other)), fixture) == [17])
     }
 
     @Test func wrongHolderInErrorIsFound() {
-        var rig = held()
-        rig.acquire(2, "a")
-        guard case .outcome(.refused(.held(var held))) = rig.lastAnswer else {
+        var fixture = held()
+        fixture.acquire(2, "a")
+        guard case .outcome(.refused(.held(var held))) = fixture.lastAnswer else {
             Issue.record("it was held")
             return
         }
-        #expect(violated(rig.history, rig) == [])
+        #expect(violated(fixture.history, fixture) == [])
         held.token = FencingToken(1)
-        #expect(violated(rig.lastCall(says: .outcome(.refused(.held(held)))), rig) == [17])
+        #expect(violated(fixture.lastCall(says: .outcome(.refused(.held(held)))), fixture) == [17])
     }
 
     @Test func wrongReleaseReasonIsFound() {
-        var rig = held()
-        rig.release(1, ClaimID(2))
-        #expect(violated(rig.history, rig) == [])
-        #expect(violated(rig.lastCall(says: .outcome(.released(claim: ClaimID(2), .expired))), rig) == [15])
-        #expect(violated(rig.lastCall(says: .outcome(.refused(.claimUnknown))), rig) == [15])
+        var fixture = held()
+        fixture.release(1, ClaimID(2))
+        #expect(violated(fixture.history, fixture) == [])
+        #expect(violated(fixture.lastCall(says: .outcome(.released(claim: ClaimID(2), .expired))), fixture) == [15])
+        #expect(violated(fixture.lastCall(says: .outcome(.refused(.claimUnknown))), fixture) == [15])
     }
 
     /// A blocked waiter ends in the same entry, and displaces the record of the revoked claim.
     @Test func revocationReportsItsReasonEvenIfTheClaimIsForgotten() {
-        var rig = held()
+        var fixture = held()
         func header(_ client: Int, _ principal: String) -> RequestHeader {
-            var header = rig.head(client)
+            var header = fixture.makeHeader(client)
             header.principal = principal
             return header
         }
-        rig.commit(Settings.raiseLevel(to: Settings.knownLevel, newestSeen: rig.logTime))
-        rig.commit(.settings(header(1, ""), [SettingChange(.endedClaims, 1)]))
-        rig.wait(1)
-        rig.pulse()
-        rig.commit(.acquire(header(2, "client/b"), Acquire(name: "a", holder: "b", ttl: .seconds(1), wait: .forever)))
-        rig.commit(.changeRights(header(3, "admin/ana"), .block("client/b")))
+        fixture.commit(Settings.raiseLevel(to: Settings.knownLevel, newestSeen: fixture.logTime))
+        fixture.commit(.settings(header(1, ""), [SettingChange(.endedClaims, 1)]))
+        fixture.wait(1)
+        fixture.pulse()
+        fixture.commit(
+            .acquire(header(2, "client/b"), Acquire(name: "a", holder: "b", ttl: .seconds(1), wait: .forever)))
+        fixture.commit(.changeRights(header(3, "admin/ana"), .block("client/b")))
         let revocation = ForcedEnd(claim: ClaimReference(id: ClaimID(2), name: "a"), mode: .revokedNow, by: "ana")
         let request = header(3, "admin/ana")
-        rig.call(3, .forceEnd(revocation), .forceEnd(request, revocation), request.request)
-        #expect(rig.machine.status(of: ClaimID(2)) == .unknown)
-        #expect(violated(rig.history, rig) == [])
+        fixture.call(3, .forceEnd(revocation), .forceEnd(request, revocation), request.request)
+        #expect(fixture.machine.status(of: ClaimID(2)) == .unknown)
+        #expect(violated(fixture.history, fixture) == [])
     }
 
     @Test func renewalOfEndedClaimIsFound() {
-        var rig = held()
-        rig.wait(2_000)
-        rig.renew(1, [Renewal(claimID: ClaimID(2), name: "a")])
-        #expect(rig.lastAnswer == .renewed([.ended(.expired)]))
-        #expect(violated(rig.history, rig) == [])
+        var fixture = held()
+        fixture.wait(2_000)
+        fixture.renew(1, [Renewal(claimID: ClaimID(2), name: "a")])
+        #expect(fixture.lastAnswer == .renewed([.ended(.expired)]))
+        #expect(violated(fixture.history, fixture) == [])
         let holds = ClaimStatus.holding(token: FencingToken(2), validFor: .milliseconds(1_000))
-        #expect(violated(rig.lastCall(says: .renewed([holds])), rig) == [15])
-        #expect(violated(rig.lastCall(says: .renewed([])), rig) == [15])
+        #expect(violated(fixture.lastCall(says: .renewed([holds])), fixture) == [15])
+        #expect(violated(fixture.lastCall(says: .renewed([])), fixture) == [15])
     }
 
     @Test func renewalWithoutEntryIsFound() {
-        var rig = held()
+        var fixture = held()
         let items = [Renewal(claimID: ClaimID(2), name: "a")]
-        rig.renew(1, items)
-        guard let answer = rig.lastAnswer else { return }
-        rig.wait(10)
-        let number = rig.begin(1, .renew(items))
-        rig.history.recordCompletion(of: number, .done(answer), at: rig.now)
-        #expect(violated(rig.history, rig) == [15])
+        fixture.renew(1, items)
+        guard let answer = fixture.lastAnswer else { return }
+        fixture.wait(10)
+        let number = fixture.begin(1, .renew(items))
+        fixture.history.recordCompletion(of: number, .done(answer), at: fixture.now)
+        #expect(violated(fixture.history, fixture) == [15])
     }
 
     @Test func wrongReadIsFound() {
-        var rig = held()
+        var fixture = held()
         for isStale in [false, true] {
-            rig.get(2, "a", stale: isStale)
-            #expect(violated(rig.history, rig) == [])
-            guard case .lease(var answer) = rig.lastAnswer else { return }
+            fixture.get(2, "a", stale: isStale)
+            #expect(violated(fixture.history, fixture) == [])
+            guard case .lease(var answer) = fixture.lastAnswer else { return }
             answer.lease.holders[0].value = [8]
-            #expect(violated(rig.lastCall(says: .lease(answer)), rig) == [18])
+            #expect(violated(fixture.lastCall(says: .lease(answer)), fixture) == [18])
             answer.lease.holders = []
-            #expect(violated(rig.lastCall(says: .lease(answer)), rig) == [18])
+            #expect(violated(fixture.lastCall(says: .lease(answer)), fixture) == [18])
             answer.metadata.index = LogIndex(99)
-            #expect(violated(rig.lastCall(says: .lease(answer)), rig) == [18])
+            #expect(violated(fixture.lastCall(says: .lease(answer)), fixture) == [18])
         }
-        rig.list(2, "")
-        #expect(violated(rig.history, rig) == [])
-        guard case .page(var page) = rig.lastAnswer else { return }
+        fixture.list(2, "")
+        #expect(violated(fixture.history, fixture) == [])
+        guard case .page(var page) = fixture.lastAnswer else { return }
         page.page.leases = []
-        #expect(violated(rig.lastCall(says: .page(page)), rig) == [18])
+        #expect(violated(fixture.lastCall(says: .page(page)), fixture) == [18])
     }
 
     @Test func onlyStaleReadMayReturnOldState() {
-        var rig = HistoryFixture()
-        rig.pulse()
-        let free = LeaseResponse(metadata: ReadMetadata(index: LogIndex(1)), lease: rig.machine.lease(named: "a"))
-        rig.acquire(1, "a")
-        rig.get(2, "a")
-        #expect(violated(rig.lastCall(says: .lease(free)), rig) == [18])
-        rig.get(2, "a", stale: true)
-        rig.history = rig.lastCall(says: .lease(free))
-        #expect(violated(rig.history, rig) == [])
+        var fixture = HistoryFixture()
+        fixture.pulse()
+        let free = LeaseResponse(metadata: ReadMetadata(index: LogIndex(1)), lease: fixture.machine.lease(named: "a"))
+        fixture.acquire(1, "a")
+        fixture.get(2, "a")
+        #expect(violated(fixture.lastCall(says: .lease(free)), fixture) == [18])
+        fixture.get(2, "a", stale: true)
+        fixture.history = fixture.lastCall(says: .lease(free))
+        #expect(violated(fixture.history, fixture) == [])
     }
 
     @Test func readFromTheFutureIsFound() {
-        var rig = held()
-        let number = rig.begin(2, .get(name: "b", isStale: true))
-        let completedAt = rig.now
-        rig.wait(1)
-        rig.acquire(1, "b")
-        let metadata = ReadMetadata(index: rig.machine.appliedIndex)
-        rig.history.recordCompletion(
-            of: number, .done(.lease(LeaseResponse(metadata: metadata, lease: rig.machine.lease(named: "b")))),
+        var fixture = held()
+        let number = fixture.begin(2, .get(name: "b", isStale: true))
+        let completedAt = fixture.now
+        fixture.wait(1)
+        fixture.acquire(1, "b")
+        let metadata = ReadMetadata(index: fixture.machine.appliedIndex)
+        fixture.history.recordCompletion(
+            of: number, .done(.lease(LeaseResponse(metadata: metadata, lease: fixture.machine.lease(named: "b")))),
             at: completedAt)
-        #expect(violated(rig.history, rig) == [18])
+        #expect(violated(fixture.history, fixture) == [18])
     }
 
     /// The client core does not report a grant that is being cancelled. Its own answer instead does not come from the
     /// cluster.
     @Test(arguments: [false, true]) func onlyCancelledGrantMayBeReportedAsEnded(isUndone: Bool) {
-        var rig = HistoryFixture()
-        rig.pulse()
-        let head = rig.head(1)
+        var fixture = HistoryFixture()
+        fixture.pulse()
+        let header = fixture.makeHeader(1)
         let acquire = Acquire(name: "a", holder: "c1", ttl: .seconds(1))
-        let number = rig.begin(1, .acquire(acquire, isManaged: false), head.request)
+        let number = fixture.begin(1, .acquire(acquire, isManaged: false), header.request)
         if isUndone {
-            let cancel = Cancel(target: head.request, name: "a")
-            _ = rig.begin(1, .cancel(cancel), rig.head(1, settles: false).request)
+            let cancel = Cancel(target: header.request, name: "a")
+            _ = fixture.begin(1, .cancel(cancel), fixture.makeHeader(1, settles: false).request)
         }
-        rig.commit(.acquire(head, acquire))
-        rig.wait(1)
+        fixture.commit(.acquire(header, acquire))
+        fixture.wait(1)
         let reported = Outcome.acquired(claim: ClaimID(2), .ended(.cancelled))
-        rig.history.recordCompletion(of: number, .done(.outcome(reported)), at: rig.now)
-        #expect(violated(rig.history, rig) == (isUndone ? [] : [17]))
+        fixture.history.recordCompletion(of: number, .done(.outcome(reported)), at: fixture.now)
+        #expect(violated(fixture.history, fixture) == (isUndone ? [] : [17]))
         // The claim holds until the cancellation arrives.
-        rig.get(2, "a")
-        #expect(LinearizabilityChecker().check(rig.history).violations.isEmpty)
+        fixture.get(2, "a")
+        #expect(LinearizabilityChecker().check(fixture.history).violations.isEmpty)
     }
 
     @Test func loggedRequestReportedWithoutEffectIsFound() {
-        var rig = held()
-        #expect(violated(rig.lastCall(is: .notDone), rig) == [20])
-        #expect(violated(rig.lastCall(is: .unknown), rig) == [])
-        rig.release(1, ClaimID(2))
-        #expect(violated(rig.lastCall(is: .notDone), rig) == [20])
+        var fixture = held()
+        #expect(violated(fixture.lastCall(is: .notDone), fixture) == [20])
+        #expect(violated(fixture.lastCall(is: .unknown), fixture) == [])
+        fixture.release(1, ClaimID(2))
+        #expect(violated(fixture.lastCall(is: .notDone), fixture) == [20])
     }
 
     @Test func completedRequestWithoutEntryIsFound() {
-        var rig = held()
+        var fixture = held()
         let acquire = Acquire(name: "b", holder: "c1", ttl: .seconds(1))
-        let number = rig.begin(1, .acquire(acquire, isManaged: false), rig.head(1).request)
+        let number = fixture.begin(1, .acquire(acquire, isManaged: false), fixture.makeHeader(1).request)
         let outcome = Outcome.acquired(
             claim: ClaimID(3), .holding(token: FencingToken(3), validFor: .milliseconds(1_000)))
-        rig.history.recordCompletion(of: number, .done(.outcome(outcome)), at: rig.now)
-        #expect(violated(rig.history, rig) == [20])
+        fixture.history.recordCompletion(of: number, .done(.outcome(outcome)), at: fixture.now)
+        #expect(violated(fixture.history, fixture) == [20])
     }
 
     @Test func effectBeforeItsRequestIsFound() {
-        var rig = HistoryFixture()
-        rig.pulse()
-        let head = rig.head(1)
+        var fixture = HistoryFixture()
+        fixture.pulse()
+        let header = fixture.makeHeader(1)
         let acquire = Acquire(name: "a", holder: "c1", ttl: .seconds(1))
-        let (outcome, _) = rig.commit(.acquire(head, acquire))
-        rig.wait(1)
-        let number = rig.begin(1, .acquire(acquire, isManaged: false), head.request)
-        rig.history.recordCompletion(of: number, outcome.map { .done(.outcome($0)) } ?? .unknown, at: rig.now)
-        #expect(Set(violated(rig.history, rig)) == [20, 17])
+        let (outcome, _) = fixture.commit(.acquire(header, acquire))
+        fixture.wait(1)
+        let number = fixture.begin(1, .acquire(acquire, isManaged: false), header.request)
+        fixture.history.recordCompletion(of: number, outcome.map { .done(.outcome($0)) } ?? .unknown, at: fixture.now)
+        #expect(Set(violated(fixture.history, fixture)) == [20, 17])
     }
 
     @Test func notificationWithoutRenewalIsFound() {
-        var rig = held()
-        rig.renew(1, [Renewal(claimID: ClaimID(2), name: "a")])
+        var fixture = held()
+        fixture.renew(1, [Renewal(claimID: ClaimID(2), name: "a")])
         func violatedProperties(_ change: LeaseNotification.Event) -> [Int] {
-            var history = rig.history
+            var history = fixture.history
             history.record(
-                LeaseNotification(client: 1, receivedAt: rig.now, name: "a", token: FencingToken(2), event: change))
-            return violated(history, rig)
+                LeaseNotification(client: 1, receivedAt: fixture.now, name: "a", token: FencingToken(2), event: change))
+            return violated(history, fixture)
         }
-        #expect(violatedProperties(.held(until: rig.now + 5)) == [])
+        #expect(violatedProperties(.held(until: fixture.now + 5)) == [])
         #expect(violatedProperties(.ended(.expired)) == [15])
         #expect(violatedProperties(.unknown) == [15])
     }
 
     @Test func differentNodeStateIsFound() {
-        var rig = held()
-        rig.acquire(2, "b")
-        var page = rig.machine.list(prefix: "", limit: 1_000)
+        var fixture = held()
+        fixture.acquire(2, "b")
+        var page = fixture.machine.list(prefix: "", limit: 1_000)
         page.leases[1].holders[0].ttl = .seconds(9)
-        let judgement = LogReplayChecker.check(
-            rig.history, rig.log, nodeLeases: [LogReplayChecker.NodeLeases(label: "node 3", page: page)])
-        #expect(judgement.violations.map(\.property) == [17])
-        #expect(judgement.violations.first?.process == "node 3")
+        let result = LogReplayChecker.check(
+            fixture.history, fixture.log, nodeLeases: [LogReplayChecker.NodeLeases(label: "node 3", page: page)])
+        #expect(result.violations.map(\.property) == [17])
+        #expect(result.violations.first?.process == "node 3")
     }
 
     @Test func missingEntryIsReported() {
-        var rig = held()
+        var fixture = held()
         var holed = CommittedLog()
-        for entry in rig.log.entries.compactMap(\.self) where entry.header.index != LogIndex(2) {
-            let payload = rig.log.payload(of: entry)
+        for entry in fixture.log.entries.compactMap(\.self) where entry.header.index != LogIndex(2) {
+            let payload = fixture.log.payload(of: entry)
             unsafe holed.record(
-                entry.header, payload: payload.span.bytes, at: rig.log.appliedAt(entry.header.index) ?? 0)
+                entry.header, payload: payload.span.bytes, at: fixture.log.appliedAt(entry.header.index) ?? 0)
         }
-        rig.get(2, "a")
-        rig.pulse()
+        fixture.get(2, "a")
+        fixture.pulse()
         let header = EntryHeader(
-            index: LogIndex(3), term: Term(1), logTime: rig.logTime, wallTime: .zero, kind: .empty, payloadCount: 0)
-        unsafe holed.record(header, payload: [UInt8]().span.bytes, at: rig.now)
-        let judgement = LogReplayChecker.check(rig.history, holed)
-        #expect(judgement.firstMissingEntry == LogIndex(2) && judgement.violations == [])
+            index: LogIndex(3), term: Term(1), logTime: fixture.logTime, wallTime: .zero, kind: .empty, payloadCount: 0)
+        unsafe holed.record(header, payload: [UInt8]().span.bytes, at: fixture.now)
+        let result = LogReplayChecker.check(fixture.history, holed)
+        #expect(result.firstMissingEntry == LogIndex(2) && result.violations == [])
     }
 }

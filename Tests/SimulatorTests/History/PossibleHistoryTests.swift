@@ -234,9 +234,9 @@ struct PossibleHistoryTests {
     ]
 
     @Test(arguments: stories) func possibleHistoryPasses(story: HistoryScenario) {
-        let judgement = LinearizabilityChecker().check(story.history)
-        #expect(judgement.violations == [])
-        #expect(judgement.undecidedNames == [])
+        let result = LinearizabilityChecker().check(story.history)
+        #expect(result.violations == [])
+        #expect(result.undecidedNames == [])
     }
 
     /// A history of 10,000 calls takes few more steps than it has calls.
@@ -254,8 +254,8 @@ struct PossibleHistoryTests {
                 now += 90
             }
         }
-        let judgement = LinearizabilityChecker().check(story.history)
-        #expect(judgement.violations == [] && judgement.undecidedNames == [])
-        #expect(judgement.checkedCalls == 7_500 && judgement.steps < 30_000)
+        let result = LinearizabilityChecker().check(story.history)
+        #expect(result.violations == [] && result.undecidedNames == [])
+        #expect(result.checkedCalls == 7_500 && result.steps < 30_000)
     }
 }

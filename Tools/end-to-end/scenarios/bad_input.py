@@ -161,7 +161,7 @@ def bad_frames(address):
         (wire.frame(wire.PING, bytes(8), group=1), "group_unknown", "an unknown group"),
         (wire.frame(wire.PING, bytes(7)), "malformed", "a truncated body"),
         (wire.frame(wire.PING, bytes(9)), "malformed", "a body that is too long"),
-        (wire.frame(wire.REQUEST, bytes(12)), "malformed", "a request without its head"),
+        (wire.frame(wire.REQUEST, bytes(12)), "malformed", "a request without its header"),
         (hello, "handshake_expected", "a second handshake"),
     ]
     for data, code, what in cases:

@@ -69,19 +69,19 @@ def greet(node, identity, sender, **fields):
 def usurping_frames(sender, receiver):
     """Messages with a higher term. Each would change the receiver if a member sent it."""
     term, last = receiver["term"] + 10, receiver["last"]
-    head = struct.pack("<5Q", sender["id"], sender["incarnation"], receiver["id"], receiver["incarnation"], term)
-    append = head + struct.pack("<B4Q", 5, last, receiver["term"], last + 1, 1)
+    header = struct.pack("<5Q", sender["id"], sender["incarnation"], receiver["id"], receiver["incarnation"], term)
+    append = header + struct.pack("<B4Q", 5, last, receiver["term"], last + 1, 1)
     return [
         # A heartbeat, an entry, a vote request of a leadership transfer, a vote, and an acknowledgement.
         wire.frame(wire.RAFT_APPEND, append + struct.pack("<I", 0)),
         wire.frame(wire.RAFT_APPEND, append + struct.pack("<IBBHI4Q", 1, 1, 0, 0, 0, last + 1, term, MINUTE, 0)),
-        wire.frame(wire.RAFT, head + struct.pack("<BQQB", 3, last + 1, term, 1)),
-        wire.frame(wire.RAFT, head + struct.pack("<BB", 4, 1)),
-        wire.frame(wire.RAFT, head + struct.pack("<BQQ", 6, last, 1)),
+        wire.frame(wire.RAFT, header + struct.pack("<BQQB", 3, last + 1, term, 1)),
+        wire.frame(wire.RAFT, header + struct.pack("<BB", 4, 1)),
+        wire.frame(wire.RAFT, header + struct.pack("<BQQ", 6, last, 1)),
         # An order to start an election, a notice that the receiver was removed, and a piece of a snapshot.
-        wire.frame(wire.RAFT, head + b"\x08"),
-        wire.frame(wire.RAFT, head + struct.pack("<BQQ", 9, last + 1, term)),
-        wire.frame(wire.SNAPSHOT, head + struct.pack("<QQQIBQ", last + 100, term, 4096, 1, 1, 0) + bytes(64)),
+        wire.frame(wire.RAFT, header + b"\x08"),
+        wire.frame(wire.RAFT, header + struct.pack("<BQQ", 9, last + 1, term)),
+        wire.frame(wire.SNAPSHOT, header + struct.pack("<QQQIBQ", last + 100, term, 4096, 1, 1, 0) + bytes(64)),
     ]
 
 

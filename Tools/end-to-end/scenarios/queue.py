@@ -39,7 +39,7 @@ class Waiter:
 
     def queue(self):
         """Enters the queue. Returns the position."""
-        answer = self.ask(lambda *head: wire.acquire(*head, NAME.encode(), int(TTL * 1e9), wait=FOREVER))
+        answer = self.ask(lambda *header: wire.acquire(*header, NAME.encode(), int(TTL * 1e9), wait=FOREVER))
         self.claim = answer["claim"]
         expect_equal(answer["status"]["state"], "waiting", f"state of waiter {self.number}")
         return answer["status"]["position"]
@@ -58,7 +58,7 @@ class Waiter:
         return status["token"]
 
     def release(self):
-        self.ask(lambda *head: wire.release(*head, self.claim, NAME.encode()))
+        self.ask(lambda *header: wire.release(*header, self.claim, NAME.encode()))
 
 
 def queue(stage):

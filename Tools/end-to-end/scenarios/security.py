@@ -1,4 +1,4 @@
-"""TLS: who is let in, what others are told, and life with certificates. OpenSSL and Python's `ssl` are foreign peers."""
+"""TLS: who is let in, how others are refused, and life with certificates. OpenSSL and Python's `ssl` are foreign peers."""
 import concurrent.futures
 import contextlib
 import datetime

@@ -15,7 +15,7 @@ package struct JournalSummary: Sendable {
 
     /// The node that the directory belongs to; nil if unknown.
     package private(set) var owner: DirectoryIdentity?
-    /// The cluster ID; ``ClusterID/unborn`` before the bootstrap.
+    /// The cluster ID; ``ClusterID/uninitialized`` before the bootstrap.
     package private(set) var cluster = ClusterID.uninitialized
     /// The current term.
     package private(set) var term = Term.zero

@@ -152,7 +152,7 @@ struct ExclusionCheck {
             clockTrust.isReliable(process, confirmedAt: holding?.confirmedAt ?? 0)
         else { return }
         findings.add(
-            12, by: label, "was told that \(name) with token \(token) has ended",
+            12, by: label, "learned that \(name) with token \(token) has ended",
             "it may rely on it until \(holding.map { seconds($0.until) } ?? "later")")
     }
 }

@@ -21,7 +21,7 @@ extension ClusterChecks {
                 18, by: label, "saved a snapshot of index \(index)", "\(committed) was committed before it started")
         }
         if (reference.index, reference.byteCount, reference.checksum) != (index, id.byteCount, id.checksum) {
-            findings.add(6, by: label, "saved a snapshot \(id)", "it was told to expect \(reference)")
+            findings.add(6, by: label, "saved a snapshot \(id)", "the node announced \(reference)")
         }
         snapshots.checkSaved(id, label, &findings)
         let digest = ClaimLedger.digest64(backup.machine.digest) | 1

@@ -44,7 +44,7 @@ struct MembershipLedger {
         guard !committedLists.contains(list) else { return }
         let members = list.members.map { "\($0.node) at \($0.member.peerAddress)" }.joined(separator: ", ")
         findings.add(
-            21, by: client, "was told that the members are \(members)", "no committed entry contains this membership")
+            21, by: client, "read that the members are \(members)", "no committed entry contains this membership")
     }
 
     /// Checks a node's memberships after a turn.

@@ -179,7 +179,8 @@ extension LogReplayChecker {
         result.violations.append(
             Violation(
                 15, detectedAt: notification.receivedAt, event: 0, by: "client \(notification.client)",
-                fact: "was told \(notification.event) of \(notification.name) with token \(notification.token)",
+                fact:
+                    "received the event \(notification.event) of \(notification.name) with token \(notification.token)",
                 conflictingFact: "no renewal in the log had this result"))
     }
 

@@ -84,7 +84,7 @@ public struct LogReplayChecker {
     /// Each version of the settings and the entry that created it.
     private var settingsHistory: [(from: LogIndex, settings: Settings)] = [(.zero, .initial)]
     /// Operations with duplicated packets. Streams never duplicate packets, so a refused attempt may arrive again here
-    /// after its client was told that nothing was done.
+    /// after its client has received the refusal.
     let indeterminate: Set<Int>
     /// Each version of the rules and blocks, and the entry that created it.
     var rightsHistory: [(from: LogIndex, rights: RightsModel)] = [(.zero, RightsModel())]

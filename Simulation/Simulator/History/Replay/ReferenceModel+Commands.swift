@@ -172,7 +172,7 @@ extension ReferenceModel {
             ?? .refused(.claimUnknown)
     }
 
-    /// Ends the claim after successful work. Clients that wait to do the same work once per period are told that it is
+    /// Ends the claim after successful work. Clients that wait to do the same work once per period learn that it is
     /// done.
     mutating func complete(_ claim: ClaimReference, _ header: RequestHeader) -> Outcome {
         guard settings.level >= 2 else { return .refused(.notSupported) }

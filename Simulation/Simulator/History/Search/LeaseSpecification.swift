@@ -1,6 +1,6 @@
 /// The sequential specification of one lease: at most one holder, and increasing tokens.
 ///
-/// It knows neither log nor indices. Events that no client was told about happen when they are needed and possible: a
+/// It knows neither log nor indices. Events that no client has observed happen when they are needed and possible: a
 /// claim expires after everybody has stopped relying on it, and an operation with unknown result may or may not take
 /// effect.
 struct LeaseSpecification {

@@ -4,14 +4,14 @@ import Raft
 import Simulator
 
 /// Snapshots of a test journal. Their content is a function of the index.
-extension Rig {
+extension JournalHarness {
     static let cluster = ClusterID(high: 1, low: 2)
 
     /// Creates a journal of an initialized cluster.
-    static func initialized(segmentBytes: Int = 4096, tail: Int = 0) throws -> Rig {
-        var rig = try Rig(segmentBytes: segmentBytes, tail: tail)
-        rig.journal.setCluster(cluster)
-        return rig
+    static func initialized(segmentBytes: Int = 4096, tail: Int = 0) throws -> JournalHarness {
+        var harness = try JournalHarness(segmentBytes: segmentBytes, tail: tail)
+        harness.journal.setCluster(cluster)
+        return harness
     }
 
     static func content(_ index: LogIndex, count: Int? = nil) -> [UInt8] {
@@ -104,7 +104,8 @@ extension Recovered {
             entries == log.entries.filter({ $0.header.index > first })
         else { return false }
         guard let base else { return content.isEmpty }
-        return content == Rig.content(first) && base.header.membership == [1, 2, 3, UInt8(first.rawValue & 7)]
+        return content == JournalHarness.content(first)
+            && base.header.membership == [1, 2, 3, UInt8(first.rawValue & 7)]
             && lastIndex >= first && log.lastIndex >= first
     }
 }

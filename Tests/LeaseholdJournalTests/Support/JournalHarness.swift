@@ -73,7 +73,7 @@ struct Request {
 }
 
 /// A journal on a simulated disk, with a model of its expected contents.
-struct Rig {
+struct JournalHarness {
     static let node = NodeID(3)
     static let incarnation = Incarnation(0xABCD)
 
@@ -191,7 +191,8 @@ func recovered(from disk: SimulatedDisk, segmentBytes: Int = 4096) throws(Journa
     var disk = disk
     var visitor = Recovered()
     _ = try Journal.recover(
-        from: &disk, node: Rig.node, configuration: Rig.configuration(segmentBytes: segmentBytes), seed: 5,
+        from: &disk, node: JournalHarness.node, configuration: JournalHarness.configuration(segmentBytes: segmentBytes),
+        seed: 5,
         visitor: &visitor)
     return visitor
 }

@@ -27,7 +27,7 @@ extension Replica {
                 output.metrics.value.countEntry(header, turn.applyOutput, log: raft.log, now: now.wall)
             }
             switch turn.applyOutput.outcome {
-            case .rightsChanged: enforceRights(now: now)
+            case .rightsChanged: enforceRights()
             case .bearerToken(.revoked): enforceCredentials()
             default: break
             }

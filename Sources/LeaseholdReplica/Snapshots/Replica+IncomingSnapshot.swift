@@ -167,7 +167,7 @@ extension Replica {
         applied = AppliedPosition(index: metadata.index, logTime: metadata.logTime)
         watches.reset(after: metadata.index)
         audit?.recordSnapshot(at: metadata.index, metadata.membership)
-        enforceRights(now: now)
+        enforceRights()
         enforceCredentials()
         if !state.bootstrapEntry.isEmpty { bootstrap.payload = state.bootstrapEntry }
         output.hit(.snapshotInstalled)

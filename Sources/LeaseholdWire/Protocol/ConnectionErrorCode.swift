@@ -42,8 +42,7 @@ public enum ConnectionErrorCode: UInt16, Hashable, Sendable, CaseIterable {
     case tlsRequired = 19
     /// The node cannot load OpenSSL, and so cannot check a bearer token.
     case tlsUnavailable = 20
-    /// The node is not current enough to check the client. It does not know the bearer token and has no leader to ask,
-    /// or its outdated rules do not allow a running watch.
+    /// The node does not know the bearer token, and has no leader that it could ask whether it is new.
     case notReady = 21
 
     /// The stable name for output and scripts.

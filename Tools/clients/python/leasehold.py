@@ -143,6 +143,7 @@ class Lease:
         self._client = client
         self._on_lost = on_lost
         self._lock = threading.Lock()
+        self._save_lock = threading.RLock()
         self._valid_until = valid_until
         self._renew_at = valid_until - ttl * 2 / 3
 
@@ -179,7 +180,11 @@ class Lease:
         if not isinstance(content, (str, bytes)):
             raise TypeError(f"a record is str or bytes, not {type(content).__name__}")
         self.check()
-        data = content.encode() if isinstance(content, str) else content
+        # Threads take turns, because each write names the version of the one before.
+        with self._save_lock:
+            self._save(content.encode() if isinstance(content, str) else content)
+
+    def _save(self, data: bytes) -> None:
         for attempts_left in reversed(range(_SAVE_ATTEMPTS)):
             try:
                 return self._write_record(data)

@@ -45,10 +45,12 @@ client.lead("python/leader", work, ttl=%s)
 
 #: Passes records from one holder to the next.
 RECORDS = """
-import sys
+import concurrent.futures, sys
 import leasehold
 
 client = leasehold.Client(sys.argv[1])
+with client.lease("python/threads") as lease, concurrent.futures.ThreadPoolExecutor(8) as pool:
+    list(pool.map(lease.save, map(str, range(64))))
 for before, content in ((None, "é"), ("é".encode(), bytes([255])), (bytes([255]), b""), (b"", "last")):
     with client.lease("python/record") as lease:
         assert lease.record == before, lease.record

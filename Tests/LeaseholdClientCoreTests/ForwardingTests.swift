@@ -176,6 +176,24 @@ struct ForwardingTests {
         #expect(harness.closed == (code == .notReady ? [connection] : []))
     }
 
+    /// Each attempt costs the node a handshake, and an outage can be long.
+    @Test func watchAtANodeThatIsNotReadyIsRetriedWithBackoff() throws {
+        var harness = ClientHarness(endpoints: ["balancer:7401"])
+        _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
+        var attempts = 0
+        for _ in 0..<1_000 {
+            harness.run(.milliseconds(10))
+            if let connection = harness.accept("balancer:7401") {
+                harness.welcome(connection, node: 1, leader: nil, features: .forwarding)
+            }
+            for request in harness.takeRequests() where request.operation == .watch {
+                attempts += 1
+                harness.refuse(request, Refusal(.notReady, retryAfter: .milliseconds(100)))
+            }
+        }
+        #expect((8...25).contains(attempts), "attempts in ten seconds")
+    }
+
     /// A load balancer may connect the client to a node that is isolated from the others.
     @Test func singleAddressIsReconnectedWhenItsNodeCannotServe() throws {
         var harness = ClientHarness(endpoints: ["balancer:7401"])

@@ -243,7 +243,7 @@ struct WatchTable: Sendable {
         _ context: inout ClientContext
     ) throws(ByteDecodingError) -> Int? {
         let correlation = answer.header.correlation.rawValue
-        // A node also ends a watch that it serves, if the client loses the right to it.
+        // Earlier versions also end a running watch this way, if the client loses the right to it.
         let endsWatch = answer.header.kind == .invalidRequest
         guard server?.endpoint == endpoint,
             let slot = watches.firstIndex(where: {
@@ -264,7 +264,9 @@ struct WatchTable: Sendable {
         case .refused:
             let refusal = try Refusal(decoding: answer.body)
             context.marks.hit(.watchRefused)
-            let delay = Swift.max(refusal.retryAfter, .milliseconds(100))
+            // Each attempt at a node that is not ready may need a new connection, so the delay grows.
+            let backoff = refusal.code == .notReady ? Int64(1 + Swift.min(failures, 9)) : 1
+            let delay = Swift.max(refusal.retryAfter, .milliseconds(100) * backoff)
             let retryAt = context.now + delay / 2 + context.random.duration(in: .zero...delay)
             watches[slot]?.state = .idle(until: retryAt)
             // If the node serves no watch at all, another node is tried.

@@ -124,18 +124,8 @@ import Testing
         }
         scene.follower.node.replica.bearerTokenHashed(client, try hash(1))
         scene.turn()
-        let question = try #require(try scene.take().forwarded.first)
-        let request = try ForwardedRequest(decoding: question.body.span.bytes)
-        let (operation, correlation) = (request.operation, request.correlation)
-        #expect(operation == .readIndex)
-        let header = ResponseHeader(correlation: correlation, logTime: .zero, kind: .readIndex)
         let next = scene.follower.node.replica.appliedIndex.next
-        scene.give(scene.link) {
-            let start = header.begin(in: &$0)
-            ReadMetadata(index: next).encode(into: &$0)
-            FrameWriter.finish(at: start, in: &$0)
-        }
-        scene.turn()
+        try scene.answerReadIndex(next)
         #expect(try answer(&scene.follower.node) == .nothing)
         scene.follower.send(.empty, isCommitted: true)
         #expect(scene.follower.node.replica.appliedIndex == next)

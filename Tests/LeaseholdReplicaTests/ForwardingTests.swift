@@ -22,8 +22,8 @@ struct ForwardingTests {
         let link = ConnectionID(slot: 20, generation: 1)
         var sent: [Sent] = []
 
-        init(features: FeatureSet = .current) throws {
-            follower = try ScriptedFollower()
+        init(features: FeatureSet = .current, level: UInt64 = 1) throws {
+            follower = try ScriptedFollower(level: level)
             connect(link, features: features)
             follower.sendHeartbeat()
         }
@@ -62,6 +62,20 @@ struct ForwardingTests {
             give(follower.node.client) {
                 let start = header.begin(in: &$0, isForwardable: isForwardable)
                 $0 += body
+                FrameWriter.finish(at: start, in: &$0)
+            }
+            turn()
+        }
+
+        /// Answers the follower's request for a read index.
+        mutating func answerReadIndex(_ index: LogIndex) throws {
+            let question = try #require(try take().forwarded.first)
+            let request = try ForwardedRequest(decoding: question.body.span.bytes)
+            let (operation, correlation) = (request.operation, request.correlation)
+            #expect(operation == .readIndex)
+            give(link) {
+                let start = ResponseHeader(correlation: correlation, logTime: .zero, kind: .readIndex).begin(in: &$0)
+                ReadMetadata(index: index).encode(into: &$0)
                 FrameWriter.finish(at: start, in: &$0)
             }
             turn()

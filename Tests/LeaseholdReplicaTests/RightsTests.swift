@@ -55,6 +55,16 @@ struct RightsTests {
         return body
     }
 
+    private func watch(_ prefix: String) -> [UInt8] {
+        var body: [UInt8] = []
+        WatchRequest.encode(.prefix(prefix), after: nil, into: &body)
+        return body
+    }
+
+    private func readRule(_ prefix: String) -> RightsRule {
+        RightsRule(principal: "client/*", right: .read, prefix: prefix)
+    }
+
     @Test func clientsDoNotAdminister() throws {
         var node = try node()
         let expected = LeaseError.denied(principal: "client/worker", .administer, name: "")
@@ -129,57 +139,54 @@ struct RightsTests {
         #expect(admin.quotas == ["jobs/", "secret/"] && admin.principals == ["client/worker"])
     }
 
+    /// The entry that removes a right may be old, so only the repeated request is denied.
     @Test func watchEndsWithTheRightToRead() throws {
         var node = try node()
-        var body: [UInt8] = []
-        WatchRequest.encode(.prefix("jobs/"), after: nil, into: &body)
-        #expect(try node.request(.watch, body)?.header.kind == .watchStarted)
-        try change(
-            .setRules([RightsRule(principal: "client/*", right: .read, prefix: "other/")], replacing: 0), &node,
-            sequence: 1)
+        for _ in 1...2 { #expect(try node.request(.watch, watch("jobs/"))?.header.kind == .watchStarted) }
+        try change(.setRules([readRule("jobs/")], replacing: 0), &node, sequence: 1)
+        #expect(node.replica.watchCount == 2)
+        try change(.setRules([readRule("other/")], replacing: node.replica.machine.rights.version), &node, sequence: 2)
+        #expect(try node.takeResponses().isEmpty && node.replica.watchCount == 0)
+        #expect(try node.request(.members, []) == nil, "the connection is closed")
+        node.connectClient(as: try #require(Principal("client/worker")))
         #expect(
-            try denial(node.takeResponses().first)
+            try denial(node.request(.watch, watch("jobs/")))
                 == .denied(principal: "client/worker", .read, name: "jobs/", readable: ["other/"]))
-        #expect(node.replica.watchCount == 0)
     }
 
     /// A denial ends a watch. A node that was cut off or removed may not know a rule that allows it.
-    @Test func nodeWithOutdatedRulesDoesNotDenyAWatch() throws {
+    @Test func nodeWithoutALeaderDoesNotDenyAWatch() throws {
         var node = try node()
-        try change(
-            .setRules([RightsRule(principal: "client/*", right: .read, prefix: "other/")], replacing: 0), &node,
-            sequence: 1)
+        try change(.setRules([readRule("other/")], replacing: 0), &node, sequence: 1)
         try change(.block("client/other"), &node, sequence: 2)
-        var body: [UInt8] = []
-        WatchRequest.encode(.prefix("jobs/"), after: nil, into: &body)
-        #expect(try node.request(.watch, body)?.header.kind == .invalidRequest)
-        let configuration = node.replica.configuration
-        node.time += 10_000_000_000
-        node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
+        node.replica = try Replica.open(node.replica.configuration, disk: &node.disk, seed: 8, now: node.now)
         node.connectClient(as: try #require(Principal("client/worker")))
-        #expect(try node.request(.watch, body)?.header.kind == .refused)
+        let response = try #require(try node.request(.watch, watch("jobs/")))
+        #expect(try response.header.kind == .refused && Refusal(decoding: response.body.span.bytes).code == .notReady)
         #expect(node.replica.watchCount == 0)
     }
 
-    /// A follower that catches up may apply the removal of a rule that a later entry restores.
-    @Test(arguments: [true, false]) func followerDeniesARunningWatchOnlyIfItIsCurrent(isCurrent: Bool) throws {
-        var follower = try ScriptedFollower(level: Settings.rightsLevel)
-        follower.node.client = connections.worker
-        follower.node.connectClient(as: try #require(Principal("client/worker")))
-        var (watch, removal): ([UInt8], [UInt8]) = ([], [])
-        WatchRequest.encode(.prefix("jobs/"), after: nil, into: &watch)
-        for _ in 1...2 { #expect(try follower.node.request(.watch, watch)?.header.kind == .watchStarted) }
-        let rule = RightsRule(principal: "client/*", right: .read, prefix: "other/")
-        command(.setRules([rule], replacing: 0), follower.node, sequence: 1).encode(into: &removal)
-        if !isCurrent { follower.node.time += 10_000_000_000 }
-        follower.send(.command, removal, isCommitted: true)
-        let responses = try follower.node.takeResponses().map(\.header.kind)
-        let errors = try follower.node.otherFrames.filter { $0.0 == .connectionError }.map {
-            try ConnectionErrorMessage(decoding: $0.1.span.bytes).code
+    /// A follower with heartbeats can still lack the latest entry.
+    @Test(arguments: [true, false]) func followerCatchesUpBeforeItDeniesAWatch(isGranted: Bool) throws {
+        var scene = try ForwardingTests.Scene(level: Settings.rightsLevel)
+        func commit(_ prefix: String, sequence: UInt64) {
+            let node = scene.follower.node
+            var payload: [UInt8] = []
+            command(
+                .setRules([readRule(prefix)], replacing: node.replica.machine.rights.version), node, sequence: sequence
+            )
+            .encode(into: &payload)
+            scene.follower.send(.command, payload, isCommitted: true)
         }
-        #expect(responses == (isCurrent ? [.invalidRequest, .invalidRequest] : []))
-        #expect(errors == (isCurrent ? [] : [.notReady]))
-        #expect(follower.node.replica.watchCount == 0)
+        commit("other/", sequence: 1)
+        scene.follower.node.client = connections.worker
+        scene.follower.node.connectClient(as: try #require(Principal("client/worker")))
+        scene.ask(.watch, watch("jobs/"), isForwardable: false)
+        try scene.answerReadIndex(scene.follower.node.replica.appliedIndex.next)
+        #expect(try scene.follower.node.takeResponses().isEmpty)
+        commit(isGranted ? "jobs/" : "third/", sequence: 2)
+        #expect(try scene.follower.node.takeResponses().map(\.header.kind) == [isGranted ? .refused : .invalidRequest])
+        if isGranted { #expect(try scene.follower.node.request(.watch, watch("jobs/"))?.header.kind == .watchStarted) }
     }
 
     @Test func pausedReadNeedsItsRightUntilItIsAnswered() throws {

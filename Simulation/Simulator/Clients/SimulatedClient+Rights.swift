@@ -73,7 +73,8 @@ extension SimulatedClient {
         recordRights(fact, since: operation.invokedAt, isStale: isStale, world)
     }
 
-    private func recordRights(
+    /// Records a fact that must have been true at some time from `time` until now.
+    func recordRights(
         _ fact: LogReplayChecker.RightsObservation.Fact, since time: UInt64, isStale: Bool = false, _ world: World
     ) {
         world.rightsObservations.append(

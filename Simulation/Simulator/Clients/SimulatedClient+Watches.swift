@@ -11,6 +11,8 @@ extension SimulatedClient {
         var check: WatchCheck
         /// Identifies the watch in the current core.
         var handle: WatchHandle?
+        /// When the core was asked for the watch, in true time.
+        var requestedAt: UInt64 = 0
     }
 
     /// The scopes match the names that clients use.
@@ -26,6 +28,7 @@ extension SimulatedClient {
         }
         for index in watches.indices {
             let watcher = watches[index].check
+            watches[index].requestedAt = world.now
             watches[index].handle = try? core?.watch(watcher.scope, after: watcher.position, now: now)
         }
     }
@@ -41,7 +44,11 @@ extension SimulatedClient {
                 watches[index].check.checkEvent(event, world.checks.watchLedger, by: label, &world.findings)
             }
         case .refused(let error):
-            if error.code == "denied", world.plan.identities?.rightsInterval != nil { return retryWatch(index, world) }
+            if case .denied(let principal, let right, let name, _) = error, world.plan.identities?.rightsInterval != nil
+            {
+                recordRights(.denied(principal: principal, right, name: name), since: watches[index].requestedAt, world)
+                return retryWatch(index, world)
+            }
             world.violate(19, by: label, "cannot watch: \(error)", "the name is valid")
         }
     }
@@ -53,6 +60,7 @@ extension SimulatedClient {
         world.schedule(after: .milliseconds(500)) { [unowned self, unowned world] in
             guard isUp, self.startCount == expectedStartCount, !isStopping, watches[index].handle == nil else { return }
             let watcher = watches[index].check
+            watches[index].requestedAt = world.now
             watches[index].handle = try? core?.watch(
                 watcher.scope, after: watcher.position, now: steadyNow(world))
             world.scheduleTurn(self)

@@ -14,7 +14,8 @@ extension PlantedBug {
         case .backupTakesUncommitted: Self.deposedLeader(plan)
         case .transferForgetsQueue: Self.queuedDrains(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
-        case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays:
+        case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays,
+            .watchDeniedByOldRules:
             Self.changingRights(plan)
         case .newBearerTokenRefused, .forwardedBearerTokenTrusted, .revokedBearerTokenStays:
             Self.changingBearerTokens(plan)

@@ -220,6 +220,8 @@ extension PlantedBug {
             Trial([17, 31], "swarm", seeds: 100, "a lease is granted to a waiter that has lost its right")
         case .blockedConnectionStays:
             Trial([32], "swarm", seeds: 100, "a node keeps the connections of a principal that was blocked")
+        case .watchDeniedByOldRules:
+            Trial([17], "swarm", seeds: 500, "a node denies a watch without asking the leader if a new rule allows it")
         case .newBearerTokenRefused:
             Trial([33], "swarm", seeds: 100, "a node refuses a bearer token without asking the leader if it is new")
         case .forwardedBearerTokenTrusted:
@@ -237,7 +239,7 @@ extension PlantedBug {
         case .watchResumesAtWrongIndex:
             Trial([19], "swarm", seeds: 200, "a watch that resumes at another node misses an event")
         case .watchDropsForSlowReader:
-            Trial([19], "swarm", seeds: 200, "a slow watcher misses events without being told")
+            Trial([19], "swarm", seeds: 200, "a slow watcher misses events without notice")
         case .tokenFromTerm:
             Trial([13, 14], "smoke", seeds: 20, "the fencing token is the term")
         case .tokenFromClock:

@@ -86,6 +86,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case rightsDependOnNode = "rights-depend-on-node"
     case waiterWithoutRightGranted = "waiter-without-right-granted"
     case blockedConnectionStays = "blocked-connection-stays"
+    case watchDeniedByOldRules = "watch-denied-by-old-rules"
 
     // MARK: Bearer tokens
     case newBearerTokenRefused = "new-bearer-token-refused"

@@ -1,15 +1,25 @@
+internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import Raft
 
-/// Clients whose bearer token this node does not know. It may be new, and this node may lag behind.
+/// Clients that this node's state refuses. The node may lag behind, and lack a new bearer token or rule.
 ///
-/// Before the node refuses such a client, it applies everything that was committed when the token arrived. One read at a
-/// time serves all tokens that arrived before it, so that wrong tokens cause little work. Known tokens never wait.
-struct UnknownBearerTokens: Sendable {
+/// A client does not retry after such a refusal. So the node first applies everything that was committed when the
+/// client asked. One read at a time serves all clients that asked before it, so that refusals cause little work. A
+/// client that the state allows never waits.
+struct PendingRefusals: Sendable {
+    /// Why the state refuses a client.
+    enum Cause: Sendable {
+        /// The handshake has a bearer token with this hash.
+        case unknownBearerToken(BearerTokenHash)
+        /// The rules do not allow the watch that this request asks for.
+        case deniedWatch(CorrelationID, LeaseError)
+    }
+
     /// A client that waits for the result.
     struct Client: Sendable {
         var connection: ConnectionID
-        var hash: BearerTokenHash
+        var cause: Cause
     }
 
     /// The progress of a read.

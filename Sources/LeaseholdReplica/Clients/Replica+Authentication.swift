@@ -77,15 +77,7 @@ extension Replica {
         #if PLANTED_BUGS
         if planted(.newBearerTokenRefused) { return refuseIdentity(connection, .authentication, "unknown") }
         #endif
-        if unknownTokens.count >= ReplicaLimits.unknownBearerTokens {
-            let sessions = sessions
-            unknownTokens.removeAll { sessions[$0] == nil }
-        }
-        guard unknownTokens.count < ReplicaLimits.unknownBearerTokens else {
-            let reason = "this node is checking as many unknown bearer tokens as it may"
-            return refuseIdentity(connection, .notReady, reason)
-        }
-        unknownTokens.add(UnknownBearerTokens.Client(connection: connection, hash: hash))
+        deferRefusal(of: connection, for: .unknownBearerToken(hash))
     }
 
     /// Reports that the driver refuses a client's bearer token without hashing it.
@@ -97,68 +89,12 @@ extension Replica {
     }
 
     /// Returns false if this node does not know the token.
-    private mutating func acceptBearerToken(_ hash: BearerTokenHash, of connection: ConnectionID) -> Bool {
+    mutating func acceptBearerToken(_ hash: BearerTokenHash, of connection: ConnectionID) -> Bool {
         guard let token = machine.bearerTokens.token(withHash: hash), let principal = Principal(token.principal) else {
             return false
         }
         identify(connection, as: principal, by: .bearerToken(token.id))
         return true
-    }
-
-    /// Begins to check whether unknown tokens are new. Called before consensus ends its turn, which sends the read.
-    mutating func beginTokenCheck(now: TimeReading) {
-        guard unknownTokens.needsCheck, stopState == .running else { return }
-        if let number = raft.requestRead(now: now) {
-            unknownTokens.beginConfirming(number)
-        } else if let route = forwardingRoute {
-            let correlation = unknownTokens.beginAsking(route, now: now.monotonic)
-            let start = output.bytes.count
-            _ = ForwardedRequest.encodeFrame(
-                .readIndex, body: RawSpan(), as: RawSpan(), correlation: correlation, timeout: .seconds(2),
-                into: &output.bytes)
-            output.send(from: start, to: route.connection)
-            peers.recordSending(to: route.leader)
-        }
-    }
-
-    /// Handles the leader's answer to the question about unknown tokens.
-    /// - Returns: False if the response belongs to a client's request.
-    mutating func handleReadIndex(
-        _ header: ResponseHeader, _ body: RawSpan, on connection: ConnectionID
-    ) throws(ByteDecodingError) -> Bool {
-        guard case .asking(let route, header.correlation, _)? = unknownTokens.check, route.connection == connection
-        else { return false }
-        if header.kind == .readIndex {
-            unknownTokens.recordReadIndex(try ReadMetadata(decoding: body).index)
-        } else {
-            refuseUncheckedTokens()
-        }
-        return true
-    }
-
-    /// Accepts or refuses the clients whose tokens were unknown, once this node has applied the read index.
-    mutating func finishTokenCheck(now: TimeReading) {
-        guard !unknownTokens.isEmpty else { return }
-        switch unknownTokens.check {
-        case .confirming where raft.isLeader: return
-        case .asking(let route, _, let until) where route == forwardingRoute && now.monotonic < until: return
-        case .applying(let index):
-            guard appliedIndex >= index else { return }
-            for client in unknownTokens.finish() where sessions[client.connection]?.pendingHandshake != nil {
-                if acceptBearerToken(client.hash, of: client.connection) { continue }
-                let reason = "the bearer token is wrong, or was revoked"
-                refuseIdentity(client.connection, .authentication, reason)
-            }
-        case .confirming, .asking, nil: refuseUncheckedTokens()
-        }
-    }
-
-    /// Refuses clients whose bearer tokens could not be checked. The tokens may be valid.
-    private mutating func refuseUncheckedTokens() {
-        for client in unknownTokens.finish() where sessions[client.connection]?.pendingHandshake != nil {
-            let reason = "this node does not know the bearer token, and there is no leader to ask whether it is new"
-            refuseIdentity(client.connection, .notReady, reason)
-        }
     }
 
     // MARK: Callers of gateways

@@ -56,29 +56,22 @@ extension Replica {
 
     /// Denies a request, if this node may decide that. A client does not repeat a denied request, so outdated rules
     /// must not deny it: the leader decides, once a quorum has confirmed that no other node has changed the rights
-    /// since. Only requests that every node serves from its own state are denied at once, and a watch only by a node
-    /// whose state is current.
+    /// since. Only requests that every node serves from its own state are denied at once. A watch is denied once this
+    /// node has caught up.
     mutating func denyRequest(
         _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, with error: LeaseError, now: TimeReading
     ) {
-        if operation == .watch, mayHaveOutdatedRules(at: now) {
-            return refuseRequest(
-                requester, with: Refusal(.notReady, retryAfter: retryDelay, message: Self.outdatedRulesMessage))
+        #if PLANTED_BUGS
+        if operation == .watch, planted(.watchDeniedByOldRules) { return refuseInvalidRequest(requester, with: error) }
+        #endif
+        if operation == .watch {
+            return deferRefusal(of: requester.connection, for: .deniedWatch(requester.correlation, error))
         }
         if isServedByEveryNode(operation, body) { return refuseInvalidRequest(requester, with: error) }
         addRead(.denial(error), from: requester, now: now)
     }
 
-    /// Whether this node is too far behind to deny a watch.
-    private func mayHaveOutdatedRules(at now: TimeReading) -> Bool {
-        staleness(at: now) > configuration.electionTimeout
-    }
-
-    private static var outdatedRulesMessage: String {
-        "this node's rules do not allow the watch, but they may be outdated"
-    }
-
-    /// Denies a request after a quorum has confirmed this node as the leader. The client repeats the request if it has
+    /// Denies a request after this node has caught up. The client repeats the request if it has
     /// gained the right since.
     mutating func respondToDeniedRequest(_ requester: Requester, with error: LeaseError) {
         if case .denied(let principal, let right, let name, _) = error,
@@ -130,11 +123,11 @@ extension Replica {
 
     // MARK: Losing a right
 
-    /// Ends the connections of blocked principals, and the watches that are no longer allowed.
+    /// Ends the connections of blocked principals, and those with a watch that is no longer allowed.
     ///
-    /// A node that is catching up may apply a change that a later entry reverts. It closes the connection instead of
-    /// denying the watch, so that the client resumes the watch and a current node decides.
-    mutating func enforceRights(now: TimeReading) {
+    /// Such a watch is not denied here, because a later entry may have restored the right already. The client requests
+    /// it again from its position, and is denied then.
+    mutating func enforceRights() {
         for connection in sessions.connections {
             guard let principal = sessions[connection]?.principal, isBlocked(principal) else { continue }
             #if PLANTED_BUGS
@@ -142,19 +135,13 @@ extension Replica {
             #endif
             refuseBlocked(connection, principal)
         }
-        let (sessions, machine) = (sessions, machine)
-        let denied = watches.removeAll { connection, name in
+        let forbidden = watches.watchers.connections { connection, name in
             let principal = sessions[connection]?.principal.bytes ?? []
-            return unsafe machine.readError(for: principal.span.bytes, name: name)
+            return unsafe machine.readError(for: principal.span.bytes, name: name) != nil
         }
-        let isOutdated = mayHaveOutdatedRules(at: now)
-        for (requester, error) in denied where self.sessions[requester.connection] != nil {
-            if isOutdated {
-                refuseConnection(requester.connection, .notReady, Self.outdatedRulesMessage)
-            } else {
-                output.hit(.watchDenied)
-                refuseInvalidRequest(requester, with: error)
-            }
+        for connection in forbidden {
+            output.hit(.watchDenied)
+            closeConnection(connection)
         }
     }
 

@@ -167,7 +167,7 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case watchCompacted
     /// A watch was refused because of the load.
     case watchRefused
-    /// A watch ended because its client has lost the right to read.
+    /// A connection was closed because its client has lost the right to a watch.
     case watchDenied
     /// A connection of a blocked principal was refused or ended.
     case blockedPrincipalRefused

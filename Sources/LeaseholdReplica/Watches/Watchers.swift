@@ -199,20 +199,16 @@ struct Watchers: Sendable {
         remove(slot)
     }
 
-    /// Removes the watches for which `error` returns one, and returns them with it.
+    /// The connections with a watch whose name or prefix matches.
     /// - Complexity: O(watches).
-    mutating func removeAll(where error: (ConnectionID, RawSpan) -> LeaseError?) -> [(Requester, LeaseError)] {
-        var removed: [(Requester, LeaseError)] = []
-        for listener in listeners {
-            for slot in listener?.watches ?? [] {
-                let watch = watches[slot]
-                let name = topics[Int(watch.topic)].text
-                guard let error = unsafe error(watch.connection, name.span.bytes) else { continue }
-                removed.append((Requester(connection: watch.connection, correlation: watch.correlation), error))
-                remove(slot)
+    func connections(withWatch matches: (ConnectionID, RawSpan) -> Bool) -> [ConnectionID] {
+        listeners.compactMap { listener in
+            let slot = listener?.watches.first { slot in
+                let name = topics[Int(watches[slot].topic)].text
+                return unsafe matches(watches[slot].connection, name.span.bytes)
             }
+            return slot.map { watches[$0].connection }
         }
-        return removed
     }
 
     /// Removes the watches of a connection that has ended.

@@ -93,11 +93,6 @@ struct Watches: Sendable {
         watchers.remove(watch, of: connection)
     }
 
-    /// Ends the watches for which `error` returns one, and returns them with it.
-    mutating func removeAll(where error: (ConnectionID, RawSpan) -> LeaseError?) -> [(Requester, LeaseError)] {
-        watchers.removeAll(where: error)
-    }
-
     /// Ends all watches of a connection.
     mutating func removeConnection(_ connection: ConnectionID) { watchers.removeConnection(connection) }
 

@@ -333,7 +333,7 @@ def watches(address, other_address):
 
 
 def label_watches_over_many_leases(address):
-    """Watches with a selector read several pages, and report no change of an object that they do not select."""
+    """Watches with a selector read several pages, and report an object that they do not select at most once."""
     caller = LeaseCaller(address, "many")
     for number in range(1_100):
         latest = version_of(caller.create(new_lease(f"{number:04}")))

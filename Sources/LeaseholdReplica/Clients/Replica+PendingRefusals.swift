@@ -1,0 +1,96 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdWire
+internal import Raft
+
+/// Refusals that wait until this node has caught up with the leader (thesis §6.4).
+extension Replica {
+    /// Refuses a client once this node has applied what is committed now, unless that allows the client.
+    mutating func deferRefusal(of connection: ConnectionID, for cause: PendingRefusals.Cause) {
+        let client = PendingRefusals.Client(connection: connection, cause: cause)
+        if pendingRefusals.count >= ReplicaLimits.pendingRefusals {
+            let sessions = sessions
+            pendingRefusals.removeAll { sessions[$0] == nil }
+        }
+        guard pendingRefusals.count < ReplicaLimits.pendingRefusals else {
+            return refuseAsNotReady(client, because: "too many clients wait for that check")
+        }
+        pendingRefusals.add(client)
+    }
+
+    /// Asks for the read index if clients wait. Called before consensus ends its turn, which sends the read.
+    mutating func beginRefusalCheck(now: TimeReading) {
+        guard pendingRefusals.needsCheck, stopState == .running else { return }
+        if let number = raft.requestRead(now: now) {
+            pendingRefusals.beginConfirming(number)
+        } else if let route = forwardingRoute {
+            let correlation = pendingRefusals.beginAsking(route, now: now.monotonic)
+            let start = output.bytes.count
+            _ = ForwardedRequest.encodeFrame(
+                .readIndex, body: RawSpan(), as: RawSpan(), correlation: correlation, timeout: .seconds(2),
+                into: &output.bytes)
+            output.send(from: start, to: route.connection)
+            peers.recordSending(to: route.leader)
+        }
+    }
+
+    /// Handles the leader's answer to the request for a read index.
+    /// - Returns: False if the response belongs to a client's request.
+    mutating func handleReadIndex(
+        _ header: ResponseHeader, _ body: RawSpan, on connection: ConnectionID
+    ) throws(ByteDecodingError) -> Bool {
+        guard case .asking(let route, header.correlation, _)? = pendingRefusals.check, route.connection == connection
+        else { return false }
+        if header.kind == .readIndex {
+            pendingRefusals.recordReadIndex(try ReadMetadata(decoding: body).index)
+        } else {
+            refuseUnchecked()
+        }
+        return true
+    }
+
+    /// Decides about the waiting clients once this node has applied the read index.
+    mutating func finishRefusalCheck(now: TimeReading) {
+        guard !pendingRefusals.isEmpty else { return }
+        switch pendingRefusals.check {
+        case .confirming where raft.isLeader: return
+        case .asking(let route, _, let until) where route == forwardingRoute && now.monotonic < until: return
+        case .applying(let index):
+            guard appliedIndex >= index else { return }
+            for client in pendingRefusals.finish() where sessions[client.connection] != nil { decide(client) }
+        case .confirming, .asking, nil: refuseUnchecked()
+        }
+    }
+
+    private mutating func decide(_ client: PendingRefusals.Client) {
+        switch client.cause {
+        case .unknownBearerToken(let hash):
+            guard sessions[client.connection]?.pendingHandshake != nil, !acceptBearerToken(hash, of: client.connection)
+            else { return }
+            refuseIdentity(client.connection, .authentication, "the bearer token is wrong, or was revoked")
+        case .deniedWatch(let correlation, let error):
+            respondToDeniedRequest(Requester(connection: client.connection, correlation: correlation), with: error)
+        }
+    }
+
+    /// Refuses the clients that could not be checked. They may be allowed, so they retry.
+    private mutating func refuseUnchecked() {
+        for client in pendingRefusals.finish() where sessions[client.connection] != nil {
+            refuseAsNotReady(client, because: "there is no leader to ask")
+        }
+    }
+
+    private mutating func refuseAsNotReady(_ client: PendingRefusals.Client, because reason: String) {
+        switch client.cause {
+        case .unknownBearerToken:
+            guard sessions[client.connection]?.pendingHandshake != nil else { return }
+            refuseIdentity(
+                client.connection, .notReady, "this node cannot check whether the bearer token is new: \(reason)")
+        case .deniedWatch(let correlation, _):
+            let message = "this node cannot check whether a new rule allows the watch: \(reason)"
+            refuseRequest(
+                Requester(connection: client.connection, correlation: correlation),
+                with: Refusal(.notReady, retryAfter: retryDelay, message: message))
+        }
+    }
+}

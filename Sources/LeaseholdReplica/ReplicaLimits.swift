@@ -13,7 +13,8 @@ public enum ReplicaLimits {
     public static let reservedConnections = 64
     /// Connections to and from other nodes. Further ones are closed.
     public static let peerConnections = 128
-    /// Unknown bearer tokens and denied watches that are being checked. Further ones are refused with `not_ready`.
+    /// Unknown bearer tokens that are being checked, and as many denied watches. Further ones are refused with
+    /// `not_ready`.
     public static let pendingRefusals = 1_024
     /// File descriptors reserved for other nodes, files, and connections that are being refused.
     public static let reservedDescriptors = 384

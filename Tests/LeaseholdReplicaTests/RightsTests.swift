@@ -166,27 +166,62 @@ struct RightsTests {
         #expect(node.replica.watchCount == 0)
     }
 
-    /// A follower with heartbeats can still lack the latest entry.
-    @Test(arguments: [true, false]) func followerCatchesUpBeforeItDeniesAWatch(isGranted: Bool) throws {
+    /// Commits a rule at a follower.
+    private func commit(_ rule: RightsRule, at follower: inout ScriptedFollower, sequence: UInt64) {
+        let change = RightsChange.setRules([rule], replacing: follower.node.replica.machine.rights.version)
+        var payload: [UInt8] = []
+        command(change, follower.node, sequence: sequence).encode(into: &payload)
+        follower.send(.command, payload, isCommitted: true)
+    }
+
+    /// A follower that lacks one entry, and whose rules deny the watch that its client has asked for.
+    private func followerWithDeniedWatch() throws -> ForwardingTests.Scene {
         var scene = try ForwardingTests.Scene(level: Settings.rightsLevel)
-        func commit(_ prefix: String, sequence: UInt64) {
-            let node = scene.follower.node
-            var payload: [UInt8] = []
-            command(
-                .setRules([readRule(prefix)], replacing: node.replica.machine.rights.version), node, sequence: sequence
-            )
-            .encode(into: &payload)
-            scene.follower.send(.command, payload, isCommitted: true)
-        }
-        commit("other/", sequence: 1)
+        commit(readRule("other/"), at: &scene.follower, sequence: 1)
         scene.follower.node.client = connections.worker
         scene.follower.node.connectClient(as: try #require(Principal("client/worker")))
         scene.ask(.watch, watch("jobs/"), isForwardable: false)
         try scene.answerReadIndex(scene.follower.node.replica.appliedIndex.next)
-        #expect(try scene.follower.node.takeResponses().isEmpty)
-        commit(isGranted ? "jobs/" : "third/", sequence: 2)
-        #expect(try scene.follower.node.takeResponses().map(\.header.kind) == [isGranted ? .refused : .invalidRequest])
-        if isGranted { #expect(try scene.follower.node.request(.watch, watch("jobs/"))?.header.kind == .watchStarted) }
+        #expect(try scene.take().responses.isEmpty)
+        return scene
+    }
+
+    /// A follower with heartbeats can still lack the latest entry.
+    @Test(arguments: [true, false]) func followerCatchesUpBeforeItDeniesAWatch(isGranted: Bool) throws {
+        var follower = try followerWithDeniedWatch().follower
+        commit(readRule(isGranted ? "jobs/" : "third/"), at: &follower, sequence: 2)
+        let response = try follower.node.takeResponses().first
+        if isGranted {
+            #expect(response?.header.kind == .refused)
+            #expect(try follower.node.request(.watch, watch("jobs/"))?.header.kind == .watchStarted)
+        } else {
+            #expect(
+                try denial(response) == .denied(principal: "client/worker", .read, name: "jobs/", readable: ["third/"]))
+        }
+    }
+
+    @Test func followerThatDoesNotCatchUpRefusesAWatchAsNotReady() throws {
+        var follower = try followerWithDeniedWatch().follower
+        follower.runSeconds(4, leading: true)
+        #expect(try follower.node.takeResponses().isEmpty)
+        follower.runSeconds(1, leading: true)
+        #expect(try follower.node.takeResponses().map(\.header.kind) == [.refused])
+    }
+
+    @Test func deniedWatchesLeaveRoomForNewBearerTokens() throws {
+        var scene = try followerWithDeniedWatch()
+        for _ in 0..<ReplicaLimits.pendingRefusals { scene.ask(.watch, watch("jobs/"), isForwardable: false) }
+        #expect(try scene.take().responses.map(\.kind) == [.refused])
+        let client = ConnectionID(slot: 30, generation: 1)
+        scene.follower.node.replica.accepted(client, on: .client, as: .anonymous, now: scene.follower.node.now)
+        scene.give(client) {
+            ClientHello(instance: ClientInstance(3), credential: .bearerToken([1])).encodeFrame(into: &$0)
+        }
+        let bytes = [UInt8](repeating: 1, count: BearerTokenHash.byteCount)
+        let hash = BearerTokenHash(bytes.span.bytes)
+        scene.follower.node.replica.bearerTokenHashed(client, try #require(hash))
+        scene.turn()
+        #expect(!scene.sent.contains { $0.connection == client }, "the token waits for its check")
     }
 
     @Test func pausedReadNeedsItsRightUntilItIsAnswered() throws {

@@ -1,4 +1,3 @@
-internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import Raft
 
@@ -12,14 +11,16 @@ struct PendingRefusals: Sendable {
     enum Cause: Sendable {
         /// The handshake has a bearer token with this hash.
         case unknownBearerToken(BearerTokenHash)
-        /// The rules do not allow the watch that this request asks for.
-        case deniedWatch(CorrelationID, LeaseError)
+        /// The rules do not allow this request to watch a name or prefix.
+        case deniedWatch(CorrelationID, name: [UInt8])
     }
 
     /// A client that waits for the result.
     struct Client: Sendable {
         var connection: ConnectionID
         var cause: Cause
+
+        var isWatch: Bool { if case .deniedWatch = cause { true } else { false } }
     }
 
     /// The progress of a read.
@@ -29,7 +30,7 @@ struct PendingRefusals: Sendable {
         /// This node has asked the leader which entry it has applied.
         case asking(ForwardedRequests.Route, CorrelationID, until: MonotonicTime)
         /// This node waits until it has applied an entry.
-        case applying(LogIndex)
+        case applying(LogIndex, until: MonotonicTime)
     }
 
     /// How long the leader may take to answer.
@@ -41,22 +42,27 @@ struct PendingRefusals: Sendable {
     private var covered: [Client] = []
     /// The current read. Nil if there is none.
     private(set) var check: Check?
+    /// The number of watches that wait.
+    private(set) var watchCount = 0
     private var askedCount: UInt64 = 0
 
     /// Whether no client waits.
     var isEmpty: Bool { waiting.isEmpty && covered.isEmpty }
-    /// The number of clients that wait.
-    var count: Int { waiting.count + covered.count }
+    /// The number of bearer tokens that wait.
+    var tokenCount: Int { waiting.count + covered.count - watchCount }
     /// Whether the next read can begin.
     var needsCheck: Bool { check == nil && !waiting.isEmpty }
 
     /// Adds a client.
-    mutating func add(_ client: Client) { waiting.append(client) }
+    mutating func add(_ client: Client) {
+        waiting.append(client)
+        if client.isWatch { watchCount += 1 }
+    }
 
-    /// Forgets clients whose connection has ended.
-    mutating func removeAll(where hasEnded: (ConnectionID) -> Bool) {
-        waiting.removeAll { hasEnded($0.connection) }
-        covered.removeAll { hasEnded($0.connection) }
+    /// Forgets the bearer tokens of connections that have ended.
+    mutating func removeTokens(where hasEnded: (ConnectionID) -> Bool) {
+        waiting.removeAll { !$0.isWatch && hasEnded($0.connection) }
+        covered.removeAll { !$0.isWatch && hasEnded($0.connection) }
     }
 
     /// Begins a read as the leader. It covers all clients that wait.
@@ -75,12 +81,15 @@ struct PendingRefusals: Sendable {
         (covered, waiting) = (waiting, [])
     }
 
-    /// Records which entry this node has to apply.
-    mutating func recordReadIndex(_ index: LogIndex) { check = .applying(index) }
+    /// Records which entry this node has to apply. It has as much time for that as for a handshake.
+    mutating func recordReadIndex(_ index: LogIndex, now: MonotonicTime) {
+        check = .applying(index, until: now + ReplicaLimits.handshakeTimeout)
+    }
 
     /// Ends the current read, and returns the clients that it has covered. Without a read, returns all.
     mutating func finish() -> [Client] {
         if check == nil { (covered, waiting) = (waiting, []) }
+        watchCount -= covered.count(where: \.isWatch)
         defer { (check, covered) = (nil, []) }
         return covered
     }
@@ -89,8 +98,8 @@ struct PendingRefusals: Sendable {
     func deadline(after end: MonotonicTime) -> MonotonicTime {
         switch check {
         case nil: waiting.isEmpty ? .never : end
-        case .asking(_, _, let until): until
-        case .confirming, .applying: .never
+        case .asking(_, _, let until), .applying(_, let until): until
+        case .confirming: .never
         }
     }
 }

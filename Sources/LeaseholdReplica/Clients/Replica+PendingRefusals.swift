@@ -8,11 +8,13 @@ extension Replica {
     /// Refuses a client once this node has applied what is committed now, unless that allows the client.
     mutating func deferRefusal(of connection: ConnectionID, for cause: PendingRefusals.Cause) {
         let client = PendingRefusals.Client(connection: connection, cause: cause)
-        if pendingRefusals.count >= ReplicaLimits.pendingRefusals {
+        if !client.isWatch, pendingRefusals.tokenCount >= ReplicaLimits.pendingRefusals {
             let sessions = sessions
-            pendingRefusals.removeAll { sessions[$0] == nil }
+            pendingRefusals.removeTokens { sessions[$0] == nil }
         }
-        guard pendingRefusals.count < ReplicaLimits.pendingRefusals else {
+        // One connection can ask for many watches. They must not take the room of new bearer tokens.
+        let count = client.isWatch ? pendingRefusals.watchCount : pendingRefusals.tokenCount
+        guard count < ReplicaLimits.pendingRefusals else {
             return refuseAsNotReady(client, because: "too many clients wait for that check")
         }
         pendingRefusals.add(client)
@@ -37,12 +39,12 @@ extension Replica {
     /// Handles the leader's answer to the request for a read index.
     /// - Returns: False if the response belongs to a client's request.
     mutating func handleReadIndex(
-        _ header: ResponseHeader, _ body: RawSpan, on connection: ConnectionID
+        _ header: ResponseHeader, _ body: RawSpan, on connection: ConnectionID, now: TimeReading
     ) throws(ByteDecodingError) -> Bool {
         guard case .asking(let route, header.correlation, _)? = pendingRefusals.check, route.connection == connection
         else { return false }
         if header.kind == .readIndex {
-            pendingRefusals.recordReadIndex(try ReadMetadata(decoding: body).index)
+            pendingRefusals.recordReadIndex(try ReadMetadata(decoding: body).index, now: now.monotonic)
         } else {
             refuseUnchecked()
         }
@@ -55,8 +57,9 @@ extension Replica {
         switch pendingRefusals.check {
         case .confirming where raft.isLeader: return
         case .asking(let route, _, let until) where route == forwardingRoute && now.monotonic < until: return
-        case .applying(let index):
-            guard appliedIndex >= index else { return }
+        case .applying(let index, let until) where appliedIndex < index:
+            if now.monotonic >= until { refuseUnchecked() }
+        case .applying:
             for client in pendingRefusals.finish() where sessions[client.connection] != nil { decide(client) }
         case .confirming, .asking, nil: refuseUnchecked()
         }
@@ -68,15 +71,20 @@ extension Replica {
             guard sessions[client.connection]?.pendingHandshake != nil, !acceptBearerToken(hash, of: client.connection)
             else { return }
             refuseIdentity(client.connection, .authentication, "the bearer token is wrong, or was revoked")
-        case .deniedWatch(let correlation, let error):
-            respondToDeniedRequest(Requester(connection: client.connection, correlation: correlation), with: error)
+        case .deniedWatch(let correlation, let name):
+            let requester = Requester(connection: client.connection, correlation: correlation)
+            let principal = sessions[client.connection]?.principal.bytes ?? []
+            guard let error = unsafe machine.readError(for: principal.span.bytes, name: name.span.bytes) else {
+                return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(5)))
+            }
+            refuseInvalidRequest(requester, with: error)
         }
     }
 
     /// Refuses the clients that could not be checked. They may be allowed, so they retry.
     private mutating func refuseUnchecked() {
         for client in pendingRefusals.finish() where sessions[client.connection] != nil {
-            refuseAsNotReady(client, because: "there is no leader to ask")
+            refuseAsNotReady(client, because: "it has no leader, or is behind")
         }
     }
 

@@ -64,14 +64,18 @@ extension Replica {
         #if PLANTED_BUGS
         if operation == .watch, planted(.watchDeniedByOldRules) { return refuseInvalidRequest(requester, with: error) }
         #endif
-        if operation == .watch {
-            return deferRefusal(of: requester.connection, for: .deniedWatch(requester.correlation, error))
+        if operation == .watch, let request = try? WatchRequest(decoding: body) {
+            guard request.text.byteCount <= Limits.nameBytes else {
+                return refuseInvalidRequest(requester, with: .nameInvalid)
+            }
+            return deferRefusal(
+                of: requester.connection, for: .deniedWatch(requester.correlation, name: request.text.copiedBytes))
         }
         if isServedByEveryNode(operation, body) { return refuseInvalidRequest(requester, with: error) }
         addRead(.denial(error), from: requester, now: now)
     }
 
-    /// Denies a request after this node has caught up. The client repeats the request if it has
+    /// Denies a request after a quorum has confirmed this node as the leader. The client repeats the request if it has
     /// gained the right since.
     mutating func respondToDeniedRequest(_ requester: Requester, with error: LeaseError) {
         if case .denied(let principal, let right, let name, _) = error,

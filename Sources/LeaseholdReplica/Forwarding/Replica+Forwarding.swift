@@ -139,7 +139,7 @@ extension Replica {
     ) throws(ByteDecodingError) {
         let response = try ClientResponseView(decoding: body)
         peers.recordReceipt(on: session.connection, now: now.monotonic)
-        if try handleReadIndex(response.header, response.body, on: session.connection) { return }
+        if try handleReadIndex(response.header, response.body, on: session.connection, now: now) { return }
         guard let request = forwarded.remove(response.header.correlation, answeredOn: session.connection) else {
             return output.hit(.lateForwardedResponseDropped)
         }

@@ -73,7 +73,7 @@ extension ErrorReport {
             self.init("tls_unavailable", "the nodes at \(list) cannot check bearer tokens: \(message)")
         case .notReady:
             self.init(
-                "not_ready", "the nodes at \(list) know no leader, and cannot tell whether the bearer token is new")
+                "not_ready", "the nodes at \(list) know no leader or are behind, and cannot check this identity")
         case .protocolUnsupported:
             self.init("not_supported", "the nodes at \(list) use an incompatible protocol version")
         default:

@@ -42,7 +42,8 @@ public enum ConnectionErrorCode: UInt16, Hashable, Sendable, CaseIterable {
     case tlsRequired = 19
     /// The node cannot load OpenSSL, and so cannot check a bearer token.
     case tlsUnavailable = 20
-    /// The node does not know the bearer token, and has no leader that it could ask whether it is new.
+    /// The node cannot check the identity now. It does not know the bearer token or the node that acts for the client,
+    /// and may be behind.
     case notReady = 21
 
     /// The stable name for output and scripts.

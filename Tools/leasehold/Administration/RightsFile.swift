@@ -99,7 +99,7 @@ extension ClusterRights {
     /// The form for people, which is also the form of a file.
     package var text: String {
         "# version \(version) of the rules; leasehold rights set refuses this file if they have changed since\n"
-            + (rules.isEmpty ? "# there are no rules: every client can hold all leases\n" : "") + list
+            + (rules.isEmpty ? "# without rules, every client can hold all leases\n" : "") + list
     }
 
     /// The rules and blocks, in the form of a file.

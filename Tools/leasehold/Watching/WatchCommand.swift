@@ -25,6 +25,9 @@ extension Subcommand {
             without duplicates, even after failovers and restarts of nodes. If older events have been discarded, the
             line resync_required says so: run leasehold list for the current state. All events after that line's
             position follow.
+
+            --timeout limits only the start. Then the watch waits through outages without a message: leasehold status
+            shows whether the cluster has a leader.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold acquire jobs/watched --ttl 1s\nleasehold watch jobs/watched --from 1 --count 2"

@@ -13,6 +13,7 @@ extension PlantedBug {
         case .deviatingClockKeepsLeading: Self.deviatingClock(plan)
         case .backupTakesUncommitted: Self.deposedLeader(plan)
         case .transferForgetsQueue: Self.queuedDrains(plan)
+        case .fullLeaderRefuses: Self.smallJournal(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
         case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays,
             .watchDeniedByOldRules:
@@ -148,6 +149,13 @@ extension PlantedBug {
             fault(
                 plan, .delay, at: 1_000, lasts: 58_000, strength: 400, .processIndices(Array(3..<3 + plan.clients)),
                 from: [0, 1, 2]))
+        return plan
+    }
+
+    /// Journals reach their size limit, each at another time. Few random plans have such a small limit.
+    private static func smallJournal(_ plan: Plan) -> Plan {
+        var plan = plan
+        plan.disk.journalBytes = 512 << 10
         return plan
     }
 

@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 internal import Raft
 
-/// Clients that this node's state refuses. The node may lag behind, and lack a new bearer token or rule.
+/// Refusals that are deferred, because this node may lag behind and lack a new bearer token or rule.
 ///
 /// A client does not retry after such a refusal. So the node first applies everything that was committed when the
 /// client asked. One read at a time serves all clients that asked before it, so that refusals cause little work. A
@@ -81,7 +81,7 @@ struct PendingRefusals: Sendable {
         (covered, waiting) = (waiting, [])
     }
 
-    /// Records which entry this node has to apply. It has as much time for that as for a handshake.
+    /// Records which entry this node has to apply. The check is abandoned after the handshake timeout.
     mutating func recordReadIndex(_ index: LogIndex, now: MonotonicTime) {
         check = .applying(index, until: now + ReplicaLimits.handshakeTimeout)
     }

@@ -46,7 +46,7 @@ extension Replica {
         if header.kind == .readIndex {
             pendingRefusals.recordReadIndex(try ReadMetadata(decoding: body).index, now: now.monotonic)
         } else {
-            refuseUnchecked()
+            abandonRefusalCheck()
         }
         return true
     }
@@ -58,14 +58,17 @@ extension Replica {
         case .confirming where raft.isLeader: return
         case .asking(let route, _, let until) where route == forwardingRoute && now.monotonic < until: return
         case .applying(let index, let until) where appliedIndex < index:
-            if now.monotonic >= until { refuseUnchecked() }
+            if now.monotonic >= until { abandonRefusalCheck() }
         case .applying:
-            for client in pendingRefusals.finish() where sessions[client.connection] != nil { decide(client) }
-        case .confirming, .asking, nil: refuseUnchecked()
+            for client in pendingRefusals.finish() where sessions[client.connection] != nil {
+                recheckRefusal(of: client)
+            }
+        case .confirming, .asking, nil: abandonRefusalCheck()
         }
     }
 
-    private mutating func decide(_ client: PendingRefusals.Client) {
+    /// Refuses a client only if the current state still does. A watch that is allowed now is retried by its client.
+    private mutating func recheckRefusal(of client: PendingRefusals.Client) {
         switch client.cause {
         case .unknownBearerToken(let hash):
             guard sessions[client.connection]?.pendingHandshake != nil, !acceptBearerToken(hash, of: client.connection)
@@ -82,7 +85,7 @@ extension Replica {
     }
 
     /// Refuses the clients that could not be checked. They may be allowed, so they retry.
-    private mutating func refuseUnchecked() {
+    private mutating func abandonRefusalCheck() {
         for client in pendingRefusals.finish() where sessions[client.connection] != nil {
             refuseAsNotReady(client, because: "it has no leader, or is behind")
         }

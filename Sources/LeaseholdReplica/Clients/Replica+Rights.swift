@@ -65,6 +65,7 @@ extension Replica {
         if operation == .watch, planted(.watchDeniedByOldRules) { return refuseInvalidRequest(requester, with: error) }
         #endif
         if operation == .watch, let request = try? WatchRequest(decoding: body) {
+            // The name is kept until the check ends, so its length must be limited.
             guard request.text.byteCount <= Limits.nameBytes else {
                 return refuseInvalidRequest(requester, with: .nameInvalid)
             }

@@ -176,6 +176,22 @@ struct ForwardingTests {
         #expect(harness.closed == (code == .notReady ? [connection] : []))
     }
 
+    /// Otherwise a later timeout would be reported as `not_ready`.
+    @Test func notReadyIsForgottenWhenANodeAcceptsTheClient() throws {
+        var harness = ClientHarness(endpoints: ["balancer:7401"])
+        _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
+        harness.turn()
+        var refusal: [UInt8] = []
+        ConnectionErrorMessage(code: .notReady, message: "no leader").encodeFrame(into: &refusal)
+        let refused = harness.accept("balancer:7401")
+        harness.receive(try #require(refused), refusal)
+        harness.run(.milliseconds(500))
+        #expect(harness.core.connectionError?.code == .notReady)
+        let accepted = harness.accept("balancer:7401")
+        harness.welcome(try #require(accepted), node: 1, leader: 1)
+        #expect(harness.core.connectionError == nil)
+    }
+
     /// Each attempt costs the node a handshake, and an outage can be long.
     @Test func watchAtANodeThatIsNotReadyIsRetriedWithBackoff() throws {
         var harness = ClientHarness(endpoints: ["balancer:7401"])

@@ -1,3 +1,4 @@
+internal import Leasehold
 package import LeaseholdBase
 internal import LeaseholdHTTP
 package import LeaseholdSystem
@@ -50,6 +51,17 @@ package struct GatewayConfiguration: Sendable {
         self.endpoint = endpoint
         self.cluster = cluster
         self.version = version
+    }
+
+    /// The part that the core needs.
+    var settings: GatewaySettings {
+        let policy = HTTPOriginPolicy(
+            isEncrypted: certificateFolder != nil, knownHosts: hosts, trustedOrigin: trustedOrigin)
+        var settings = GatewaySettings(
+            endpoints: cluster.map(\.description), policy: policy, version: version, describe: LeaseholdError.describe)
+        (settings.isInNode, settings.requestTimeout) = (node != nil, requestTimeout)
+        (settings.maxConnections, settings.maxCallers) = (maxConnections, maxCallers)
+        return settings
     }
 
     /// Limits the connections, so that they use at most a quarter of these file descriptors.

@@ -12,6 +12,8 @@ package enum HTTPLimits {
     static let chunkLineBytes = 256
     /// Connections (``HTTPStatus/unavailable``).
     package static let connections = 10_000
+    /// Connections beyond that limit, which get a response before they are closed.
+    package static let refusedConnections = 64
     /// Identities with connections to the nodes. Another one replaces the one that is idle longest
     /// (``HTTPStatus/tooManyRequests`` if none is).
     package static let callers = 1_000

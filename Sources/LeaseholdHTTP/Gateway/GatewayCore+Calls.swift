@@ -1,14 +1,11 @@
 internal import LeaseStateMachine
-internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdHTTP
 internal import LeaseholdReports
-internal import LeaseholdSystem
 internal import LeaseholdWire
 
 /// Calls: requests that wait for the cluster.
-extension Gateway {
+extension GatewayCore {
     /// The shortest time between two searches for calls whose timers have ended.
     private static var timerResolution: Nanoseconds { .milliseconds(50) }
 
@@ -25,15 +22,11 @@ extension Gateway {
     /// Begins the call of a request.
     mutating func beginCall(_ request: RoutedRequest, _ id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
         var context = CallContext(
-            receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: endpoints,
-            timeout: configuration.requestTimeout, describe: LeaseholdError.describe)
-        context.wallTime = SystemClocks.wall
+            receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: settings.endpointList,
+            timeout: settings.requestTimeout, describe: settings.describe)
+        context.wallTime = driver.wallTime
         context.holderWrites = connections[id.slot].holderWrites
-        if request.needsNonce {
-            do throws(SystemError) {
-                context.nonce = UInt128(try SystemRandom.next()) << 64 | UInt128(try SystemRandom.next())
-            } catch { throw HTTPError(.internalError, "internal", "\(error)") }
-        }
+        if request.needsNonce { context.nonce = UInt128(try driver.random()) << 64 | UInt128(try driver.random()) }
         if request.usesWatch { try reserveStream(for: id) }
         connections[id.slot].call = request.makeCall(context)
         callers.beginUse(of: connections[id.slot].client)
@@ -44,6 +37,8 @@ extension Gateway {
     mutating func continueCall(
         of id: ConnectionID, _ request: RequestHandle, _ result: RequestResult, _ now: MonotonicTime
     ) {
+        // An abandoned request completes too, possibly after the connection has begun another call.
+        guard connections[id.slot].call?.channel.pending.contains(request) == true else { return }
         connections[id.slot].call?.channel.complete(request)
         switch (result, clients[connections[id.slot].client].refusal) {
         case (.notDone, let refusal?): failCall(of: id, refusal, now)
@@ -82,7 +77,7 @@ extension Gateway {
         }
         var unread = 0
         for slot in connections.indices {
-            if let id = connections[slot].id { unread += loop.loop.queuedBytes(for: id) }
+            if let id = connections[slot].id { unread += driver.queuedBytes(for: id) }
         }
         return unread < Self.maxUnreadTotal ? nil : Self.tooManyLargeReads
     }
@@ -92,10 +87,10 @@ extension Gateway {
         guard var call = connections[id.slot].call.take() else { return }
         let (client, before) = (connections[id.slot].client, call.channel)
         let step: Result<CallStep, HTTPError>
-        do throws(HTTPError) { step = .success(try call.handle(event, &loop.cores[client], now: now)) } catch {
+        do throws(HTTPError) { step = .success(try call.handle(event, &driver[client], now: now)) } catch {
             step = .failure(error)
         }
-        loop.scheduleTurn(of: client)
+        driver.scheduleTurn(of: client)
         // Record only new requests. Earlier ones are already recorded, and other requests may have reused their slots.
         for request in call.channel.pending where !before.pending.contains(request) {
             clients[client].wait(for: request, on: id)
@@ -113,7 +108,7 @@ extension Gateway {
             // Only reads have large responses, so nothing has to be undone.
             if let error = sizeError(of: response) { return failCall(of: id, error, now) }
             endCall(of: id, now)
-            if !respond(response, to: id, now) { call.undo(&loop.cores[client], now: now) }
+            if !respond(response, to: id, now) { call.undo(&driver[client], now: now) }
         case .success(.stream(let lines, let isLast)): send(lines, isLast: isLast, to: id, now)
         case .failure(let error): failCall(of: id, error, now)
         }
@@ -133,12 +128,12 @@ extension Gateway {
         guard var call = connections[id.slot].call.take() else { return }
         let client = connections[id.slot].client
         if let watch = call.channel.watch { clients[client].forget(watch) }
-        call.channel.close(&loop.cores[client], now: now)
+        call.channel.close(&driver[client], now: now)
         connections[id.slot].holderWrites = call.channel.context.holderWrites
         releaseStream(of: id)
         connections[id.slot].isCollecting = false
         callers.endUse(of: client, now: now)
-        loop.scheduleTurn(of: client)
+        driver.scheduleTurn(of: client)
     }
 
     /// Sends the next lines of a call's stream. The connection ends with the stream.
@@ -153,7 +148,7 @@ extension Gateway {
         sendToStream(id, now)
         guard isLast, isCurrent(id) else { return }
         end(id, now)
-        loop.loop.close(id)
+        driver.close(id)
     }
 
     /// Continues the calls whose timers have ended.

@@ -1,54 +1,30 @@
-internal import Leasehold
-internal import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdHTTP
 internal import LeaseholdReports
-internal import LeaseholdSystem
 internal import LeaseholdWire
 
 /// Requests and responses.
-extension Gateway {
+extension GatewayCore {
     /// How many requests of one connection a turn handles. Further ones wait, so that other connections are served.
     private static var requestsPerTurn: Int { 16 }
 
     // MARK: Connections
 
-    mutating func handle(_ event: LoopEvent, _ now: MonotonicTime) {
-        switch event {
-        case .accepted(let id, _): accept(id, now)
-        case .received(let id): receive(id, now)
-        case .closed(let id, _): end(id, now)
-        // A listener without TLS recognizes HTTP by the first bytes.
-        case .unexpectedProtocol(let id, _, .http) where !policy.isEncrypted: receive(id, now)
-        case .unexpectedProtocol(let id, _, let found):
-            if found == .tls {
-                loop.loop.send(UnexpectedProtocol.tlsNotSpokenAlert, to: id)
-            } else {
-                accept(id, now)
-                refuse(id, HTTPError(.badRequest, "tls_required", "this port accepts only TLS: use https://"), now)
-            }
-            end(id, now)
-            loop.loop.close(id)
-        case .handshakeFailed(let id, _, let failure):
-            configuration.reportRefusal(loop.loop.remoteAddress(of: id), "\(failure)")
-        case .connected, .dialFailed, .readingPaused, .ready: break
-        }
-    }
-
-    private mutating func accept(_ id: ConnectionID, _ now: MonotonicTime) {
+    /// Reports a new connection.
+    /// - Parameter address: The address of the client, as a label. Empty if it has none.
+    package mutating func accept(_ id: ConnectionID, from address: String, _ now: MonotonicTime) {
         while connections.count <= id.slot { connections.append(GatewayConnection()) }
         connections[id.slot] = GatewayConnection()
         connections[id.slot].id = id
-        let address = loop.loop.remoteAddress(of: id)
         connections[id.slot].address = address.isEmpty ? "http" : address
         connections[id.slot].idleSince = now
         connections[id.slot].lastReadAt = now
         connectionCount += 1
-        guard connectionCount > configuration.maxConnections, !makeRoom(for: id, now) else { return }
+        guard connectionCount > settings.maxConnections, !makeRoom(for: id, now) else { return }
         refuse(
             id,
             HTTPError(
-                .unavailable, "too_many_connections", "this server has \(configuration.maxConnections) connections"),
+                .unavailable, "too_many_connections", "this server has \(settings.maxConnections) connections"),
             now)
     }
 
@@ -57,18 +33,18 @@ extension Gateway {
     /// others and the health probes. Returns false if no connection qualifies, and always without TLS.
     /// - Complexity: O(connections)
     private mutating func makeRoom(for new: ConnectionID, _ now: MonotonicTime) -> Bool {
-        guard policy.isEncrypted else { return false }
+        guard settings.policy.isEncrypted else { return false }
         var slotsByCaller: [CallerIdentity?: [Int]] = [:]
         for slot in connections.indices where connections[slot].id != nil && slot != new.slot {
             slotsByCaller[connections[slot].caller, default: []].append(slot)
         }
         let candidates =
-            slotsByCaller[nil] ?? slotsByCaller.values.first { $0.count > configuration.maxConnections / 4 }
+            slotsByCaller[nil] ?? slotsByCaller.values.first { $0.count > settings.maxConnections / 4 }
         guard let slot = candidates?.min(by: { connections[$0].idleSince < connections[$1].idleSince }),
             let id = connections[slot].id
         else { return false }
         end(id, now)
-        loop.loop.abort(id)
+        driver.abort(id)
         return true
     }
 
@@ -77,28 +53,29 @@ extension Gateway {
     }
 
     /// Frees the slot of a connection that has ended or is about to be closed, and abandons its request.
-    mutating func end(_ id: ConnectionID, _ now: MonotonicTime) {
+    package mutating func end(_ id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         connectionCount -= 1
         if let check = connections[id.slot].check {
-            loop.cores[Self.ownClient].abandon(check.handle, now: now)
-            loop.scheduleTurn(of: Self.ownClient)
+            driver[Self.ownClient].abandon(check.handle, now: now)
+            driver.scheduleTurn(of: Self.ownClient)
         }
         endCall(of: id, now)
         let client = connections[id.slot].client
         if let stream = connections[id.slot].stream {
             clients[client].forget(stream.watch)
-            loop.cores[client].unwatch(stream.watch, now: now)
+            driver[client].unwatch(stream.watch, now: now)
             releaseStream(of: id)
             callers.endUse(of: client, now: now)
-            loop.scheduleTurn(of: client)
+            driver.scheduleTurn(of: client)
         }
         connections[id.slot] = GatewayConnection()
     }
 
     // MARK: Requests
 
-    private mutating func receive(_ id: ConnectionID, _ now: MonotonicTime) {
+    /// Reports that a connection has new input.
+    package mutating func receive(_ id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         if connections[id.slot].requestBeganAt == nil { connections[id.slot].requestBeganAt = now }
         continueRequests(of: id, now)
@@ -109,13 +86,13 @@ extension Gateway {
         for _ in 0..<Self.requestsPerTurn {
             guard isCurrent(id), connections[id.slot].canBegin else { return }
             // A client that does not read its responses gets no further ones.
-            if loop.loop.queuedBytes(for: id) > Self.highWatermark { break }
-            switch Self.parse(id, from: &loop.loop, by: &connections[id.slot].parser) {
+            if driver.queuedBytes(for: id) > Self.highWatermark { break }
+            switch driver.parse(id, by: &connections[id.slot].parser) {
             case .needsInput:
-                let isIdle = connections[id.slot].parser.isBetweenRequests && loop.loop.input(of: id).byteCount == 0
+                let isIdle = connections[id.slot].parser.isBetweenRequests && !driver.hasInput(id)
                 if isIdle { connections[id.slot].requestBeganAt = nil }
                 return
-            case .expectsContinue: loop.loop.send(HTTPResponse.continuation, to: id)
+            case .expectsContinue: driver.send(HTTPResponse.continuation, to: id)
             case .failed(let error): return refuse(id, error, now)
             case .request(let request): begin(request, id, now)
             }
@@ -124,28 +101,19 @@ extension Gateway {
         if isCurrent(id), connections[id.slot].canBegin { unfinished.append(id) }
     }
 
-    /// Parses the input in the buffer of the loop, without a copy.
-    private static func parse(
-        _ id: ConnectionID, from loop: inout ConnectionLoop, by parser: inout HTTPRequestParser
-    ) -> HTTPRequestParser.Progress {
-        let (consumed, progress) = parser.parse(loop.input(of: id))
-        loop.consume(consumed, of: id)
-        return progress
-    }
-
     private mutating func begin(_ request: HTTPRequest, _ id: ConnectionID, _ now: MonotonicTime) {
         connections[id.slot].interface = HTTPInterface(request)
         connections[id.slot].hasBody = request.method != .head
         connections[id.slot].isChunked = request.isVersion11
         connections[id.slot].keepsConnection = request.keepsConnection
-        connections[id.slot].allowedOrigin = policy.allowedOrigin(of: request)
+        connections[id.slot].allowedOrigin = settings.policy.allowedOrigin(of: request)
         if request.method == .options, connections[id.slot].allowedOrigin != nil {
             respond(HTTPResponse(""), to: id, now)
             return
         }
         do throws(HTTPError) {
             let valid: GatewayConnection.Request = (
-                request, try RoutedRequest(request, caller: connections[id.slot].address, policy: policy)
+                request, try RoutedRequest(request, caller: connections[id.slot].address, policy: settings.policy)
             )
             guard !valid.routed.isPublic, let caller = try caller(of: request, on: id) else {
                 return try perform(valid, by: Self.ownClient, id, now)
@@ -163,7 +131,7 @@ extension Gateway {
     ) throws(HTTPError) {
         connections[id.slot].client = client
         switch request.routed {
-        case .leasehold(.ready, _, _) where configuration.node?.isReady() == false:
+        case .leasehold(.ready, _, _) where settings.isInNode && !driver.isNodeReady:
             throw HTTPError(.unavailable, "not_ready", "the node is still reading its data")
         case .leasehold(.metrics, _, _): respond(metricsResponse, to: id, now)
         case .leasehold(_, .watch(let scope, let position, let showsContent), _):
@@ -173,28 +141,27 @@ extension Gateway {
     }
 
     private var metricsResponse: HTTPResponse {
-        var page = configuration.node?.metrics() ?? MetricsPage()
+        var page = driver.processMetrics()
         metrics.write(to: &page)
         page.addGauge("leasehold_http_connections", "Open HTTP connections.", connectionCount)
         page.addGauge("leasehold_http_callers", "HTTP identities with connections to the nodes.", callers.count)
-        CurrentProcess.writeMetrics(to: &page)
         return HTTPResponse(page.text, mediaType: MetricsPage.mediaType)
     }
 
     // MARK: Responses
 
-    mutating func handle(_ event: ClientLoop.CoreEvent, for id: ConnectionID?, _ now: MonotonicTime) {
+    mutating func handle(_ event: ClientEvent, for id: ConnectionID?, _ now: MonotonicTime) {
         switch event.effect {
         case .completed(let handle, let result):
             guard let id, isCurrent(id) else { return }
-            if let check = connections[id.slot].check.take() {
+            if connections[id.slot].check?.handle == handle, let check = connections[id.slot].check.take() {
                 do throws(HTTPError) {
                     let client = try client(for: check.caller, check.request.routed, after: result, now)
                     connections[id.slot].caller = check.caller.identity
                     try perform(check.request, by: client, id, now)
                 } catch {
                     if error.status == .forbidden {
-                        configuration.reportRefusal(connections[id.slot].address, error.report.message)
+                        driver.reportRefusal(of: connections[id.slot].address, error.report.message)
                     }
                     respond(error, to: id, now)
                 }
@@ -202,7 +169,7 @@ extension Gateway {
                 continueCall(of: id, handle, result, now)
             }
             continueRequests(of: id, now)
-        case .watchUpdated(let watch, let update): handle(update, of: watch, by: event.core, now)
+        case .watchUpdated(let watch, let update): handle(update, of: watch, by: event.client, now)
         case .dial, .cancelDial, .send, .close, .leaseChanged, .clusterChanged: break
         }
     }
@@ -211,7 +178,7 @@ extension Gateway {
     mutating func respond(_ error: HTTPError, to id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         if error.status == .unauthorized || error.report.code == "tls_required" {
-            configuration.reportRefusal(connections[id.slot].address, error.report.message)
+            driver.reportRefusal(of: connections[id.slot].address, error.report.message)
         }
         respond(connections[id.slot].interface.response(for: error), to: id, now)
     }
@@ -225,22 +192,22 @@ extension Gateway {
         output.removeAll(keepingCapacity: true)
         response.encode(
             into: &output, hasBody: connection.hasBody, keepsConnection: connection.keepsConnection,
-            allowedOrigin: connection.allowedOrigin, time: SystemClocks.wall)
-        let isSent = loop.loop.send(output, to: id)
+            allowedOrigin: connection.allowedOrigin, time: driver.wallTime)
+        let isSent = driver.send(output, to: id)
         guard connection.keepsConnection, isSent else {
             end(id, now)
-            loop.loop.close(id)
+            driver.close(id)
             return isSent
         }
         connections[id.slot].idleSince = now
         // The next request may have only just arrived. An earlier start time would overstate how long its lease is
         // valid.
-        connections[id.slot].requestBeganAt = loop.loop.input(of: id).byteCount > 0 ? now : nil
+        connections[id.slot].requestBeganAt = driver.hasInput(id) ? now : nil
         return true
     }
 
     /// Sends an error, and closes the connection.
-    mutating func refuse(_ id: ConnectionID, _ error: HTTPError, _ now: MonotonicTime) {
+    package mutating func refuse(_ id: ConnectionID, _ error: HTTPError, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         connections[id.slot].hasBody = true
         connections[id.slot].keepsConnection = false

@@ -1,6 +1,5 @@
 internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdHTTP
 internal import LeaseholdWire
 
 /// A connection of an HTTP client. It handles one request at a time. Further requests wait in the kernel or in the
@@ -30,7 +29,7 @@ struct GatewayConnection {
     /// The request whose caller is being checked.
     var check: (handle: RequestHandle, caller: Caller, request: Request)?
     /// The client that performs the call or the stream.
-    var client = Gateway.ownClient
+    var client = GatewayCore.ownClient
     /// The request that the cluster has not answered yet.
     var call: (any HTTPCall)?
     /// Whether the call has begun a streaming response.

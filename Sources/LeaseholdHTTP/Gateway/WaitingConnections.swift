@@ -1,6 +1,5 @@
 internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdHTTP
 
 /// The HTTP connections that wait for one client core.
 struct WaitingConnections {

@@ -1,13 +1,10 @@
-internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdHTTP
 internal import LeaseholdReports
-internal import LeaseholdSystem
 internal import LeaseholdWire
 
 /// Event streams.
-extension Gateway {
+extension GatewayCore {
     /// A client with more unread events is disconnected. It can continue after the last event that it has read.
     private static var maxUnreadBytes: Int { 4 << 20 }
 
@@ -41,22 +38,22 @@ extension Gateway {
         let client = connections[id.slot].client
         let watch: WatchHandle
         do throws(SubmissionError) {
-            watch = try loop.cores[client].watch(scope, after: position, now: now)
+            watch = try driver[client].watch(scope, after: position, now: now)
         } catch {
             releaseStream(of: id)
             if case .invalid(let reason) = error {
-                throw HTTPError(ErrorReport(reason, describe: LeaseholdError.describe))
+                throw HTTPError(ErrorReport(reason, describe: settings.describe))
             }
             throw Self.tooManyStreams
         }
-        loop.scheduleTurn(of: client)
+        driver.scheduleTurn(of: client)
         callers.beginUse(of: client)
         clients[client].follow(watch, on: id)
         let format = HTTPEventStream(accept: request.value(of: "accept"))
         connections[id.slot].stream = GatewayConnection.Stream(format: format, watch: watch, showsContent: showsContent)
         output.removeAll(keepingCapacity: true)
         encodeStreamHead(format, for: id)
-        loop.loop.send(output, to: id)
+        driver.send(output, to: id)
     }
 
     /// Appends the header of a streaming response to the output.
@@ -64,7 +61,7 @@ extension Gateway {
         metrics.count(.ok)
         format.encodeHead(
             into: &output, isChunked: connections[id.slot].isChunked, allowedOrigin: connections[id.slot].allowedOrigin,
-            time: SystemClocks.wall)
+            time: driver.wallTime)
     }
 
     mutating func handle(_ update: WatchUpdate, of watch: WatchHandle, by client: Int, _ now: MonotonicTime) {
@@ -88,12 +85,12 @@ extension Gateway {
                 stream.format.encodeStart(position.description, into: &output, isChunked: isChunked)
             }
         case .events(let range):
-            let events = loop.cores[client].watchedEvents[range].map { event in
+            let events = driver[client].watchedEvents[range].map { event in
                 (event.position.description, EventReport(event, showsContent: stream.showsContent).json)
             }
             stream.format.encode(events, into: &output, isChunked: isChunked)
         case .refused(let error):
-            return endStream(of: id, with: ErrorReport(error, describe: LeaseholdError.describe), now)
+            return endStream(of: id, with: ErrorReport(error, describe: settings.describe), now)
         }
         sendToStream(id, now)
     }
@@ -101,11 +98,11 @@ extension Gateway {
     /// Sends the output, or disconnects a client that has left too much unread.
     mutating func sendToStream(_ id: ConnectionID, _ now: MonotonicTime) {
         guard !output.isEmpty else { return }
-        if loop.loop.queuedBytes(for: id) > Self.maxUnreadBytes {
+        if driver.queuedBytes(for: id) > Self.maxUnreadBytes {
             end(id, now)
-            loop.loop.abort(id)
+            driver.abort(id)
         } else {
-            loop.loop.send(output, to: id)
+            driver.send(output, to: id)
         }
     }
 
@@ -114,15 +111,15 @@ extension Gateway {
         guard let stream = connections[id.slot].stream else { return }
         output.removeAll(keepingCapacity: true)
         stream.format.encodeEnd(error.json, into: &output, isChunked: connections[id.slot].isChunked)
-        loop.loop.send(output, to: id)
+        driver.send(output, to: id)
         end(id, now)
-        loop.loop.close(id)
+        driver.close(id)
     }
 
     mutating func sendHeartbeat(to id: ConnectionID) {
         guard let stream = connections[id.slot].stream else { return }
         output.removeAll(keepingCapacity: true)
         stream.format.encodeHeartbeat(into: &output, isChunked: connections[id.slot].isChunked)
-        if !output.isEmpty { loop.loop.send(output, to: id) }
+        if !output.isEmpty { driver.send(output, to: id) }
     }
 }

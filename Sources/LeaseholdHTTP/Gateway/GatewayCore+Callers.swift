@@ -1,15 +1,12 @@
-internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdHTTP
-internal import LeaseholdSystem
 internal import LeaseholdWire
 
 /// Who sends a request, and which client acts for that caller.
 ///
 /// Each request is identified separately, because a proxy can mix callers on one connection. With TLS, the gateway's
 /// own client only checks callers and reads the status, so no caller gains the gateway's rights.
-extension Gateway {
+extension GatewayCore {
     /// How long the check of a caller waits for a leader.
     private static var callerCheckTimeout: Nanoseconds { .seconds(3) }
 
@@ -18,26 +15,20 @@ extension Gateway {
     /// The caller of a request. Nil without TLS and without a bearer token: the caller is as anonymous as the gateway.
     func caller(of request: HTTPRequest, on id: ConnectionID) throws(HTTPError) -> GatewayConnection.Caller? {
         if let secret = try request.bearerToken() {
-            guard loop.loop.isPrivate(id) else {
+            guard driver.isPrivate(id) else {
                 throw HTTPError(
                     .badRequest, "tls_required",
                     "others on the network could read the bearer token: revoke it, and send the next one over TLS")
             }
-            do throws(TLSError) {
-                return (.bearerToken(try unsafe BearerTokenHash(of: secret.span.bytes)), .bearerToken(secret))
-            } catch { throw HTTPError(.unavailable, "tls_unavailable", error.description) }
+            return (.bearerToken(try driver.hash(bearerToken: secret)), .bearerToken(secret))
         }
-        guard policy.isEncrypted else { return nil }
-        switch loop.loop.identity(of: id) {
-        case .verified(let principal) where configuration.node != nil:
-            return (.certificate(principal), .verifiedByMember(principal))
-        case .verified:
+        guard settings.policy.isEncrypted else { return nil }
+        let principal = try driver.principal(of: id)
+        guard settings.isInNode else {
             throw .unauthenticated(
                 "a separate gateway cannot act for a certificate: send a bearer token, or ask a node")
-        case .unproved(let reason):
-            throw .unauthenticated("\(reason); send 'Authorization: Bearer SECRET' or a valid certificate")
-        case .unencrypted: throw .unauthenticated("the connection has no identity")
         }
+        return (.certificate(principal), .verifiedByMember(principal))
     }
 
     /// Asks the cluster about a caller. Its request continues with the answer.
@@ -46,12 +37,12 @@ extension Gateway {
         _ now: MonotonicTime
     ) throws(HTTPError) {
         let own = Self.ownClient
-        guard let handle = try? loop.cores[own].checkCaller(caller.identity, timeout: Self.callerCheckTimeout, now: now)
+        guard let handle = try? driver[own].checkCaller(caller.identity, timeout: Self.callerCheckTimeout, now: now)
         else {
             throw HTTPError(
                 .tooManyRequests, "overloaded", "nothing was done: this server is checking too many callers")
         }
-        loop.scheduleTurn(of: own)
+        driver.scheduleTurn(of: own)
         clients[own].wait(for: handle, on: id)
         connections[id.slot].check = (handle, caller, request)
     }
@@ -78,11 +69,11 @@ extension Gateway {
     }
 
     private var failedCheckError: HTTPError {
-        let cause = loop.tlsFailure.map { "\($0)" } ?? loop.cores[Self.ownClient].connectionError?.message
+        let cause = driver.dialFailure ?? driver[Self.ownClient].connectionError?.message
         let advice = cause.map { "the last error of this server's own connections was: \($0)" }
         return HTTPError(
             .unavailable, "not_ready",
-            "nothing was done: no leader at \(endpoints) could check the identity; "
+            "nothing was done: no leader at \(settings.endpointList) could check the identity; "
                 + (advice ?? "leasehold status shows which nodes answer"))
     }
 
@@ -94,26 +85,18 @@ extension Gateway {
             // An unused client may still be cancelling an acquire.
             guard
                 let idle = callers.clients(idleFor: .zero, now: now).first(where: {
-                    loop.cores[$0].activeRequestCount == 0
+                    driver[$0].activeRequestCount == 0
                 })
             else {
                 throw HTTPError(.tooManyRequests, "overloaded", "nothing was done: this server has too many callers")
             }
             removeClient(idle, now)
         }
-        let core: ClientCore
-        do throws(SystemError) { core = try Self.makeCore(configuration) } catch {
-            throw HTTPError(.internalError, "internal", "\(error)")
-        }
-        let client: Int
-        if let free = freeClients.popLast() {
-            client = free
-            loop.replace(client, with: core, as: caller.credential)
-            clients[client] = WaitingConnections()
-        } else {
-            client = loop.add(core, as: caller.credential)
-            clients.append(WaitingConnections())
-        }
+        let core = settings.makeClient(instance: try driver.random(), seed: try driver.random(), now: now)
+        if freeClients.isEmpty { clients.append(WaitingConnections()) }
+        let client = freeClients.popLast() ?? clients.count - 1
+        clients[client] = WaitingConnections()
+        driver.start(core, at: client, as: caller.credential)
         callers.add(caller.identity, client: client, now: now)
         return client
     }
@@ -121,8 +104,8 @@ extension Gateway {
     /// Shuts a client down. The next turn completes its requests and closes its connections.
     private mutating func removeClient(_ client: Int, _ now: MonotonicTime) {
         callers.remove(client)
-        loop.cores[client].shutDown(now: now)
-        loop.scheduleTurn(of: client)
+        driver[client].shutDown(now: now)
+        driver.scheduleTurn(of: client)
         removedClients.append(client)
     }
 
@@ -131,9 +114,9 @@ extension Gateway {
     }
 
     /// Ends the calls and event streams of callers that were blocked, or whose bearer token was revoked.
-    mutating func removeRefusedClients(_ now: MonotonicTime) {
-        for client in loop.usedCores where callers.contains(client) {
-            guard let error = loop.cores[client].connectionError, error.code == .authentication else { continue }
+    mutating func removeRefusedClients(among used: [Int], _ now: MonotonicTime) {
+        for client in used where callers.contains(client) {
+            guard let error = driver[client].connectionError, error.code == .authentication else { continue }
             let refusal = HTTPError.unauthenticated(error.message)
             clients[client].refusal = refusal
             for case let watch? in clients[client].watches {

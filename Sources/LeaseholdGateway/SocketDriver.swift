@@ -1,0 +1,104 @@
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdHTTP
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// Connects a ``GatewayCore`` to the kernel.
+final class SocketDriver: GatewayDriver {
+    var loop: ClientLoop
+    private let configuration: GatewayConfiguration
+
+    init(_ loop: consuming ClientLoop, _ configuration: GatewayConfiguration) {
+        self.loop = loop
+        self.configuration = configuration
+    }
+
+    // MARK: Clients of the cluster
+
+    subscript(client: Int) -> ClientCore {
+        _read { yield loop.cores[client] }
+        _modify { yield &loop.cores[client] }
+    }
+
+    func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?) {
+        if client < loop.cores.count {
+            loop.replace(client, with: core, as: credential)
+        } else {
+            _ = loop.add(core, as: credential)
+        }
+    }
+
+    func scheduleTurn(of client: Int) { loop.scheduleTurn(of: client) }
+
+    var dialFailure: String? { loop.tlsFailure.map { "\($0)" } }
+
+    // MARK: Connections of HTTP clients
+
+    func parse(_ id: ConnectionID, by parser: inout HTTPRequestParser) -> HTTPRequestParser.Progress {
+        Self.parse(id, from: &loop.loop, by: &parser)
+    }
+
+    /// Parses the input in the buffer of the loop, without a copy.
+    private static func parse(
+        _ id: ConnectionID, from loop: inout ConnectionLoop, by parser: inout HTTPRequestParser
+    ) -> HTTPRequestParser.Progress {
+        let (consumed, progress) = parser.parse(loop.input(of: id))
+        loop.consume(consumed, of: id)
+        return progress
+    }
+
+    func hasInput(_ id: ConnectionID) -> Bool { Self.hasInput(id, in: loop.loop) }
+
+    private static func hasInput(_ id: ConnectionID, in loop: borrowing ConnectionLoop) -> Bool {
+        loop.input(of: id).byteCount > 0
+    }
+
+    @discardableResult func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool { loop.loop.send(bytes, to: id) }
+
+    func queuedBytes(for id: ConnectionID) -> Int { loop.loop.queuedBytes(for: id) }
+
+    func close(_ id: ConnectionID) { loop.loop.close(id) }
+
+    func abort(_ id: ConnectionID) { loop.loop.abort(id) }
+
+    func isPrivate(_ id: ConnectionID) -> Bool { loop.loop.isPrivate(id) }
+
+    func address(of id: ConnectionID) -> String { loop.loop.remoteAddress(of: id) }
+
+    func principal(of id: ConnectionID) throws(HTTPError) -> Principal {
+        switch loop.loop.identity(of: id) {
+        case .verified(let principal): return principal
+        case .unproved(let reason):
+            throw .unauthenticated("\(reason); send 'Authorization: Bearer SECRET' or a valid certificate")
+        case .unencrypted: throw .unauthenticated("the connection has no identity")
+        }
+    }
+
+    // MARK: The process
+
+    var wallTime: WallTime { SystemClocks.wall }
+
+    var isNodeReady: Bool { configuration.node?.isReady() ?? false }
+
+    func random() throws(HTTPError) -> UInt64 {
+        do throws(SystemError) { return try SystemRandom.next() } catch {
+            throw HTTPError(.internalError, "internal", "\(error)")
+        }
+    }
+
+    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash {
+        do throws(TLSError) { return try unsafe BearerTokenHash(of: secret.span.bytes) } catch {
+            throw HTTPError(.unavailable, "tls_unavailable", error.description)
+        }
+    }
+
+    func processMetrics() -> MetricsPage {
+        var page = configuration.node?.metrics() ?? MetricsPage()
+        CurrentProcess.writeMetrics(to: &page)
+        return page
+    }
+
+    func reportRefusal(of address: String, _ reason: String) { configuration.reportRefusal(address, reason) }
+}

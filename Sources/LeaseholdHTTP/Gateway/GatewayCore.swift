@@ -1,0 +1,137 @@
+package import LeaseholdBase
+package import LeaseholdClientCore
+
+/// An HTTP server without its I/O: it reads requests, performs them through clients of the cluster, and responds.
+///
+/// In each turn the driver reads its sockets, runs the clients, and reads the clock. Then it calls
+/// ``handleClientEvents(_:used:_:)``, reports what has happened on the connections of HTTP clients, and calls
+/// ``endTurn(_:)``. The next turn begins at ``deadline`` at the latest.
+///
+/// The clock must be read after the input: a lease is valid from the time at which its request was sent (trap 67).
+package struct GatewayCore {
+    /// An effect of a client that concerns the gateway, with the index of that client.
+    package typealias ClientEvent = (client: Int, effect: ClientEffect)
+
+    let settings: GatewaySettings
+    let driver: any GatewayDriver
+    var metrics: HTTPMetrics
+
+    /// Indexed by the slot of the connection.
+    var connections: [GatewayConnection] = []
+    var connectionCount = 0
+    var streamCount = 0
+    /// Indexed like the clients of the driver.
+    var clients = [WaitingConnections()]
+    var callers: CallerTable
+    /// Clients that were shut down in this turn. Their last events arrive in the next one.
+    var removedClients: [Int] = []
+    /// Indices of clients that can be used again.
+    var freeClients: [Int] = []
+    /// Connections with more requests than one turn handles.
+    var unfinished: [ConnectionID] = []
+    /// The bytes of one response.
+    var output: [UInt8] = []
+
+    /// No timer of a call ends before this.
+    var nextTimer = MonotonicTime.never
+    private var nextCheck = MonotonicTime.zero
+    private var checkCount = 0
+
+    /// The client with the identity of the gateway itself.
+    package static var ownClient: Int { 0 }
+    /// The output of one connection. The longest response is a list whose values need escape sequences.
+    package static var maxOutputBytes: Int { 16 << 20 }
+    /// The queued output of a connection above which its next request waits.
+    package static var highWatermark: Int { 256 << 10 }
+    /// How often timeouts are checked.
+    private static var checkInterval: Nanoseconds { .seconds(1) }
+    /// After this many checks, event streams get a heartbeat.
+    private static var checksPerHeartbeat: Int { 10 }
+
+    /// Creates a gateway, and starts its own client.
+    package init(_ settings: GatewaySettings, client: ClientCore, driver: any GatewayDriver) {
+        (self.settings, self.driver) = (settings, driver)
+        callers = CallerTable(capacity: settings.maxCallers)
+        metrics = HTTPMetrics(version: settings.version)
+        driver.start(client, at: Self.ownClient, as: nil)
+    }
+
+    // MARK: The turn
+
+    /// Whether requests wait for a later turn. They can continue once their client has read its responses, so the
+    /// driver sends its output before it reads ``deadline``.
+    package var hasUnfinishedRequests: Bool { !unfinished.isEmpty }
+
+    /// When the next turn is due.
+    package var deadline: MonotonicTime {
+        if unfinished.contains(where: { driver.queuedBytes(for: $0) <= Self.highWatermark }) { return .zero }
+        return connectionCount > 0 || callers.count > 0 ? min(nextCheck, nextTimer) : .never
+    }
+
+    /// Handles the results of requests and the events of watches.
+    ///
+    /// This is the first step of a turn: a caller that has disconnected in the same turn may have got a lease.
+    /// - Parameter used: The clients that took part in the turn.
+    package mutating func handleClientEvents(_ events: [ClientEvent], used: [Int], _ now: MonotonicTime) {
+        // Look up all callers first, because a new request can reuse the slot of a completed one.
+        var receivers: [ConnectionID?] = []
+        for event in events { receivers.append(clients[event.client].takeConnection(waitingFor: event.effect)) }
+        let finishedClients = exchange(&removedClients, with: [])
+        for (event, id) in zip(events, receivers) { handle(event, for: id, now) }
+        removeRefusedClients(among: used, now)
+        freeClients += finishedClients
+    }
+
+    /// Continues requests that had to wait, and handles the timers that are due.
+    package mutating func endTurn(_ now: MonotonicTime) {
+        for connection in exchange(&unfinished, with: []) { continueRequests(of: connection, now) }
+        if now >= nextTimer { handleTimers(now) }
+        if now >= nextCheck { check(now) }
+    }
+
+    // MARK: Stopping
+
+    /// Refuses new acquires, and cancels those of waiting callers.
+    package mutating func beginStop(_ now: MonotonicTime) {
+        for client in clients.indices {
+            driver[client].stopAcquiring(now: now)
+            driver.scheduleTurn(of: client)
+        }
+    }
+
+    /// Whether a request to the cluster is not complete.
+    package var hasRequestsInFlight: Bool { clients.indices.contains { driver[$0].activeRequestCount > 0 } }
+
+    // MARK: Timeouts
+
+    /// Ends connections that have taken too long.
+    /// - Complexity: O(connections)
+    private mutating func check(_ now: MonotonicTime) {
+        nextCheck = now + Self.checkInterval
+        checkCount += 1
+        let isHeartbeatDue = checkCount % Self.checksPerHeartbeat == 0
+        removeIdleClients(now)
+        for slot in connections.indices {
+            guard let id = connections[slot].id else { continue }
+            let unreadBytes = driver.queuedBytes(for: id)
+            if unreadBytes == 0 || unreadBytes < connections[slot].unreadBytes { connections[slot].lastReadAt = now }
+            connections[slot].unreadBytes = unreadBytes
+            if now - connections[slot].lastReadAt > HTTPLimits.unreadTime {
+                end(id, now)
+                driver.abort(id)
+                continue
+            }
+            if connections[slot].stream != nil {
+                if isHeartbeatDue { sendHeartbeat(to: id) }
+            } else if !connections[slot].canBegin {
+                continue
+            } else if let start = connections[slot].requestBeganAt {
+                guard now - start > HTTPLimits.requestTime else { continue }
+                refuse(id, HTTPError(.requestTimeout, "request_timeout", "the request was not complete in time"), now)
+            } else if now - connections[slot].idleSince > HTTPLimits.idleTime {
+                end(id, now)
+                driver.close(id)
+            }
+        }
+    }
+}

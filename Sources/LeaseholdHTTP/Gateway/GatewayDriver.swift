@@ -1,0 +1,55 @@
+package import LeaseholdBase
+package import LeaseholdClientCore
+package import LeaseholdWire
+
+/// What a ``GatewayCore`` needs from its process: connections, clocks, random numbers, and a loop for its clients.
+///
+/// A driver decides nothing. One uses the kernel's sockets, and another one belongs to the simulator.
+package protocol GatewayDriver: AnyObject {
+    // MARK: Clients of the cluster
+
+    /// The client at an index. Call ``scheduleTurn(of:)`` after each change.
+    subscript(client: Int) -> ClientCore { get set }
+    /// Runs a client at the next unused index, or in place of one that has shut down.
+    /// - Parameter credential: For whom the client acts. Nil: for the gateway itself.
+    func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?)
+    /// Lets a client take part in the next turn.
+    func scheduleTurn(of client: Int)
+    /// Why the last connection to a node could not be protected. Nil if a node has answered since.
+    var dialFailure: String? { get }
+
+    // MARK: Connections of HTTP clients
+
+    /// Passes the input of a connection to its parser, and discards what the parser has consumed.
+    func parse(_ id: ConnectionID, by parser: inout HTTPRequestParser) -> HTTPRequestParser.Progress
+    /// Whether a connection has input that is not consumed.
+    func hasInput(_ id: ConnectionID) -> Bool
+    /// Queues output. Returns false if the connection has ended.
+    @discardableResult func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool
+    /// The output that the client has not read, in bytes.
+    func queuedBytes(for id: ConnectionID) -> Int
+    /// Closes a connection after its output.
+    func close(_ id: ConnectionID)
+    /// Closes a connection, and discards its output.
+    func abort(_ id: ConnectionID)
+    /// Whether others cannot read a connection: it is encrypted, or stays on this machine.
+    func isPrivate(_ id: ConnectionID) -> Bool
+    /// The principal in the certificate of an encrypted connection.
+    /// - Throws: 401 if the client has shown no valid certificate.
+    func principal(of id: ConnectionID) throws(HTTPError) -> Principal
+
+    // MARK: The process
+
+    /// The wall clock, for people.
+    var wallTime: WallTime { get }
+    /// Whether the node in this process is ready.
+    var isNodeReady: Bool { get }
+    /// Returns 64 unpredictable bits.
+    func random() throws(HTTPError) -> UInt64
+    /// Returns the hash under which the cluster knows a bearer token.
+    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash
+    /// The metrics of the process, and of its node if it has one.
+    func processMetrics() -> MetricsPage
+    /// Records a caller without a valid identity or without any right. It must not block.
+    func reportRefusal(of address: String, _ reason: String)
+}

@@ -1,0 +1,44 @@
+package import LeaseholdBase
+package import LeaseholdClientCore
+package import LeaseholdReports
+
+/// The configuration of a ``GatewayCore``.
+package struct GatewaySettings: Sendable {
+    /// The client addresses of the nodes.
+    package let endpoints: [String]
+    /// Which web pages and host names are accepted, and whether clients connect with TLS.
+    package let policy: HTTPOriginPolicy
+    /// The version of the program, for metrics.
+    package let version: String
+    /// The phrases for errors of the cluster.
+    package let describe: ErrorReport.MessageFormatter
+    /// Whether the gateway runs in the process of a node.
+    package var isInNode = false
+    /// How long the cluster may take to answer a request.
+    package var requestTimeout = Nanoseconds.seconds(10)
+    /// The limit on connections.
+    package var maxConnections = HTTPLimits.connections
+    /// The limit on identities with connections to the nodes.
+    package var maxCallers = HTTPLimits.callers
+
+    /// The nodes, for messages.
+    let endpointList: String
+
+    /// Creates settings with default values.
+    package init(
+        endpoints: [String], policy: HTTPOriginPolicy, version: String,
+        describe: @escaping ErrorReport.MessageFormatter
+    ) {
+        (self.endpoints, self.policy, self.version, self.describe) = (endpoints, policy, version, describe)
+        endpointList = endpoints.joined(separator: ",")
+    }
+
+    /// Creates a client of the cluster from two random numbers.
+    package func makeClient(instance: UInt64, seed: UInt64, now: MonotonicTime) -> ClientCore {
+        var client = ClientConfiguration(endpoints: endpoints)
+        client.requestTimeout = requestTimeout
+        client.trustsWatchPositions = false
+        client.maxConcurrentRequests = maxConnections + HTTPLimits.refusedConnections
+        return ClientCore(configuration: client, instance: ClientInstance(instance), seed: seed, now: now)
+    }
+}

@@ -10,6 +10,8 @@ extension Replica {
     package var renewalBatchByteCount: Int { proposals.renewals.byteCount }
     /// The number of reads that wait for a quorum or for their turn.
     package var pendingReadCount: Int { reads.count }
+    /// Ends the small limits of a simulation.
+    package mutating func restoreOrdinaryLimits() { configuration.ordinaryLimits = OrdinaryLimits() }
     /// The number of forwarded requests without a response.
     package var forwardedRequestCount: Int { forwarded.count }
     /// The estimated bytes of these requests and their responses.

@@ -56,7 +56,8 @@ public enum ReplicaLimits {
 
     // MARK: Reads
 
-    /// Reads that wait for a quorum. Further ones are refused with `overloaded`.
+    /// Reads that wait for a quorum. Further ones are refused with `overloaded`. Half of them are reserved for the
+    /// reads that belong to renewals, which are also answered first.
     public static let pendingReads = 50_000
     /// What a read of a lease costs for each of its claims, in bytes of ``readBytesPerTurn``. Even a short response may
     /// require a scan of all claims.
@@ -74,7 +75,7 @@ public enum ReplicaLimits {
 
     // MARK: Forwarding
 
-    /// Forwarded requests without a response. Half of them are reserved for renewals, releases and cancels.
+    /// Forwarded requests without a response. Half of them are reserved for urgent ones, such as renewals.
     ///
     /// The leader counts forwarded requests like its own, by ``pendingCommands`` and ``pendingReads``.
     public static let forwardedRequests = 8_192
@@ -98,6 +99,10 @@ public enum ReplicaLimits {
 
     /// Watches of a node. Further ones are refused with `overloaded`.
     public static let watches = 20_000
+    /// Requests that follow one waiting claim. A further one replaces the oldest, whose client then asks again.
+    public static let followersPerClaim = 4
+    /// A node whose state may be older than this refuses to follow claims, with `not_ready`.
+    public static let maxFollowerStaleness: Nanoseconds = .seconds(1)
     /// Watches of one connection. Further ones are refused with `too_many_watches`.
     public static let watchesPerConnection = 1_000
     /// Pending commands at which new watches are refused with `overloaded`. Watches are refused before anything else.

@@ -154,14 +154,17 @@ struct RecordTests {
         var settings = Self.settings
         settings.instances = 1
         log = TestLog(settings: settings)
-        for instance in UInt64(10)..<13 {
+        for instance in UInt64(10)...11 {
             let request = RequestID(instance: ClientInstance(instance), sequence: .keyed)
             let header = RequestHeader(request: request, lowestUnanswered: .keyed, newestSeen: .zero)
             let command = Command.acquire(header, Acquire(name: "\(instance)", holder: "h", ttl: .seconds(10)))
-            #expect(log.apply(command) == granted(log.index))
-            #expect(log.apply(command) == granted(log.index - 1))
+            // The setting limits the keys too, but they are counted separately.
+            let expected = instance == 10 ? granted(1) : .refused(.overloaded)
+            #expect(log.apply(command) == expected)
+            #expect(log.apply(command) == expected)
         }
-        #expect(log.acquire("native") == granted(7))
+        #expect(log.machine.keyedRequestCount == 1)
+        #expect(log.acquire("native") == granted(5))
         #expect(log.acquire("other", 2) == .refused(.overloaded))
     }
 }

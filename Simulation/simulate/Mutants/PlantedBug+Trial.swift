@@ -348,6 +348,38 @@ extension PlantedBug {
             Trial([11], "swarm", seeds: 1000, "a gateway cancels an acquire with a key when the outcome is unknown")
         case .brokenKeyedClaimReleased:
             Trial([11], "swarm", seeds: 3000, "a waiting gateway releases a claim with a key that is being broken")
+        case .blockingWaitIgnoresSilence:
+            Trial([40], "http", seeds: 200, "a blocking acquire stays at a node that is cut off")
+        case .serverKeepsWaiterAlive:
+            Trial([39], "http", seeds: 300, "a gateway keeps renewing the claim of a waiter that a proxy hides")
+        case .waitDiscountedTooLittle:
+            Trial([11], "http", seeds: 1000, "the validity after a long wait allows for too little clock drift")
+        case .followedClaimNotAnnounced:
+            Trial([39], "http", seeds: 50, "a gateway gets no notice of a grant")
+        case .fullKeyTableRetried:
+            Trial([40], "http", seeds: 200, "a gateway retries a request although the table of keys is full")
+        case .recordWrittenWithoutVersion:
+            Trial([35], "http", seeds: 1000, "a write under a claim needs no version, so a late one undoes a newer one")
+        case .gatewayReadyWithoutLeader:
+            Trial([40], "http", seeds: 100, "a gateway is ready although it reaches no leader")
+        case .sessionEndsAtItsTTL:
+            Trial([11], "http", seeds: 50, "a session of Consul lasts once its TTL, not twice")
+        case .sessionChecksIgnored:
+            Trial([22, 39], "http", seeds: 50, "a session that depends on a health check is accepted")
+        case .watchConfirmedByOthers:
+            Trial([11, 39], "http", seeds: 500, "the progress of other watches confirms one that is refused")
+        case .silenceFailsBlockingRead:
+            Trial([38], "http", seeds: 100, "a blocking read fails when the node that serves its watch is silent")
+        case .blockingReadFromOldIndex:
+            Trial([40], "http", seeds: 200, "a blocking read waits from an index whose events are discarded")
+        case .connectionTrustedBehindProxy:
+            Trial([11], "http", seeds: 200, "a release is immediate on a connection that a proxy shares")
+        case .deletionKeepsOwnLease:
+            Trial([39], "http", seeds: 300, "a Lease that its holder has deleted stays taken")
+        case .anonymousPatchRenews:
+            Trial([11], "http", seeds: 200, "a patch of renewTime succeeds for a deposed elector")
+        case .foreignRenewalsNotUrgent:
+            Trial([38, 39], "http", seeds: 300, "renewals of Kubernetes and Consul are refused like other requests")
         case .auditedAtProposal:
             Trial([34], "swarm", seeds: 50, "audit lines are written when a command is proposed")
         }

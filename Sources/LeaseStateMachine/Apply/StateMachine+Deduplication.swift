@@ -98,8 +98,9 @@ extension StateMachine {
     }
 
     private func hasRoomForKeyedRequest(of principal: RawSpan) -> Bool {
-        requestStore.keyedCount < Limits.keyedRequests
-            && requestStore.keyedCount(of: principal) < Limits.principalShare(of: Limits.keyedRequests)
+        let limit = min(Limits.keyedRequests, settings.instances)
+        return requestStore.keyedCount < limit
+            && requestStore.keyedCount(of: principal) < Limits.principalShare(of: limit)
     }
 
     /// Whether a new client instance of a principal can be stored with a request.

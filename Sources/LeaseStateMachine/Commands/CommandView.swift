@@ -129,6 +129,11 @@ public struct CommandView: ~Escapable {
             || kind == .writeRecord && (record.action == .acquire || record.action == .lock || record.version == 0)
     }
 
+    /// Whether the command writes a record, and renews or releases a claim with it.
+    public var writesRecordAndRenewsOrReleases: Bool {
+        kind == .writeRecord && (record.action == .renew || record.action == .release || record.action == .complete)
+    }
+
     @_lifetime(self: copy reader)
     @_lifetime(reader: copy reader)
     private mutating func readBody(_ reader: inout ByteReader) throws(ByteDecodingError) {

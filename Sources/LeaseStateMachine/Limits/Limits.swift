@@ -24,7 +24,8 @@ public enum Limits {
     /// ``LeaseError/quotaExceeded(prefix:limit:)``.
     public static let keysPerSession = 1_000
     /// Up to 100,000 requests with a key of their own are stored (`RequestSequence.keyed`), otherwise
-    /// ``LeaseError/overloaded``. They do not count against ``Settings/instances``.
+    /// ``LeaseError/overloaded``. They do not count against ``Settings/instances``, but a lower value of that
+    /// setting limits them too.
     public static let keyedRequests: UInt64 = 100_000
     /// A client's renewal names up to 1,000 claims, otherwise ``LeaseError/malformed``.
     public static let claimsPerRenewal = 1_000

@@ -18,11 +18,17 @@ extension StateMachine {
         return unsafe lease(named: bytes.span.bytes, after: claim)
     }
 
-    /// Whether a live claim was requested with a key, instead of by a client instance.
+    /// The TTL of a claim that waits in a queue and belongs to a principal. Nil for any other claim.
     /// - Complexity: O(1).
-    public func isKeyed(_ claim: ClaimID) -> Bool {
-        claimStore.claim(claim).map { claimStore.claims[$0].request.sequence >= .keyed } ?? false
+    public func ttl(ofWaiter claim: ClaimID, principal: RawSpan) -> Nanoseconds? {
+        guard let slot = claimStore.claim(claim), claimStore.claims[slot].phase == .waiting,
+            claimStore.matches(slot, name: RawSpan(), principal: principal)
+        else { return nil }
+        return claimStore.claims[slot].ttl
     }
+
+    /// The number of stored requests with a key (``Limits/keyedRequests``).
+    public var keyedRequestCount: UInt64 { requestStore.keyedCount }
 
     /// Appends the encoded view of a lease without creating the view.
     public func encodeLease(

@@ -91,7 +91,7 @@ struct RecordWriteFields {
         if namespace != nil, ttl ?? .zero != .zero { return false }
         return switch action {
         case .none: true
-        case .release: namespace == nil || !deletes
+        case .release: namespace != .consul || !deletes
         case .keep, .complete: namespace == nil
         case .renew, .acquire: namespace != .consul && !deletes
         case .lock: namespace == .consul && !deletes

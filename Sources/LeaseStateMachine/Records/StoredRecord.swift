@@ -94,6 +94,11 @@ public enum ReservedNamespace: String, Sendable, CaseIterable {
         guard name.hasPrefix(text: namespace.rawValue) else { return nil }
         self = namespace
     }
+
+    /// Whether a name belongs to Kubernetes or Consul, whose clients read a lease before they renew it.
+    public static func isReadBeforeRenewal(_ name: RawSpan) -> Bool {
+        ReservedNamespace(of: name) != nil || name.hasPrefix(text: sessionPrefix)
+    }
 }
 
 extension RawSpan {

@@ -164,6 +164,24 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case keyedAcquireCancelled = "keyed-acquire-cancelled"
     case brokenKeyedClaimReleased = "broken-keyed-claim-released"
 
+    // MARK: HTTP clients
+    case blockingWaitIgnoresSilence = "blocking-wait-ignores-silence"
+    case serverKeepsWaiterAlive = "server-keeps-waiter-alive"
+    case waitDiscountedTooLittle = "wait-discounted-too-little"
+    case followedClaimNotAnnounced = "followed-claim-not-announced"
+    case fullKeyTableRetried = "full-key-table-retried"
+    case recordWrittenWithoutVersion = "record-written-without-version"
+    case gatewayReadyWithoutLeader = "gateway-ready-without-leader"
+    case sessionEndsAtItsTTL = "session-ends-at-its-ttl"
+    case sessionChecksIgnored = "session-checks-ignored"
+    case watchConfirmedByOthers = "watch-confirmed-by-others"
+    case silenceFailsBlockingRead = "silence-fails-blocking-read"
+    case blockingReadFromOldIndex = "blocking-read-from-old-index"
+    case connectionTrustedBehindProxy = "connection-trusted-behind-proxy"
+    case deletionKeepsOwnLease = "deletion-keeps-own-lease"
+    case anonymousPatchRenews = "anonymous-patch-renews"
+    case foreignRenewalsNotUrgent = "foreign-renewals-not-urgent"
+
     // MARK: Audit
     case auditedAtProposal = "audited-at-proposal"
 }

@@ -12,7 +12,7 @@ extension Replica {
         // Without rules, an anonymous caller can do everything.
         if principal.byteCount == 0, machine.rights.rules.isEmpty { return nil }
         switch operation {
-        case .command, .status, .members, .settings, .cancelWatch, .readIndex: return nil
+        case .command, .status, .members, .settings, .cancelWatch, .readIndex, .followClaims: return nil
         case .transfer, .snapshot, .rights, .bearerTokens: return administrationError(for: principal)
         case .checkCaller:
             guard case .certificate? = try? CallerIdentity(decoding: body) else { return nil }

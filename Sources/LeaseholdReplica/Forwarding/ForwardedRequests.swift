@@ -52,12 +52,10 @@ struct ForwardedRequests: Sendable {
     // MARK: Requests
 
     /// Whether another request may be forwarded.
-    /// - Parameter isUrgent: True for renewals, releases and cancels, which may use all of the limits. Other requests
-    ///   may use half.
-    func hasRoom(forBytes bytes: Int, isUrgent: Bool) -> Bool {
-        let divisor = isUrgent ? 1 : 2
-        return count < ReplicaLimits.forwardedRequests / divisor
-            && byteCount + bytes <= ReplicaLimits.forwardedBytes / divisor
+    /// - Parameter isUrgent: Urgent requests may use all of the limits. Other requests may use half.
+    func hasRoom(forBytes bytes: Int, isUrgent: Bool, _ ordinary: OrdinaryLimits = OrdinaryLimits()) -> Bool {
+        count < (isUrgent ? ReplicaLimits.forwardedRequests : ordinary.forwardedRequests)
+            && byteCount + bytes <= ReplicaLimits.forwardedBytes / (isUrgent ? 1 : 2)
     }
 
     /// Adds a request.

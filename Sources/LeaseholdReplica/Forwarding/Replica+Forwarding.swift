@@ -37,10 +37,10 @@ extension Replica {
             return true
         }
         let bytes = request.body.byteCount + estimatedResponseBytes(operation, request.body, for: principal)
-        let isUrgent = Self.isUrgent(operation, request.body)
+        let isUrgent = operation.isUrgent(request.body)
         // A client that does not read its responses gets no more of them. At the leader, such reads are paused.
         let isSlow = sessions[requester.connection]?.hasBackpressure == true && !isUrgent
-        guard !isSlow, forwarded.hasRoom(forBytes: bytes, isUrgent: isUrgent) else {
+        guard !isSlow, forwarded.hasRoom(forBytes: bytes, isUrgent: isUrgent, configuration.ordinaryLimits) else {
             output.hit(.forwardingRefused)
             let message = "this node forwards as many requests to the leader as it may"
             refuseRequest(requester, with: Refusal(.overloaded, retryAfter: retryDelay, message: message))
@@ -72,19 +72,6 @@ extension Replica {
             sessions[connection]?.features.contains(.forwarding) == true
         else { return nil }
         return ForwardedRequests.Route(leader: leader, connection: connection)
-    }
-
-    /// Whether refusing the request could lose a lease or block one.
-    private static func isUrgent(_ operation: RequestOperation, _ body: RawSpan) -> Bool {
-        guard operation == .command else { return false }
-        var reader = ByteReader(body)
-        guard (try? reader.byte()) != nil, let byte = try? reader.byte() else { return false }
-        switch CommandKind(rawValue: byte) {
-        case .renew, .release, .complete, .cancel: return true
-        case .acquire, .update, .settings, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens, .writeRecord, nil:
-            return false
-        }
     }
 
     /// The estimated size of a response. This node's own state shows how many claims a lease has.

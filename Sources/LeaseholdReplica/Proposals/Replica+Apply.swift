@@ -80,16 +80,9 @@ extension Replica {
                 if request.wantedRecordCount > 0 {
                     appendRecords(ofRenewed: claims.prefix(request.wantedRecordCount), after: start)
                 }
-                for position in claims.clamped(to: turn.applyOutput.renewedClaims.indices) {
-                    guard case .waiting = turn.applyOutput.statuses[position] else { continue }
-                    recordWaiter(of: turn.applyOutput.renewedClaims[position], request.requester)
-                }
                 firstClaim = claims.upperBound
             } else {
                 turn.applyOutput.encodeOutcome(into: &output.bytes)
-                if case .acquired(let claim, .waiting) = turn.applyOutput.outcome {
-                    recordWaiter(of: claim, request.requester)
-                }
                 if request.wantedRecordCount > 0, case .acquired(let claim, .holding) = turn.applyOutput.outcome {
                     appendRecord(heldBy: claim, at: 0, after: start)
                 }

@@ -35,7 +35,7 @@ enum ReadQuery: Sendable {
 
 /// Linearizable reads on their way to a response.
 ///
-/// A read passes three stages, in the order in which reads arrived:
+/// A read passes three stages, in the order in which reads arrived, except that urgent ones come first:
 ///
 /// 1. It waits until a quorum confirms that this node still leads.
 /// 2. It waits for a turn that has room for its response.
@@ -48,6 +48,8 @@ struct PendingReads: Sendable {
         var query: ReadQuery
         /// The principal of a client whose request was forwarded. Nil: that of the connection.
         var forwardedPrincipal: [UInt8]?
+        /// Whether a renewal depends on it.
+        var isUrgent = false
     }
 
     private struct PausedRead {
@@ -55,9 +57,35 @@ struct PendingReads: Sendable {
         var since: MonotonicTime
     }
 
-    /// The reads that are not paused. Those before ``answered`` are done.
-    private var waiting: [Read] = []
-    private var answered = 0
+    /// Reads in the order of their arrival.
+    private struct Queue {
+        /// Those before ``answered`` are done.
+        private var reads: [Read] = []
+        private var answered = 0
+
+        var count: Int { reads.count - answered }
+
+        func isFirstConfirmed(through number: ReadNumber) -> Bool { count > 0 && reads[answered].number <= number }
+
+        mutating func append(_ read: Read) { reads.append(read) }
+
+        mutating func prepend(_ earlier: [Read]) { reads.insert(contentsOf: earlier, at: answered) }
+
+        mutating func popFirst() -> Read? {
+            guard count > 0 else { return nil }
+            let read = reads[answered]
+            answered += 1
+            if count == 0 || answered >= 4096 && answered * 2 >= reads.count {
+                reads.removeFirst(answered)
+                answered = 0
+            }
+            return read
+        }
+    }
+
+    /// The reads that are not paused.
+    private var urgent = Queue()
+    private var waiting = Queue()
     private var paused: [PausedRead] = []
     /// A quorum has confirmed the reads up to this number. Numbers are never reused, so it also holds for later reads.
     private var confirmedThrough = ReadNumber(0)
@@ -65,12 +93,12 @@ struct PendingReads: Sendable {
     private(set) var bytesThisTurn = 0
 
     /// The number of reads.
-    var count: Int { waiting.count - answered + paused.count }
+    var count: Int { urgent.count + waiting.count + paused.count }
     /// The number of paused reads.
     var pausedCount: Int { paused.count }
 
     /// Adds a read.
-    mutating func add(_ read: Read) { waiting.append(read) }
+    mutating func add(_ read: Read) { if read.isUrgent { urgent.append(read) } else { waiting.append(read) } }
 
     // MARK: Confirmation
 
@@ -78,27 +106,16 @@ struct PendingReads: Sendable {
     mutating func confirm(through number: ReadNumber) { confirmedThrough = max(confirmedThrough, number) }
 
     /// Whether the next read is confirmed.
-    var isNextConfirmed: Bool { answered < waiting.count && waiting[answered].number <= confirmedThrough }
+    var isNextConfirmed: Bool {
+        urgent.isFirstConfirmed(through: confirmedThrough) || waiting.isFirstConfirmed(through: confirmedThrough)
+    }
 
     /// Removes the next read if it is confirmed.
     mutating func nextConfirmed() -> Read? { isNextConfirmed ? next() : nil }
 
     /// Removes the next read, confirmed or not.
     mutating func next() -> Read? {
-        guard answered < waiting.count else { return nil }
-        defer { removeFirst() }
-        return waiting[answered]
-    }
-
-    private mutating func removeFirst() {
-        answered += 1
-        if answered == waiting.count {
-            waiting.removeAll(keepingCapacity: true)
-            answered = 0
-        } else if answered >= 4096, answered * 2 >= waiting.count {
-            waiting.removeFirst(answered)
-            answered = 0
-        }
+        urgent.isFirstConfirmed(through: confirmedThrough) ? urgent.popFirst() : waiting.popFirst() ?? urgent.popFirst()
     }
 
     // MARK: The size of a turn
@@ -123,7 +140,7 @@ struct PendingReads: Sendable {
         let resumed = paused.filter { matches($0.read.requester.connection) }
         guard !resumed.isEmpty else { return }
         paused.removeAll { matches($0.read.requester.connection) }
-        waiting.insert(contentsOf: resumed.map(\.read), at: answered)
+        waiting.prepend(resumed.map(\.read))
     }
 
     /// The connection whose read has been paused for longest, if that began before a time.

@@ -36,15 +36,16 @@ extension Replica {
             return respondToRead(query, from: requester, staleness: .zero)
         }
         #endif
-        addRead(query, from: requester, as: principal, now: now)
+        addRead(query, from: requester, as: principal, isUrgent: operation.isUrgent(body), now: now)
     }
 
     /// Adds a read that is answered once a quorum has confirmed that this node still leads.
     mutating func addRead(
-        _ query: ReadQuery, from requester: Requester, as principal: RawSpan = RawSpan(), now: TimeReading
+        _ query: ReadQuery, from requester: Requester, as principal: RawSpan = RawSpan(), isUrgent: Bool = false,
+        now: TimeReading
     ) {
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
-        guard reads.count < ReplicaLimits.pendingReads else {
+        guard reads.count < (isUrgent ? ReplicaLimits.pendingReads : configuration.ordinaryLimits.pendingReads) else {
             let refusal = Refusal(.overloaded, retryAfter: retryDelay, message: "too many reads are waiting")
             return refuseRequest(requester, with: refusal)
         }
@@ -55,7 +56,7 @@ extension Replica {
         reads.add(
             PendingReads.Read(
                 number: number, requester: requester, query: query,
-                forwardedPrincipal: isForwarded(requester) ? principal.copiedBytes : nil))
+                forwardedPrincipal: isForwarded(requester) ? principal.copiedBytes : nil, isUrgent: isUrgent))
     }
 
     private enum ReadRequestError: Error {
@@ -104,7 +105,7 @@ extension Replica {
             guard let after = try? BearerTokensRequest.decode(body) else { throw .malformed }
             return (.bearerTokens(after: after), false)
         case .readIndex: return (.readIndex, false)
-        case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch, .checkCaller:
+        case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch, .checkCaller, .followClaims:
             throw .malformed
         }
     }

@@ -22,7 +22,8 @@ extension Replica {
             let message = "one connection has no more than \(ReplicaLimits.watchesPerConnection) watches"
             return refuseRequest(requester, with: Refusal(.tooManyWatches, message: message))
         }
-        guard watches.count < ReplicaLimits.watches, proposals.pendingCount < ReplicaLimits.pendingCommandsForWatches
+        guard watches.count < configuration.ordinaryLimits.watches,
+            proposals.pendingCount < ReplicaLimits.pendingCommandsForWatches
         else {
             output.hit(.watchRefused)
             let message = "this node has too much to do to take on watches"
@@ -79,6 +80,7 @@ extension Replica {
     mutating func recordEvents(at stamp: EntryStamp) {
         watches.record(turn.applyOutput, at: stamp)
         notifyGrantedClients()
+        notifyFollowers()
     }
 
     /// Tells clients that a claim which waited in a queue now holds its lease.
@@ -87,9 +89,8 @@ extension Replica {
     /// requests. If it is lost, the client learns of the grant with its next renewal.
     private mutating func notifyGrantedClients() {
         for event in turn.applyOutput.events {
-            if case .ended = event.kind { _ = watches.removeKeyedWaiter(event.claimID) }
             guard event.kind == .granted, event.token.rawValue != event.claimID.rawValue,
-                let connection = watches.removeKeyedWaiter(event.claimID) ?? sessions.connection(of: event.client),
+                let connection = sessions.connection(of: event.client),
                 let session = sessions[connection], raft.isLeader || session.usesForwarding
             else { continue }
             // A client chooses its instance, and may have chosen that of another principal.
@@ -97,12 +98,6 @@ extension Replica {
             output.hit(.grantNotified)
             output.send(to: connection) { ServerPush.encodeFrame(granted: event.claimID, into: &$0) }
         }
-    }
-
-    /// Lets a client learn of the grant at once, if it waits for a claim with a key. Forwarded requests get no notice.
-    mutating func recordWaiter(of claim: ClaimID, _ requester: Requester) {
-        guard machine.isKeyed(claim), sessions[requester.connection]?.isClient == true else { return }
-        watches.recordKeyedWaiter(claim, on: requester.connection)
     }
 
     /// Sends events and progress to watching clients.

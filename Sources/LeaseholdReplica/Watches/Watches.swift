@@ -19,9 +19,9 @@ struct Watches: Sendable {
     private(set) var log: EventLog
     /// The watches.
     private(set) var watchers: Watchers
-    /// The connection that last asked about each waiting claim with a key. No connection has the instance of such a
-    /// claim. An element is removed when its claim leaves the queue. Never iterated.
-    private var keyedWaiters: [ClaimID: ConnectionID] = [:]
+    /// The requests that follow each waiting claim, oldest first. An element is removed when its claim leaves the
+    /// queue. Never iterated.
+    private var followers: [ClaimID: [Requester]] = [:]
 
     init(log: EventLog, watchers: Watchers) {
         self.log = log
@@ -48,17 +48,20 @@ struct Watches: Sendable {
     mutating func reset(after index: LogIndex) {
         log.reset(after: index)
         watchers.reset(to: log)
-        keyedWaiters.removeAll()
+        followers.removeAll()
     }
 
-    // MARK: Waiters with a key
+    // MARK: Waiting claims
 
-    /// Records which connection waits for the grant of a claim.
-    mutating func recordKeyedWaiter(_ claim: ClaimID, on connection: ConnectionID) { keyedWaiters[claim] = connection }
+    /// Records that a request follows a waiting claim.
+    mutating func follow(_ claim: ClaimID, for requester: Requester) {
+        if followers[claim]?.count == ReplicaLimits.followersPerClaim { followers[claim]?.removeFirst() }
+        followers[claim, default: []].append(requester)
+    }
 
-    /// Forgets a claim that has left its queue. Returns the connection that waited for it.
-    mutating func removeKeyedWaiter(_ claim: ClaimID) -> ConnectionID? {
-        keyedWaiters.isEmpty ? nil : keyedWaiters.removeValue(forKey: claim)
+    /// Forgets a claim that has left its queue. Returns the requests that followed it.
+    mutating func removeFollowers(of claim: ClaimID) -> [Requester] {
+        followers.isEmpty ? [] : followers.removeValue(forKey: claim) ?? []
     }
 
     // MARK: Requests

@@ -40,16 +40,18 @@ public import LeaseholdBase
     case checkCaller = 18
     /// Reads records: ``RecordsRequest``.
     case records = 19
+    /// Asks for a notice when one of some claims leaves its queue: ``FollowClaimsRequest``.
+    case followClaims = 20
 
     /// Whether a follower may forward the operation to the leader.
     ///
-    /// Each node serves snapshots from its own disk. Status and watches are about the node that receives the request.
+    /// Each node serves snapshots from its own disk. Status, watches and notices are about the node that receives the request.
     public var isForwardable: Bool {
         switch self {
         case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
             .bearerTokens, .readIndex, .checkCaller, .records:
             true
-        case .status, .snapshot, .watch, .cancelWatch: false
+        case .status, .snapshot, .watch, .cancelWatch, .followClaims: false
         }
     }
 }

@@ -48,6 +48,8 @@ public import LeaseholdBase
     case callerStatus = 21
     /// A ``RecordsResponse``.
     case records = 22
+    /// A ``FollowedClaims``. A second one may follow, with the same correlation ID.
+    case followedClaims = 23
 }
 
 /// The header of every response.

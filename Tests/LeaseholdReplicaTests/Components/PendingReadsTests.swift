@@ -14,6 +14,19 @@ struct PendingReadsTests {
             query: .settings(reader: []))
     }
 
+    @Test func confirmedUrgentReadsComeFirst() {
+        var reads = PendingReads()
+        for number in 1...4 as ClosedRange<UInt64> {
+            var read = read(number)
+            read.isUrgent = number % 2 == 0
+            reads.add(read)
+        }
+        reads.confirm(through: ReadNumber(3))
+        #expect((0..<4).map { _ in reads.nextConfirmed()?.number.rawValue } == [2, 1, 3, nil])
+        let last = reads.next()
+        #expect(last?.number == ReadNumber(4) && reads.count == 0)
+    }
+
     @Test func onlyConfirmedReadsAreReturned() {
         var reads = PendingReads()
         for number in 1...3 as ClosedRange<UInt64> { reads.add(read(number)) }

@@ -60,7 +60,7 @@ extension ReferenceModel {
             switch write.claim {
             case .none: true
             case .keep, .complete: isNative
-            case .release: isNative || writes
+            case .release: !isKey || writes
             case .acquire, .renew: !isKey && writes
             case .lock: isKey && writes
             case .vacate: isObject && writes

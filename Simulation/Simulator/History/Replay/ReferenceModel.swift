@@ -277,7 +277,7 @@ struct ReferenceModel {
         }
         let isWithoutRights = known == nil && holdsNothing(principal)
         let isContactRecorded =
-            !isWithoutRights && (known != nil || isKeyed || hasInstanceCapacity(of: principal, reserve: reserve))
+            !isWithoutRights && (known != nil || hasInstanceCapacity(of: principal, isKeyed: isKeyed, reserve: reserve))
         if isContactRecorded {
             recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered)
         }
@@ -352,12 +352,14 @@ struct ReferenceModel {
 
     /// Whether another instance can be remembered. Commands that change limits may use a reserve. A principal may use a
     /// quarter of the space.
-    func hasInstanceCapacity(of principal: String, reserve: UInt64 = 0) -> Bool {
-        // Requests with a key have a limit of their own, which no run reaches.
-        let instances = instances.filter { settings.level < 4 || $0.lowestUnanswered < .keyed }
-        return UInt64(instances.count) < settings.instances + reserve
+    func hasInstanceCapacity(of principal: String, isKeyed: Bool = false, reserve: UInt64 = 0) -> Bool {
+        // Requests with a key are counted separately, and have no reserve.
+        let instances = instances.filter { settings.level < 4 || ($0.lowestUnanswered >= .keyed) == isKeyed }
+        let limit = isKeyed ? min(settings.instances, Limits.keyedRequests) : settings.instances
+        let reserve = isKeyed ? 0 : reserve
+        return UInt64(instances.count) < limit + reserve
             && (principal.isEmpty
-                || UInt64(instances.count { $0.principal == principal }) < max(1, settings.instances / 4) + reserve)
+                || UInt64(instances.count { $0.principal == principal }) < max(1, limit / 4) + reserve)
     }
 
     /// Whether another request of the instance can be remembered.

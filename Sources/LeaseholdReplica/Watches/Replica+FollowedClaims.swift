@@ -1,0 +1,52 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdWire
+
+/// Notices for a gateway whose callers wait. No connection has the instance of such a claim, so the gateway names it.
+///
+/// Every node serves these requests from the entries that it has applied, so a leader change does not affect them.
+extension Replica {
+    /// Responds whether all claims of a request wait. If they do, it responds again when one leaves its queue.
+    /// - Complexity: O(claims).
+    mutating func handleFollowClaimsRequest(
+        _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+    ) {
+        guard let claims = try? FollowClaimsRequest(decoding: body).claims else {
+            return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
+        }
+        // A claim ID is the index of its acquire. A follower applies that entry a moment after the leader.
+        guard claims.allSatisfy({ $0.rawValue <= appliedIndex.rawValue }),
+            staleness(at: now) <= ReplicaLimits.maxFollowerStaleness, stopState == .running
+        else { return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(10))) }
+        var shortestTTL = Limits.ttl.upperBound
+        for claim in claims {
+            guard let ttl = machine.ttl(ofWaiter: claim, principal: principal) else {
+                return respond(to: requester, with: .changed)
+            }
+            shortestTTL = min(shortestTTL, ttl)
+        }
+        for claim in claims { watches.follow(claim, for: requester) }
+        respond(to: requester, with: .waiting(shortestTTL: shortestTTL))
+    }
+
+    /// Responds to the requests that follow the claims which the last applied entry has granted or ended.
+    mutating func notifyFollowers() {
+        for event in turn.applyOutput.events {
+            switch event.kind {
+            case .granted, .ended: break
+            case .queued, .updated, .record: continue
+            }
+            #if PLANTED_BUGS
+            if planted(.followedClaimNotAnnounced) { continue }
+            #endif
+            for requester in watches.removeFollowers(of: event.claimID) where sessions[requester.connection] != nil {
+                respond(to: requester, with: .changed)
+            }
+        }
+    }
+
+    private mutating func respond(to requester: Requester, with claims: FollowedClaims) {
+        let header = responseHeader(for: requester, .followedClaims)
+        output.send(to: requester.connection) { claims.encodeFrame(header, into: &$0) }
+    }
+}

@@ -1,0 +1,34 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdWire
+import Testing
+
+/// Which requests clients, followers and the leader serve beyond their limits.
+struct UrgencyTests {
+    @Test(arguments: [("k8s/default/a", true), ("consul/a", true), ("consul-session/1", true), ("jobs/a", false)])
+    func readsWithWhichForeignClientsRenewAreUrgent(name: String, isUrgent: Bool) {
+        var (get, record, prefix) = ([UInt8](), [UInt8](), [UInt8]())
+        GetRequest.encode(name: name, stale: false, into: &get)
+        RecordsRequest(name: name).encode(into: &record)
+        RecordsRequest(prefix: name).encode(into: &prefix)
+        let found = [
+            RequestOperation.get.isUrgent(get.span.bytes), RequestOperation.records.isUrgent(record.span.bytes),
+            RequestOperation.records.isUrgent(prefix.span.bytes),
+        ]
+        #expect(found == [isUrgent, isUrgent, false])
+    }
+
+    @Test(arguments: [
+        (RecordWrite.ClaimAction.renew(ClaimID(4), ttl: .seconds(5)), true), (.release(ClaimID(4)), true),
+        (.acquire(holder: "h", ttl: .seconds(5)), false), (.none, false),
+    ])
+    func writesThatRenewOrReleaseAreUrgent(action: RecordWrite.ClaimAction, isUrgent: Bool) {
+        let request = RequestID(instance: ClientInstance(1), sequence: RequestSequence(1))
+        let header = RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: .zero)
+        var bytes: [UInt8] = []
+        Command.writeRecord(header, RecordWrite(name: "k8s/a/b", content: [], version: 4, claim: action))
+            .encode(into: &bytes)
+        let found = RequestOperation.command.isUrgent(bytes.span.bytes)
+        #expect(found == isUrgent)
+    }
+}

@@ -31,6 +31,8 @@ package struct GatewayConfiguration: Sendable {
     package var version: String
     /// Another origin whose pages may send requests with a bearer token.
     package var trustedOrigin: String?
+    /// Whether no proxy is in front of the gateway, so that each connection belongs to one client.
+    package var isDirect = false
     /// Receives the address of each caller without a valid identity or without any right, and the reason. It must not
     /// block.
     package var reportRefusal: @Sendable (_ address: String, _ reason: String) -> Void = { _, _ in }
@@ -59,7 +61,7 @@ package struct GatewayConfiguration: Sendable {
             isEncrypted: certificateFolder != nil, knownHosts: hosts, trustedOrigin: trustedOrigin)
         var settings = GatewaySettings(
             endpoints: cluster.map(\.description), policy: policy, version: version, describe: LeaseholdError.describe)
-        (settings.isInNode, settings.requestTimeout) = (node != nil, requestTimeout)
+        (settings.isInNode, settings.isDirect, settings.requestTimeout) = (node != nil, isDirect, requestTimeout)
         (settings.maxConnections, settings.maxCallers) = (maxConnections, maxCallers)
         return settings
     }

@@ -82,7 +82,7 @@ final class SocketDriver: GatewayDriver {
 
     var isNodeReady: Bool { configuration.node?.isReady() ?? false }
 
-    func random() throws(HTTPError) -> UInt64 {
+    func drawBits() throws(HTTPError) -> UInt64 {
         do throws(SystemError) { return try SystemRandom.next() } catch {
             throw HTTPError(.internalError, "internal", "\(error)")
         }

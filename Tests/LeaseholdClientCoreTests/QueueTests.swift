@@ -211,19 +211,6 @@ struct QueueTests {
         }
     }
 
-    /// The caller may have got the grant through another client, and rely on the grace period.
-    @Test func brokenClaimOfARequestWithAKeyIsNotReleased() throws {
-        var harness = client()
-        let acquire = Acquire(name: "a", holder: "h", ttl: .seconds(15), wait: .forever)
-        let request = try harness.core.acquire(acquire, isManaged: false, now: harness.now)
-        harness.core.setKey(ClientInstance(77), of: request)
-        harness.turn()
-        harness.answer(try #require(harness.takeRequests().last), .acquired(claim: ClaimID(10), .waiting(position: 1)))
-        let ending = ClaimStatus.ending(.broken, validFor: .seconds(3))
-        harness.answer(try nextRenewal(&harness), .renewed, statuses: [ending])
-        #expect(answer(harness, request)?.status == ending && harness.takeRequests().isEmpty)
-    }
-
     @Test func lateGrantConfirmationIsRequestedAgain() throws {
         var harness = client()
         let request = try waiting(&harness, ttl: .seconds(1))

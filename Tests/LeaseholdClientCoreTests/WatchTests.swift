@@ -78,12 +78,28 @@ struct WatchTests {
     @Test(arguments: [true, false])
     func positionFromTheFutureMakesANodeLagOnlyIfItIsTrusted(isTrusted: Bool) throws {
         var harness = ClientHarness { $0.trustsWatchPositions = isTrusted }
-        _ = try harness.core.watch(.prefix("jobs/"), after: .end(of: LogIndex(999)), now: harness.now)
+        let watch = try harness.core.watch(.prefix("jobs/"), after: .end(of: LogIndex(999)), now: harness.now)
         harness.turn()
         let served = try serve(&harness, topic: 4)
         harness.run(.seconds(1))
         harness.receive(served.connection, mark(10))
-        #expect((harness.core.watchesConfirmedAt == harness.now) != isTrusted)
+        #expect((harness.core.confirmedAt(watch) == harness.now) != isTrusted)
+    }
+
+    @Test func watchIsConfirmedOnlyWhileItIsServedAndHasAllEvents() throws {
+        var harness = ClientHarness()
+        let served = try harness.core.watch(.prefix("jobs/"), now: harness.now)
+        harness.turn()
+        let connection = try serve(&harness, topic: 4).connection
+        let refused = try harness.core.watch(.prefix("other/"), now: harness.now)
+        harness.turn()
+        harness.refuse(try #require(harness.takeRequests().last), Refusal(.overloaded, retryAfter: .seconds(5)))
+        harness.receive(connection, mark(10))
+        let confirmedAt = harness.now
+        #expect(harness.core.confirmedAt(served) == confirmedAt && harness.core.confirmedAt(refused) == .zero)
+        harness.run(.seconds(1))
+        harness.receive(connection, mark(11, applied: 12))
+        #expect(harness.core.confirmedAt(served) == confirmedAt)
     }
 
     @Test func clientWithoutWorkOpensNoConnection() {

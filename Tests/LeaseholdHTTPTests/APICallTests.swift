@@ -20,7 +20,7 @@ import Testing
 
     /// Performs a call. Each result answers the request that the call has just made.
     mutating func respond(_ request: APIRequest, _ results: [RequestResult]) -> (status: Int, text: String) {
-        var driver = CallDriver(APICall(request, CallDriver.context))
+        var driver = CallDriver(request.makeCall(CallerFields(), CallDriver.context))
         for result in results where !driver.answer(result, after: .seconds(1)) { return (0, "no request is pending") }
         requestsInFlight = driver.core.requestsInFlight
         return (driver.status ?? 0, driver.text)
@@ -33,26 +33,48 @@ import Testing
     }
 
     /// The caller adds the validity to the time at which it has sent the request. After a long wait it exceeds the TTL.
+    /// The second that the server has waited is discounted by the drift of both clocks.
     @Test mutating func validityCountsFromTheRequest() {
         let acquire = Acquire(name: "jobs/a", holder: "h", ttl: .seconds(15), wait: .forever)
         let holding = ClaimStatus.holding(token: FencingToken(6), validFor: .seconds(15))
         let granted = respond(.acquire(acquire), [acquired(holding, until: .seconds(60))])
         #expect(
             granted.text == #"{"name": "jobs/a", "claim": "5", "token": "6", "holder": "h", "ttl_ms": 15000, "#
-                + #""valid_ms_from_request": 59999, "record": null}"# + "\n")
+                + #""valid_ms_from_request": 59980, "record": null}"# + "\n")
         // The answer has arrived after the end of the validity.
         let late = respond(.acquire(acquire), [acquired(holding, until: .milliseconds(900))])
         #expect(late.status == 410 && late.text.contains(#""reason": "expired""#))
         #expect(requestsInFlight == 2, "the late claim is released")
     }
 
+    private func keyedAcquire() -> CallDriver {
+        var fields = CallerFields()
+        fields.requestID = CallerFields.requestID(ofKey: "k")
+        let acquire = Acquire(name: "jobs/a", holder: "h", ttl: .seconds(15), wait: .forever)
+        return CallDriver(APIRequest.acquire(acquire).makeCall(fields, CallDriver.context))
+    }
+
     /// The caller may have repeated the request at another node, and use the lease.
     @Test func lateGrantWithAKeyIsNotReleased() {
-        let acquire = Acquire(name: "jobs/a", holder: "h", ttl: .seconds(15))
-        var driver = CallDriver(APICall(.acquire(acquire), key: "k", CallDriver.context))
+        var driver = keyedAcquire()
         let holding = ClaimStatus.holding(token: FencingToken(6), validFor: .seconds(15))
         driver.answer(acquired(holding, until: .seconds(14)), after: .seconds(20))
         #expect(driver.status == 504 && driver.core.requestsInFlight == 1)
+    }
+
+    /// The caller may have got the grant through another node, and rely on the grace period.
+    @Test func brokenClaimOfARequestWithAKeyIsNotReleased() {
+        var driver = keyedAcquire()
+        driver.answer(acquired(.ending(.broken, validFor: .seconds(3)), until: .seconds(2)), after: .zero)
+        #expect(driver.status == 410 && driver.core.requestsInFlight == 1)
+    }
+
+    /// The claim exists, so the response must not say that nothing was done.
+    @Test func failedRenewalOfAWaiterWithAKeyLeavesTheOutcomeUnknown() {
+        var driver = keyedAcquire()
+        driver.answer(acquired(.waiting(position: 1), until: .zero), after: .zero)
+        driver.answer(.notDone(.unreachable(nil)), after: .seconds(10))
+        #expect(driver.status == 504 && driver.text.contains("same Idempotency-Key"))
     }
 
     @Test(arguments: [

@@ -36,10 +36,12 @@ import Testing
         let claim = ClaimReference(id: ClaimID(.max), name: "a")
         let body = #"{"name": "a", "claim": "18446744073709551615"}"#
         #expect(try Self.post("release", body) == .release(claim))
-        #expect(try Self.post("renew", body) == .renew([Renewal(claimID: ClaimID(.max), name: "a")], isList: false))
+        #expect(
+            try Self.post("renew", body)
+                == .renew(RenewRequest([ClaimReference(id: ClaimID(.max), name: "a")], isList: false)))
         let many = #"{"claims": [{"name": "a", "claim": "1"}, {"claim": "2", "name": "b"}]}"#
-        let renewals = [Renewal(claimID: ClaimID(1), name: "a"), Renewal(claimID: ClaimID(2), name: "b")]
-        #expect(try Self.post("renew", many) == .renew(renewals, isList: true))
+        let renewals = [ClaimReference(id: ClaimID(1), name: "a"), ClaimReference(id: ClaimID(2), name: "b")]
+        #expect(try Self.post("renew", many) == .renew(RenewRequest(renewals, isList: true)))
     }
 
     @Test func onlyTheRootIsThePage() throws {
@@ -104,9 +106,9 @@ import Testing
             "POST /leasehold/v1/acquire HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: k\r\nContent-Length: 12\r\n\r\n"
         let policy = HTTPOriginPolicy(isEncrypted: false, knownHosts: [], trustedOrigin: nil)
         guard case .request(let request) = parser.parse(Array((text + #"{"name":"a"}"#).utf8).span.bytes).progress,
-            case .leasehold(_, .acquire(let acquire), let key) = try RoutedRequest(
+            case .leasehold(_, .acquire(let acquire, _), let fields) = try RoutedRequest(
                 request, caller: "10.0.0.7:5", policy: policy)
         else { throw HTTPError(.internalError, "internal", "the request is not an acquire") }
-        #expect(key == "k" && acquire.holder == "http")
+        #expect(fields.requestID == CallerFields.requestID(ofKey: "k") && acquire.holder == "http")
     }
 }

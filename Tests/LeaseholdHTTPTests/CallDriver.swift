@@ -10,9 +10,12 @@ struct CallDriver {
     static let context = CallContext(
         receivedAt: start, endpoints: "127.0.0.1:1", timeout: .seconds(10), describe: { $0.code })
 
-    private(set) var core = ClientCore(
-        configuration: ClientConfiguration(endpoints: ["127.0.0.1:1"]), instance: ClientInstance(1), seed: 1, now: start
-    )
+    private(set) var core = {
+        var configuration = ClientConfiguration(endpoints: ["127.0.0.1:1"])
+        // As a node reports it.
+        configuration.validityRule = ValidityRule()
+        return ClientCore(configuration: configuration, instance: ClientInstance(1), seed: 1, now: start)
+    }()
     private(set) var call: any HTTPCall
     private let interface: HTTPInterface
     /// Nil while the call waits.

@@ -2,6 +2,7 @@ import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdHTTP
+import LeaseholdWire
 import Testing
 
 /// Calls for clients of Kubernetes and Consul, above all the time limits that keep them from relying on a lost lease.
@@ -61,15 +62,34 @@ import Testing
         #expect(driver.text == #"["a"]"# + "\n")
     }
 
-    /// A holder notices the loss of its lock only through its blocked read.
+    /// A holder notices the loss of its lock only through its blocked read. Its session has a TTL of 20 s.
     @Test(arguments: [true, false])
-    func blockedReadOfALockedKeyFailsWhenTheClusterIsSilent(isLocked: Bool) throws {
+    func blockedReadFailsAfterSilenceOnlyIfAnotherReadFails(isAnswered: Bool) throws {
         var key = StoredRecord(name: "consul/a", content: [], version: 5, createdIndex: 5)
-        if isLocked { (key.holder, key.holderTTL) = ("consul-session/1", .seconds(20)) }
+        (key.holder, key.holderTTL) = ("consul-session/1", .seconds(40))
         var driver = try CallDriver("GET /v1/kv/a?index=9&wait=60s")
         driver.answer([key])
-        #expect(driver.call.channel.timer == CallDriver.start + .seconds(isLocked ? 5 : 60))
+        #expect(driver.call.channel.timer == CallDriver.start + .seconds(5))
         driver.handle(.timer, after: .seconds(5))
-        #expect(driver.status == (isLocked ? 500 : nil))
+        guard isAnswered else {
+            driver.answer(.notDone(.unreachable(nil)), after: .seconds(8))
+            return #expect(driver.status == 500)
+        }
+        // The read proves the state at the time of its sending, not of its answer.
+        driver.answer([key], after: .seconds(7))
+        #expect(driver.status == nil && driver.call.channel.timer == CallDriver.start + .seconds(10))
+        driver.handle(.timer, after: .seconds(10))
+        driver.answer([], after: .seconds(10))
+        #expect(driver.status == 404)
+    }
+
+    /// The answer of the driver has the index 9.
+    @Test(arguments: [("a?index=5", 9), ("a?index=5&recurse", 5), ("missing?index=5", 5)])
+    func onlyOneExistingKeyWaitsFromTheIndexOfItsRead(target: String, start: UInt64) throws {
+        var driver = try CallDriver("GET /v1/kv/\(target)")
+        let key = StoredRecord(name: "consul/a", content: [], version: 5, createdIndex: 5)
+        driver.answer(target.hasPrefix("a") ? [key] : [])
+        let watch = try #require(driver.call.channel.watch)
+        #expect(driver.core.position(of: watch) == .end(of: LogIndex(start)))
     }
 }

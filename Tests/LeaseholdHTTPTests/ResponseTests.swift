@@ -13,6 +13,7 @@ import Testing
     static let common = """
         Date: Wed, 23 Dec 2026 16:00:00 GMT\r
         Content-Type: application/json\r
+        Leasehold-API: 1\r
         X-Content-Type-Options: nosniff\r
         Cache-Control: no-store\r
         Referrer-Policy: no-referrer\r
@@ -53,6 +54,6 @@ import Testing
         let program = HTTPEventStream(accept: "*/*")
         #expect(
             Self.text { program.encode([("7.1", value)], into: &$0, isChunked: false) } == "{\"event\": \"granted\"}\n")
-        #expect(Self.text { program.encodeHeartbeat(into: &$0, isChunked: true) } == "")
+        #expect(Self.text { program.encodeHeartbeat(into: &$0, isChunked: true) } == "1\r\n \r\n")
     }
 }

@@ -25,11 +25,13 @@ extension SimulatedClient {
         let request = latest ?? makeKeyedAcquire(world)
         world.keyedAcquire = request
         let context = CallContext(receivedAt: now, endpoints: "", timeout: randomTimeout(), describe: { $0.code })
-        continueCall(APICall(.acquire(request.acquire), key: request.key, context), .begin, world)
+        var fields = CallerFields()
+        fields.requestID = CallerFields.requestID(ofKey: request.key)
+        continueCall(APIRequest.acquire(request.acquire).makeCall(fields, context), .begin, world)
     }
 
     /// Passes the result of a request to the call that made it.
-    func handleKeyedResult(_ result: RequestResult, of request: RequestHandle, _ call: APICall, _ world: World) {
+    func handleKeyedResult(_ result: RequestResult, of request: RequestHandle, _ call: any HTTPCall, _ world: World) {
         var call = call
         call.channel.complete(request)
         continueCall(call, .result(result), world)
@@ -53,7 +55,7 @@ extension SimulatedClient {
         return KeyedAcquire(key: key, acquire: acquire, repeatedUntil: world.now + 5_000_000_000)
     }
 
-    private func continueCall(_ call: APICall, _ event: CallEvent, _ world: World) {
+    private func continueCall(_ call: any HTTPCall, _ event: CallEvent, _ world: World) {
         var call = call
         let now = turn.now
         let step = core?.mutate { try? call.handle(event, &$0, now: now) } ?? nil

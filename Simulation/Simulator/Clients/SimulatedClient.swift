@@ -66,7 +66,7 @@ public final class SimulatedClient: SimulatedProcess {
         case transfer(ClaimID)
         case records(RecordCall, invokedAt: UInt64)
         /// A step of the HTTP interface, for an acquire with a key.
-        indirect case keyedAcquire(APICall)
+        indirect case keyedAcquire(any HTTPCall)
         case other
     }
 

@@ -257,7 +257,8 @@ extension ClientEngine {
             }
         case .outcome(.refused(.alreadyDone)): .success(.alreadyDone)
         case .outcome(.refused(let error)): .failure(LeaseholdError(error))
-        case .outcome, .renewed, .status, .rights, .bearerTokens, .callerStatus, .leadershipTransferred, .members,
+        case .outcome, .renewed, .status, .rights, .bearerTokens, .callerStatus, .claimChanged, .leadershipTransferred,
+            .members,
             .snapshot:
             .failure(.refused(.malformed))
         }

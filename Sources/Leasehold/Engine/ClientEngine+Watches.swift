@@ -19,7 +19,7 @@ extension ClientEngine {
 
     /// When the state of a watch becomes stale, unless a node confirms it.
     private func staleAt(_ watch: OpenWatch) -> MonotonicTime {
-        max(loop.cores[0].watchesConfirmedAt, watch.assumedCurrentAt) + Self.stalenessLimit
+        max(loop.cores[0].confirmedAt(watch.handle), watch.assumedCurrentAt) + Self.stalenessLimit
     }
 
     /// When the next watch becomes stale.

@@ -46,6 +46,9 @@ extension ClientCore {
             return
         }
         switch requests[index].kind {
+        // The caller's request ID, and the followed claims, belong to the old cluster.
+        case _ where requests[index].callerID != nil, .followClaims:
+            complete(index, with: .notDone(.unreachable(.wrongCluster)))
         case .renew, .release, .update, .transferLease, .writeRecord:
             // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.
             complete(index, with: .notDone(.declined(.ended(.restored))))

@@ -38,6 +38,9 @@ public struct ClientConfiguration: Sendable {
     /// Keeps a connection to a second node while there are leases. After a failure of the leader, the first renewal
     /// then needs no new connection, which takes long with TLS.
     public var keepsSpareConnection = false
+    /// The shortest TTL to expect of claims that callers renew themselves. While the client has no claims of its own, it
+    /// replaces a dead connection as quickly as for a managed lease with this TTL.
+    public var callerTTL: Nanoseconds?
     /// How long a node that serves watches may be silent, or know no leader, before another one is used. Nodes report
     /// every second.
     public var watchTimeout: Nanoseconds = .seconds(3)

@@ -63,6 +63,7 @@ extension ClientCore {
                 let isFree = requests[index].failures == 0
                 retry(index, at: time)
                 if isFree { requests[index].usesRetryBudget = false }
+            case .awaitingNotice: retry(index, at: time)
             case .awaitingLateAnswer: requests.remove(index)
             case .free, .ready, .backingOff, .awaitingRenewal: break
             }

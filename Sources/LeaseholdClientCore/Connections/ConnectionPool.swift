@@ -171,7 +171,7 @@ struct ConnectionPool: Sendable {
         endpoints[index].dialFailures += 1
         var backoff = configuration.dialBackoff
         // A dial must not wait for longer than the retry of a renewal.
-        if let shortestTTL { backoff.longest = Swift.min(backoff.longest, shortestTTL / 10) }
+        if let ttl = shortestTTL ?? configuration.callerTTL { backoff.longest = Swift.min(backoff.longest, ttl / 10) }
         endpoints[index].nextDialAt =
             time + backoff.delay(afterFailures: endpoints[index].dialFailures, &context.random)
         if leader == index || reportedLeader == index { recordDirectPathFailure(index, at: time, &context) }
@@ -248,7 +248,9 @@ struct ConnectionPool: Sendable {
     ///   62).
     mutating func ping(_ index: Int, shortestTTL: Nanoseconds?, _ context: inout ClientContext) {
         var timeout = configuration.dialTimeout * 3
-        if let shortestTTL { timeout = Swift.min(timeout, Swift.max(shortestTTL / 4, .milliseconds(125))) }
+        if let ttl = shortestTTL ?? configuration.callerTTL {
+            timeout = Swift.min(timeout, Swift.max(ttl / 4, .milliseconds(125)))
+        }
         let correlation = context.nextCorrelation(slot: ClientContext.CorrelationSlot.ping)
         let start = context.outgoing.count
         Ping(correlation: CorrelationID(correlation)).encodeFrame(into: &context.outgoing)

@@ -37,9 +37,6 @@ extension ClientCore {
     /// Counters since the start.
     public var counts: ClientCounts { context.counts }
 
-    /// When the node that serves the watches was last known to be up to date, by this client's clock.
-    public var watchesConfirmedAt: MonotonicTime { watches.confirmedAt }
-
     /// Returns the changes of connections since the last call. Only the last 64 are kept.
     public mutating func takeConnectionChanges() -> [ConnectionChange] { connections.takeChanges() }
 

@@ -81,8 +81,6 @@ extension ClientCore {
         case .holding where granted != nil && granted?.record == nil: leases.renewNow(lease, now: context.now)
         case .holding(let token, _):
             handleQueuedGrant(of: lease, token, status, granted?.record, to: index, sentAt: sentAt)
-        case .ended where requests[index].key != nil, .unknown where requests[index].key != nil:
-            complete(index, with: .done(.acquired(unheldClaim(details.claim, status))))
         case .ended(_, .alreadyDone(let completion)): complete(index, alreadyDone: completion)
         case .ended(.expired, _), .ended(.restored, _), .unknown: requeue(index)
         // The wait has ended. Earlier, another client has cancelled the acquire.
@@ -90,14 +88,9 @@ extension ClientCore {
         case .ended where requests[index].isResuming: requeue(index)
         case .ended: complete(index, with: .done(.acquired(unheldClaim(details.claim, status))))
         case .ending:
-            // An administrator ended the claim before the caller could use it. With a key, the caller may have got it
-            // through another client.
-            #if PLANTED_BUGS
-            if planted(.brokenKeyedClaimReleased) { release(details.claim, of: details.name, ttl: details.ttl) }
-            #endif
-            let isUnused = requests[index].key == nil
+            // An administrator ended the claim before the caller could use it.
             complete(index, with: .done(.acquired(unheldClaim(details.claim, status))))
-            if isUnused { release(details.claim, of: details.name, ttl: details.ttl) }
+            release(details.claim, of: details.name, ttl: details.ttl)
         }
     }
 

@@ -68,8 +68,8 @@ extension ClientCore {
             let outcome = try Outcome(decoding: &reader, statuses: &context.statuses)
             if !context.grantedRecords.isEmpty { context.grantedRecords.removeAll() }
             while reader.remaining > 0 { context.grantedRecords.append(try GrantedRecord(decoding: &reader)) }
-            if case .acquired = outcome, let granted = context.grantedRecords.first, granted.record == nil {
-                // The node had no room for the record. A retry finds the same claim.
+            if requests[index].kind != .keepAlive, let granted = context.grantedRecords.first, granted.record == nil {
+                // The node had no room for the first record. A retry finds the same claim.
                 requests[index].resolveAttempt(at: position, isOutcomeUnknown: true)
                 if isNewest { retry(index, at: context.now) }
                 return
@@ -90,6 +90,9 @@ extension ClientCore {
             let hint = try LeaderHint(decoding: answer.body)
             handleLeaderReport(hint, from: endpoint)
             complete(index, with: .done(.leadershipTransferred(hint)))
+        case .followedClaims:
+            guard requests[index].kind == .followClaims else { throw .invalid }
+            handleFollowedClaims(try FollowedClaims(decoding: answer.body), of: index, isNewest: isNewest)
         default: complete(index, with: .done(try readAnswer(answer, to: requests[index].kind)))
         }
     }
@@ -203,6 +206,9 @@ extension ClientCore {
                 cluster.recordCallerClaim(until: end)
                 context.renewedClaims.append(RenewedClaim(status: status, heldUntil: end))
             }
+            for granted in context.grantedRecords where granted.position < context.statuses.count {
+                context.renewedClaims[start + granted.position].granted = granted
+            }
             complete(index, with: .done(.renewed(start..<context.renewedClaims.count)))
         default: complete(index, with: .done(.outcome(outcome)))
         }
@@ -215,16 +221,24 @@ extension ClientCore {
         // The client had seen no log time for longer than the cluster remembers requests. The answer contained a new
         // one, so that a new number helps. A cancelled acquire gets none, because its cancel names the old one (trap
         // 66). A cancel may be executed twice, and so always gets a new number.
+        // A caller with its own log time decides for itself: another gateway may have sent an attempt.
         let mayRenumber =
             request.kind == .undo
             || request.areAttemptsResolved && !request.isRenumbered && !request.isCancelled
+                && request.callerID?.isKey != false
         if error == .requestExpired, mayRenumber {
             context.marks.hit(.renumbered)
             requests.releaseNumber(index)
             requests[index].isRenumbered = true
             return requests.makeReady(index)
         }
-        guard error == .overloaded else { return completeUnanswered(index, .declined(error)) }
+        // One retry is enough if an entry has merely used its token for another grant. A full table stays full.
+        var isFinal = request.callerID != nil && request.lastRefusal?.code == .overloaded
+        #if PLANTED_BUGS
+        if planted(.fullKeyTableRetried) { isFinal = false }
+        #endif
+        if error != .overloaded { isFinal = true }
+        guard !isFinal else { return completeUnanswered(index, .declined(error)) }
         requests[index].lastRefusal = Refusal(.overloaded)
         if requests[index].phase == .inFlight { retry(index, at: context.now) }
     }
@@ -234,18 +248,18 @@ extension ClientCore {
     ) {
         guard case .acquire(let acquire) = requests[index].command, let sequence = requests[index].sequence
         else { return }
-        let request = RequestID(instance: requests[index].key ?? instance, sequence: sequence)
+        let request = RequestID(instance: instance, sequence: sequence)
+        let waitsHere = acquire.wait != .none && !requests[index].completesInQueue
         let isCancelled = requests[index].isCancelled
         var (status, mustCancel) = (status, false)
         switch status {
         case .holding where isCancelled, .waiting where isCancelled: (status, mustCancel) = (.ended(.cancelled), true)
-        case .waiting(let position) where acquire.wait != .none:
+        case .waiting(let position) where waitsHere:
             return enqueue(index, claim, acquire, request, position: position, sentAt: attempt.sentAt)
         // The acquire waited until the work was done. This answers a retry.
         case .ended(_, .alreadyDone(let completion)): return complete(index, alreadyDone: completion)
         // The claim expired before the client knew of it.
-        case .ended(.expired, _) where acquire.wait != .none && !isCancelled && requests[index].key == nil:
-            return requeue(index)
+        case .ended(.expired, _) where waitsHere && !isCancelled: return requeue(index)
         default: break
         }
         let end = cluster.validityEnd(of: status, sentAt: attempt.sentAt, now: context.now)
@@ -297,11 +311,10 @@ extension ClientCore {
         guard case .unknown = result, !isShutDown, case .acquire(let acquire) = requests[index].command,
             let sequence = requests[index].sequence
         else { return requests.complete(index) }
-        // With a key, the caller may have got the lease through another client.
-        guard requests[index].key == nil else {
+        // The caller may have got the lease through another client.
+        guard requests[index].callerID == nil else {
             #if PLANTED_BUGS
-            if planted(.keyedAcquireCancelled), let key = requests[index].key {
-                let target = RequestID(instance: key, sequence: sequence)
+            if planted(.keyedAcquireCancelled), let target = requests[index].callerID?.request {
                 undo(.cancel(Cancel(target: target, name: acquire.name)), ttl: acquire.ttl)
             }
             #endif
@@ -343,7 +356,7 @@ extension ClientCore {
         case .free: break
         case .awaitingLateAnswer: requests.remove(index)
         case .awaitingRenewal: completeUnanswered(index, unreachableReason(index))
-        case .ready, .backingOff, .inFlight:
+        case .ready, .backingOff, .inFlight, .awaitingNotice:
             if requests[index].kind == .keepAlive {
                 handleRenewalTimeout(index)
             } else if context.now >= requests[index].deadline {

@@ -41,6 +41,18 @@ extension ClientCore {
         return requests.handle(index)
     }
 
+    /// Acquires a lease or joins its queue, and completes as soon as there is a claim. The caller renews the claim,
+    /// whether it waits or holds.
+    ///
+    /// If the outcome is unknown, the client cancels the acquire (trap 66).
+    public mutating func createClaim(
+        _ acquire: Acquire, timeout: Nanoseconds? = nil, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        let request = try self.acquire(acquire, isManaged: false, timeout: timeout, now: now)
+        requests[Int(request.slot)].completesInQueue = true
+        return request
+    }
+
     /// Returns why no cluster would grant an acquire; nil if one may. This needs no connection.
     public static func refusal(of acquire: Acquire, within limits: AdvertisedLimits = AdvertisedLimits()) -> LeaseError?
     {
@@ -134,7 +146,7 @@ extension ClientCore {
         }
         guard cancel.target.instance == instance else { return requests.handle(index) }
         for other in requests.indices where requests.isActive(other) && requests[other].kind == .acquire {
-            if requests[other].sequence == cancel.target.sequence { requests[other].isCancelled = true }
+            if requests[other].ownSequence == cancel.target.sequence { requests[other].isCancelled = true }
         }
         return requests.handle(index)
     }
@@ -159,19 +171,19 @@ extension ClientCore {
     /// Returns the ID of a request in the log, after it was sent.
     public func requestID(of request: RequestHandle) -> RequestID? {
         guard let index = requests.index(of: request), let sequence = requests[index].sequence else { return nil }
-        return RequestID(instance: requests[index].key ?? instance, sequence: sequence)
+        return requests[index].callerID?.request ?? RequestID(instance: instance, sequence: sequence)
     }
 
-    /// Identifies a command by a key of the caller, so that any client can repeat it without a second effect. Call this
-    /// in the turn that has submitted the command.
+    /// Sends a command under its caller's ID. Call this in the turn that has submitted the command.
     ///
-    /// An acquire with a key is not cancelled if its outcome is unknown, and is not queued again after its claim has
-    /// ended. Only the leader announces its grant. Through a follower, the next renewal reports it.
-    public mutating func setKey(_ key: ClientInstance, of request: RequestHandle) {
+    /// An acquire with such an ID completes as soon as it has a claim, and is not cancelled if its outcome is unknown.
+    /// If the cluster has no room to remember the command, it is not retried: the caller decides.
+    public mutating func setCallerID(_ id: CallerRequestID, of request: RequestHandle) {
         guard let index = requests.index(of: request), requests[index].kind.hasRequestID,
             requests[index].sequence == nil
         else { return }
-        requests[index].key = key
+        requests[index].callerID = id
+        requests[index].completesInQueue = true
     }
 
     /// The number of requests in flight, with queued acquires, and with acquires that are being cancelled.

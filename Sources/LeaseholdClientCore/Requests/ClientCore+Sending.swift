@@ -24,7 +24,10 @@ extension ClientCore {
     private mutating func send(_ index: Int) -> Bool {
         guard let (endpoint, isForwarded) = route(index), requests.canNumber(index) else { return false }
         let kind = requests[index].kind
-        if !kind.isExemptFromLimits, requests[index].pinnedEndpoint < 0 {
+        let principal = connections.endpoints[endpoint].principal
+        // The bytes show whether the request is urgent.
+        requests.encode(index, instance: instance, principal: principal, newestLogTime: cluster.newestLogTime)
+        if !requests[index].isExemptFromLimits, requests[index].pinnedEndpoint < 0 {
             guard connections.endpoints[endpoint].breaker.wouldAdmit(now: context.now) else {
                 context.marks.hit(.breakerBlockedRequest)
                 return false
@@ -37,8 +40,6 @@ extension ClientCore {
         {
             context.marks.hit(.sentWithoutLeader)
         }
-        let principal = connections.endpoints[endpoint].principal
-        requests.encode(index, instance: instance, principal: principal, newestLogTime: cluster.newestLogTime)
         if kind == .keepAlive {
             guard leases.encodeRenewal(&requests[index], principal: principal, now: context.now) else {
                 requests.remove(index)

@@ -28,6 +28,8 @@ struct PendingRequest: Sendable {
         /// The request was answered, and completes when a renewal reports the state of its claim. This is an acquire in
         /// the queue, or a transfer that failed.
         case awaitingRenewal
+        /// A node has answered that the followed claims wait. The request is sent again if the phase ends without a notice.
+        case awaitingNotice
     }
 
     /// A command that gets its request ID, its principal and its bytes when it is sent for the first time.
@@ -64,8 +66,8 @@ struct PendingRequest: Sendable {
     /// The encoded body, the same for all attempts (trap 24).
     var body: [UInt8] = []
     var sequence: RequestSequence?
-    /// The client instance that the caller has chosen for this command alone.
-    var key: ClientInstance?
+    /// The ID that the caller has chosen for this command. ``sequence`` is then not one of the client's numbers.
+    var callerID: CallerRequestID?
     /// The number of the acquire that this request cancels. It counts as unanswered until the cancel is answered.
     var cancelledSequence: RequestSequence?
     /// Any node may answer from its own state.
@@ -98,6 +100,8 @@ struct PendingRequest: Sendable {
     var lease: LeaseHandle?
     /// The result of a failed transfer, which is reported when a renewal has confirmed the lease.
     var deferredResult: RequestResult?
+    /// The acquire completes as soon as it has a claim, even one that waits. Its caller renews that claim.
+    var completesInQueue = false
     /// The acquire may wait in the queue of the lease.
     var mayWait = false
     /// The claim of the acquire is in the queue, or a previous claim is being resumed.
@@ -111,6 +115,9 @@ struct PendingRequest: Sendable {
     /// The timeout for an answer that needs no waiting.
     var responseTimeout = Nanoseconds.zero
 
+    /// When the followed claims were last renewed, or earlier.
+    var followedSince = MonotonicTime.zero
+
     /// The leases that a renewal is for, in the order of its items.
     var renewedLeases: [LeaseHandle] = []
 
@@ -118,6 +125,14 @@ struct PendingRequest: Sendable {
     var areAttemptsResolved: Bool {
         kind.isReadOnly || ((phase != .awaitingRenewal || isResuming) && attempts.isEmpty && lostAttempts == 0)
     }
+
+    /// Whether the request ignores the retry budget and the circuit breaker: a delay would lose or block leases.
+    var isExemptFromLimits: Bool {
+        kind.isExemptFromLimits || (unsafe operation.isUrgent(body.span.bytes))
+    }
+
+    /// The client's own number of the command, if it has one.
+    var ownSequence: RequestSequence? { callerID == nil ? sequence : nil }
 
     /// Whether the client asks for a previous claim, and has not sent the acquire yet.
     var isResuming: Bool { isQueued && sequence == nil }

@@ -3,6 +3,8 @@ enum RequestKind: Sendable {
     case acquire, renew, release, update, cancel, changeSettings, writeRecord
     case transferLease, forceEnd, quota, endQuarantine, changeRights, changeBearerTokens
     case get, list, token, history, queue, status, settings, rights, bearerTokens, checkCaller, records
+    /// Waits until one of some claims leaves its queue.
+    case followClaims
     /// Moves the leadership to another node.
     case transferLeadership
     case changeMembers, members
@@ -20,18 +22,20 @@ enum RequestKind: Sendable {
             .changeRights, .changeBearerTokens, .writeRecord, .undo:
             true
         case .renew, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller,
-            .transferLeadership, .changeMembers, .members, .snapshot, .records, .keepAlive:
+            .transferLeadership, .changeMembers, .members, .snapshot, .records, .followClaims, .keepAlive:
             false
         }
     }
 
-    /// Whether the request ignores the retry budget and the circuit breaker: a delay would lose or block leases.
+    /// Whether every request of this kind ignores the retry budget and the circuit breaker, and is sent to any node
+    /// while no leader is known.
     var isExemptFromLimits: Bool {
         switch self {
         case .renew, .release, .cancel, .transferLease, .keepAlive, .undo: true
         case .acquire, .update, .changeSettings, .forceEnd, .quota, .endQuarantine, .changeRights,
             .changeBearerTokens, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens,
-            .checkCaller, .transferLeadership, .changeMembers, .members, .snapshot, .writeRecord, .records:
+            .checkCaller, .transferLeadership, .changeMembers, .members, .snapshot, .writeRecord, .records,
+            .followClaims:
             false
         }
     }
@@ -40,7 +44,7 @@ enum RequestKind: Sendable {
     var isReadOnly: Bool {
         switch self {
         case .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller, .members,
-            .snapshot, .records:
+            .snapshot, .records, .followClaims:
             true
         case .acquire, .renew, .release, .update, .cancel, .changeSettings, .transferLease, .forceEnd, .quota,
             .endQuarantine, .changeRights, .changeBearerTokens, .transferLeadership, .changeMembers, .writeRecord,

@@ -33,6 +33,8 @@ public enum RequestAnswer: Sendable, Equatable {
     case acquired(AcquiredClaim)
     /// To a renewal: the claims in the order of the request, as a range of ``ClientCore/renewedClaims``.
     case renewed(Range<Int>)
+    /// To ``ClientCore/followClaims(_:renewedAt:timeout:now:)``: a claim has left its queue.
+    case claimChanged
     /// To any other command, and to an acquire that was refused.
     case outcome(Outcome)
     /// To ``ClientCore/get(name:stale:after:wantsCompletion:wantsRecordVersion:timeout:now:)``.
@@ -103,6 +105,9 @@ public struct RenewedClaim: Sendable, Hashable {
     public var status: ClaimStatus
     /// Until when the caller holds the lease.
     public var heldUntil: MonotonicTime
+    /// The record of the lease, if the renewal has asked for it and it exists. The first one of an answer always has
+    /// its content.
+    public var granted: GrantedRecord?
 
     /// Creates an answer.
     public init(status: ClaimStatus, heldUntil: MonotonicTime) {

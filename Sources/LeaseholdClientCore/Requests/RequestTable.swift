@@ -117,7 +117,7 @@ struct RequestTable: Sendable {
     /// in flight will then be refused by the cluster.
     mutating func complete(_ index: Int) {
         if let sequence = slots[index].cancelledSequence { sequences.markAnswered(sequence) }
-        if let sequence = slots[index].sequence { sequences.markAnswered(sequence) }
+        if let sequence = slots[index].ownSequence { sequences.markAnswered(sequence) }
         remove(index)
     }
 
@@ -155,13 +155,16 @@ struct RequestTable: Sendable {
     /// - Parameter delay: The shortest delay, as the node has asked for.
     mutating func retry(_ index: Int, after delay: Nanoseconds, at time: MonotonicTime, _ random: inout RandomSource) {
         slots[index].failures += 1
-        slots[index].usesRetryBudget = !slots[index].kind.isExemptFromLimits
+        slots[index].usesRetryBudget = !slots[index].isExemptFromLimits
         let backoff = configuration.retryBackoff.delay(afterFailures: slots[index].failures, &random)
         postpone(index, until: time + delay + backoff)
     }
 
     /// Lets a request wait until a renewal reports the state of its claim.
     mutating func awaitRenewal(_ index: Int, until time: MonotonicTime) { enter(.awaitingRenewal, index, until: time) }
+
+    /// Lets a request wait for a node's notice about the claims that it follows.
+    mutating func awaitNotice(_ index: Int, until time: MonotonicTime) { enter(.awaitingNotice, index, until: time) }
 
     /// Starts a pass over all timers. The pass calls ``handleTimer(_:now:)`` for each slot.
     mutating func beginTimerPass() { nextDeadline = .never }
@@ -213,7 +216,8 @@ struct RequestTable: Sendable {
 
     /// Whether the request has a number, needs none, or can get one.
     func canNumber(_ index: Int) -> Bool {
-        !slots[index].kind.hasRequestID || slots[index].sequence != nil || slots[index].key != nil || sequences.hasRoom
+        !slots[index].kind.hasRequestID || slots[index].sequence != nil || slots[index].callerID != nil
+            || sequences.hasRoom
     }
 
     /// Gives a command its number and encodes it, at its first attempt.
@@ -224,17 +228,17 @@ struct RequestTable: Sendable {
     ///   another one, it refuses the command, whose claim would not belong to the client.
     mutating func encode(_ index: Int, instance: ClientInstance, principal: String, newestLogTime: LogTime) {
         guard slots[index].kind.hasRequestID else { return encodeRenewal(index, principal: principal) }
-        let key = slots[index].key
+        let callerID = slots[index].callerID
         if slots[index].sequence != nil {
-            guard key == nil else { return }
+            guard callerID == nil else { return }
             return Command.setLowestUnanswered(sequences.lowestUnanswered, in: &slots[index].body)
         }
-        guard let sequence = key == nil ? sequences.allocate() : .keyed else { return }
+        guard let sequence = callerID?.request.sequence ?? sequences.allocate() else { return }
         slots[index].sequence = sequence
         let header = RequestHeader(
-            request: RequestID(instance: key ?? instance, sequence: sequence),
-            lowestUnanswered: key == nil ? sequences.lowestUnanswered : sequence, newestSeen: newestLogTime,
-            principal: principal)
+            request: callerID?.request ?? RequestID(instance: instance, sequence: sequence),
+            lowestUnanswered: callerID?.lowestUnanswered ?? sequences.lowestUnanswered,
+            newestSeen: callerID?.newestSeen ?? newestLogTime, principal: principal)
         let command: Command
         switch slots[index].command {
         case .none, .renew: return
@@ -279,7 +283,7 @@ struct RequestTable: Sendable {
 
     /// Lets a command be sent under a new number. Its old number counts as answered.
     mutating func releaseNumber(_ index: Int) {
-        if let sequence = slots[index].sequence { sequences.markAnswered(sequence) }
+        if let sequence = slots[index].ownSequence { sequences.markAnswered(sequence) }
         slots[index].sequence = nil
         slots[index].body.removeAll(keepingCapacity: true)
     }
@@ -326,7 +330,7 @@ struct RequestTable: Sendable {
         slots[index].deadline = slots[index].waitEndsAt + slots[index].responseTimeout
         slots[index].queuePosition = Int(position)
         // From now on the claim identifies the acquire. Thousands of queued acquires must not hold up other numbers.
-        if let sequence = slots[index].sequence { sequences.markAnswered(sequence) }
+        if let sequence = slots[index].ownSequence { sequences.markAnswered(sequence) }
         slots[index].discardAttempts()
         awaitRenewal(index, until: slots[index].deadline)
     }

@@ -28,6 +28,11 @@ extension ClientCore {
     /// Returns up to where a watch has reported all events. Another client can continue from there.
     public func position(of watch: WatchHandle) -> EventPosition? { watches.position(of: watch) }
 
+    /// Returns the time, by this client's clock, up to which a watch is known to have reported everything.
+    ///
+    /// It advances only while a node serves this very watch, and has sent all its events. It is zero before.
+    public func confirmedAt(_ watch: WatchHandle) -> MonotonicTime { watches.confirmedAt(watch) }
+
     /// The node that serves the watches, while one does.
     public var watchServer: NodeID? {
         guard let index = watches.servingEndpoint, connections.endpoints[index].openConnection != nil else {

@@ -42,6 +42,8 @@ struct Watch: Sendable {
     var position: EventPosition?
     /// The position at the start, if it may never have existed.
     var unverifiedPosition: EventPosition?
+    /// Everything that had happened by this time was reported.
+    var confirmedAt = MonotonicTime.zero
     /// Events were missed, and the next start reports that.
     var needsResync = false
     var state = State.idle(until: .zero)

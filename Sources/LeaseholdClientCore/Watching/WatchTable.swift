@@ -28,8 +28,6 @@ struct WatchTable: Sendable {
     private var nextSearchAt = MonotonicTime.zero
     /// Nodes that failed to serve the watches, in a row.
     private var failures = 0
-    /// When the server was last known to be up to date. Everything that had happened by then was reported.
-    private(set) var confirmedAt = MonotonicTime.zero
 
     init(_ configuration: ClientConfiguration) { self.configuration = configuration }
 
@@ -61,6 +59,10 @@ struct WatchTable: Sendable {
     }
 
     func position(of watch: WatchHandle) -> EventPosition? { slot(of: watch).flatMap { watches[$0]?.position } }
+
+    func confirmedAt(_ watch: WatchHandle) -> MonotonicTime {
+        slot(of: watch).flatMap { watches[$0]?.confirmedAt } ?? .zero
+    }
 
     private func slot(of watch: WatchHandle) -> Int? {
         let slot = Int(watch.slot)
@@ -312,11 +314,18 @@ struct WatchTable: Sendable {
         guard server?.endpoint == endpoint else { return nil }
         var isLagging = false
         for slot in watches.indices {
-            guard let watch = watches[slot], case .served = watch.state, let position = watch.position else { continue }
+            #if PLANTED_BUGS
+            if planted(.watchConfirmedByOthers) { watches[slot]?.confirmedAt = context.now - mark.staleness }
+            #endif
+            guard let watch = watches[slot], case .served(let topic) = watch.state, let position = watch.position
+            else { continue }
             if position < mark.through { watches[slot]?.position = mark.through }
-            if position.index > mark.applied, position != watch.unverifiedPosition { isLagging = true }
+            if position.index > mark.applied, position != watch.unverifiedPosition {
+                isLagging = true
+            } else if topic != 0, Swift.max(position, mark.through) >= .end(of: mark.applied) {
+                watches[slot]?.confirmedAt = Swift.max(watch.confirmedAt, context.now - mark.staleness)
+            }
         }
-        if !isLagging { confirmedAt = Swift.max(confirmedAt, context.now - mark.staleness) }
         let laggingSince = isLagging ? server?.laggingSince ?? context.now : nil
         server?.laggingSince = laggingSince
         let lag = laggingSince.map { context.now - $0 } ?? .zero

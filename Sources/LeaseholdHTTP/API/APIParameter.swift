@@ -101,7 +101,7 @@ struct APIArguments {
         }
         var names: [String] = []
         for (name, _) in values {
-            guard route.parameters.contains(where: { $0.name == name }) else {
+            guard route.parameters.contains(where: { $0.name == name }) || route.hasName && name == "name" else {
                 let known = route.parameters.map(\.name).joined(separator: ", ")
                 throw .usage("unknown parameter '\(name)'; \(route.path) takes \(known.isEmpty ? "none" : known)")
             }

@@ -3,11 +3,26 @@ package import LeaseholdBase
 internal import LeaseholdReports
 package import LeaseholdWire
 
+/// A renewal of claims.
+package struct RenewRequest: Hashable, Sendable {
+    /// The claims, at least one.
+    package var claims: [ClaimReference]
+    /// Whether the request was a list. Then the response is one too.
+    package var isList: Bool
+    /// How long the response may be held while all claims wait. With it, a claim that holds gets its record.
+    package var wait: Nanoseconds?
+
+    /// Creates a request from its fields.
+    package init(_ claims: [ClaimReference], isList: Bool, wait: Nanoseconds? = nil) {
+        (self.claims, self.isList, self.wait) = (claims, isList, wait)
+    }
+}
+
 /// What a valid request asks for.
 package enum APIRequest: Hashable, Sendable {
-    case acquire(Acquire)
-    /// The response is a list if the request was one.
-    case renew([Renewal], isList: Bool)
+    /// Unless the request blocks, the response comes as soon as there is a claim.
+    case acquire(Acquire, blocks: Bool = true)
+    case renew(RenewRequest)
     case release(ClaimReference)
     case transfer(ClaimReference, to: ClaimID)
     case cancel(Cancel)
@@ -21,19 +36,23 @@ package enum APIRequest: Hashable, Sendable {
     case records(RecordsRequest)
     case writeRecord(RecordWrite)
     case watch(WatchScope, after: EventPosition?, showsContent: Bool = false)
-    case status, openAPI, live, ready, metrics, page
+    case status, cluster, openAPI, live, ready, metrics, page
 
     /// Reads a request.
     /// - Parameter caller: The address of the caller, as the default label.
     package init(_ request: HTTPRequest, _ route: APIRoute, caller: String) throws(HTTPError) {
         let arguments = try APIArguments(request, route)
-        let name = route.hasName ? try route.name(in: request) : try arguments.text("name") ?? ""
+        let (inPath, given) = (try route.name(in: request), try arguments.text("name"))
+        guard inPath.isEmpty || given == nil else { throw .usage("give the name either in the path or as 'name'") }
+        let name = given ?? inPath
         let claim = ClaimID(try arguments.identifier("claim") ?? 0)
         let reference = ClaimReference(id: claim, name: name)
         let needsName = arguments.value("name") != nil || !route.method.isSafe && arguments.value("claims") == nil
         if needsName { try Self.validate(name: name) }
         switch route.operation {
-        case .acquire: self = .acquire(try Self.acquire(name, arguments, caller: caller))
+        case .acquire:
+            let blocks = arguments.value("block") == nil ? true : try arguments.boolean("block")
+            self = .acquire(try Self.acquire(name, arguments, caller: caller), blocks: blocks)
         case .renew: self = try Self.renew(reference, arguments)
         case .release: self = .release(reference)
         case .transfer: self = .transfer(reference, to: ClaimID(try arguments.identifier("to") ?? 0))
@@ -84,6 +103,7 @@ package enum APIRequest: Hashable, Sendable {
             let mode: ForcedEndMode = try arguments.boolean("now") ? .revokedNow : .revoked
             self = .forceEnd(try Self.end(reference, mode, arguments, caller: caller))
         case .status: self = .status
+        case .cluster: self = .cluster
         case .openAPI: self = .openAPI
         case .live: self = .live
         case .ready: self = .ready
@@ -137,25 +157,26 @@ package enum APIRequest: Hashable, Sendable {
     }
 
     private static func renew(_ claim: ClaimReference, _ arguments: APIArguments) throws(HTTPError) -> APIRequest {
+        let wait = try arguments.duration("wait")
         guard let list = arguments.value("claims") else {
             guard claim.id.rawValue > 0 else { throw .usage("'claim' is missing: the claim ID from acquire") }
-            return .renew([Renewal(claimID: claim.id, name: claim.name)], isList: false)
+            return .renew(RenewRequest([claim], isList: false, wait: wait))
         }
         guard claim.name.isEmpty, claim.id.rawValue == 0, case .array(let elements) = list,
             (1...Limits.claimsPerRenewal).contains(elements.count)
         else {
             throw .usage("'claims' takes 1 to \(Limits.claimsPerRenewal) objects with name and claim, and no other key")
         }
-        var renewals: [Renewal] = []
+        var claims: [ClaimReference] = []
         for element in elements {
             guard case .object(let members) = element, members.count == 2,
                 case .string(let name)? = members.first(where: { $0.key == "name" })?.value, !name.isEmpty,
                 let id = members.first(where: { $0.key == "claim" })?.value
             else { throw .usage("each of the 'claims' is an object with name and claim, not \(element.text)") }
             try validate(name: name)
-            renewals.append(Renewal(claimID: ClaimID(try APIArguments.identifier(id, "claim")), name: name))
+            claims.append(ClaimReference(id: ClaimID(try APIArguments.identifier(id, "claim")), name: name))
         }
-        return .renew(renewals, isList: true)
+        return .renew(RenewRequest(claims, isList: true, wait: wait))
     }
 
     private static func write(
@@ -172,15 +193,28 @@ package enum APIRequest: Hashable, Sendable {
             throw .usage("'release' needs the field Leasehold-Claim")
         }
         switch (try arguments.text("If-Match"), try arguments.text("If-None-Match")) {
-        case (nil, nil): break
+        case (nil, nil) where write.claim != .none && requiresVersion:
+            // An attempt that its sender has given up can arrive late, and would undo a write that was acknowledged.
+            throw HTTPError(
+                .preconditionRequired, "version_required",
+                "send If-Match with the version that this write replaces, or If-None-Match: * for a new record; "
+                    + "If-Match: * accepts that a late write undoes a newer one")
+        case (nil, nil), ("*", nil): break
         case (nil, "*"): write.version = 0
         case (let tag?, nil):
             let digits = tag.hasPrefix("\"") && tag.hasSuffix("\"") ? tag.dropFirst().dropLast() : tag[...]
             write.version = digits.first?.isNumber == true ? UInt64(digits) : nil
             if write.version == nil { throw .usage("If-Match takes one version from ETag, not \(tag)") }
-        default: throw .usage("give either If-Match with a version, or If-None-Match: *")
+        default: throw .usage("give either If-Match, or If-None-Match: *")
         }
         return write
+    }
+
+    private static var requiresVersion: Bool {
+        #if PLANTED_BUGS
+        if planted(.recordWrittenWithoutVersion) { return false }
+        #endif
+        return true
     }
 
     private static func start(_ arguments: APIArguments) throws(HTTPError) -> ClaimID {

@@ -11,6 +11,8 @@ extension APIRoute {
                 ("description", .string("Leases with fencing tokens. Claim IDs and tokens are strings.")),
             ])
         ),
+        // Relative to this document, so that the description also works below a path prefix.
+        ("servers", .array([.object([("url", .string("../.."))])])),
         ("paths", .object(paths)),
         // A cluster without TLS needs no identity.
         ("security", .array(securitySchemes.map { .object([($0.key, .array([]))]) } + [.object([])])),
@@ -40,10 +42,12 @@ extension APIRoute {
         var members: [JSON.Member] = [
             ("operationId", .string(operation.rawValue)), ("summary", .string(summary)),
         ]
-        let name = APIParameter("name", .name, "the lease; slashes may be escaped", isRequired: true)
+        let name = APIParameter(
+            "name", .name, "the lease. Behind a proxy, leave it out and pass the query parameter name", isRequired: true
+        )
         var outsideBody = hasName ? [name.openAPI(in: "path")] : []
         if !hasJSONBody { outsideBody += parameters.map { $0.openAPI(in: $0.isField ? "header" : "query") } }
-        if !method.isSafe { outsideBody.append(Self.idempotencyKey.openAPI(in: "header")) }
+        if !method.isSafe { outsideBody += Self.retryFields.map { $0.openAPI(in: "header") } }
         members.append(("parameters", .array(outsideBody)))
         if hasJSONBody { members.append(("requestBody", requestBody)) }
         if method == .put { members.append(("requestBody", .object([("content", Self.recordContent)]))) }
@@ -51,14 +55,31 @@ extension APIRoute {
             ("description", .string("Nothing was done, unless the code is outcome_unknown")),
             ("content", Self.content("application/json", .object([("$ref", .string("#/components/schemas/Error"))]))),
         ])
-        members.append(("responses", .object([("200", success), ("default", error)])))
+        let waiting = JSON.object([
+            ("description", .string("The claim waits")),
+            ("content", Self.content("application/json", Self.objectSchema("name claim position"))),
+        ])
+        let mayWait = operation == .acquire || operation == .renew
+        members.append(
+            (
+                "responses",
+                .object(omittingNil: [("200", success), ("202", mayWait ? waiting : nil), ("default", error)])
+            ))
         return .object(members)
     }
 
-    private static let idempotencyKey = APIParameter(
-        "Idempotency-Key", .pattern("^.{1,255}$"),
-        "1 to 255 bytes. A request with the same key has no second effect at any node, until ten minutes after its last "
-            + "attempt")
+    private static let retryFields = [
+        APIParameter(
+            "Idempotency-Key", .pattern("^.{1,255}$"),
+            "for scripts: 1 to 255 bytes. A request with the same key has no second effect at any node, until ten "
+                + "minutes after its last attempt"),
+        APIParameter(
+            "Leasehold-Request", .pattern("^[0-7][0-9a-fA-F]{15}-[0-9]+$"),
+            "for libraries, with the next three fields: the instance of the process, and the number of the request"),
+        APIParameter("Leasehold-Lowest-Unanswered", .identifier, "the lowest number that may still be repeated"),
+        APIParameter("Leasehold-Cluster", .pattern("^[0-9a-fA-F]{32}$"), "the only cluster that may do the request"),
+        APIParameter("Leasehold-Log-Time", .pattern("^[0-9]+$"), "the newest log time seen before the first attempt"),
+    ]
 
     private static var recordContent: JSON {
         content("application/octet-stream", .object([("type", .string("string"))]))
@@ -125,11 +146,13 @@ extension APIRoute {
         let names = keys.split(separator: " ").map(String.init)
         return .object([
             ("type", .string("object")), ("required", .array(names.map(JSON.string))),
-            ("properties", .object(names.map { ($0, schema(of: $0)) })),
+            ("properties", .object(names.map { ($0, schema(of: $0, beside: names)) })),
         ])
     }
 
-    private static func schema(of key: String) -> JSON {
+    private static func schema(of key: String, beside keys: [String]) -> JSON {
+        // An event has a position in the log, and a claim has one in its queue.
+        if key == "position", !keys.contains("event") { return .object([("type", .string("integer"))]) }
         if key == "claims" { return .object([("type", .string("array")), ("items", .object([]))]) }
         if let nested = nestedKeys.first(where: { $0.key == key }) {
             let object = objectSchema(nested.keys)

@@ -1,7 +1,7 @@
 /// What a route does.
 package enum APIOperation: String, Hashable, Sendable, CaseIterable {
     case acquire, renew, release, transfer, cancel, update, check
-    case lease, leases, history, service, watch, status
+    case lease, leases, history, service, watch, status, cluster
     case record, records, putRecord, deleteRecord
     case breakLease, revoke
     case openAPI, live, ready, metrics, page
@@ -10,7 +10,7 @@ package enum APIOperation: String, Hashable, Sendable, CaseIterable {
     /// do: a supervisor may know the node by another one.
     package var isPublic: Bool { self == .live || self == .ready || self == .openAPI || self == .page }
     /// Whether the request concerns leases. Every identified caller may make the others.
-    package var needsRights: Bool { !isPublic && self != .status && self != .metrics }
+    package var needsRights: Bool { !isPublic && self != .status && self != .cluster && self != .metrics }
 }
 
 /// A resource and a method that it supports. The table serves the requests, and describes itself as OpenAPI.
@@ -60,7 +60,8 @@ package struct APIRoute: Sendable {
     private static let recordWrite = [
         APIParameter("Leasehold-Claim", .identifier, "the claim ID that holds the lease; required while it is held"),
         APIParameter(
-            "If-Match", .pattern(#"^([0-9]+|"[0-9]+")$"#), "the version that the record must have, as in ETag"),
+            "If-Match", .pattern(#"^([0-9]+|"[0-9]+"|\*)$"#),
+            "the version that the record must have, as in ETag. With a claim, * accepts any version"),
         APIParameter("If-None-Match", .pattern(#"^\*$"#), "*: the record must not exist"),
         APIParameter("release", .boolean, "release the claim in the same step"),
     ]
@@ -74,35 +75,40 @@ package struct APIRoute: Sendable {
     package static let all: [APIRoute] = [
         APIRoute(
             .post, prefix + "acquire", .acquire,
-            "Acquire a lease, or wait in the queue for it. If the caller disconnects, the request is cancelled",
+            "Acquire a lease, or wait in the queue for it. If a blocking caller disconnects, the request is cancelled",
             [
                 name, APIParameter("ttl", .duration(), "how long the lease lives without renewal (default 15s)"),
                 APIParameter("holder", .text, "a label for people (default: the address of the caller)"),
                 APIParameter("wait", .duration(or: "forever"), "how long to wait in the queue (default 0s)"),
+                APIParameter("block", .boolean, "false: answer 202 at once if the claim waits (default true)"),
                 APIParameter(
                     "capacity", .number(1...Int(UInt32.max) - 1, or: "unlimited"),
                     "how many clients can hold it at once (default 1)"),
                 APIParameter("lock_delay", .duration(), "how long an expired lease stays blocked for others"),
             ] + value, result: heldLease + " record"),
         APIRoute(
-            .post, prefix + "renew", .renew, "Extend a lease by another TTL, or many at once",
+            .post, prefix + "renew", .renew, "Extend a claim by another TTL, or many at once",
             [
                 APIParameter("name", .name, "the lease"),
                 APIParameter("claim", .identifier, "the claim ID from acquire"),
                 APIParameter("claims", .claims, "instead of name and claim: up to 1000 claims"),
+                APIParameter(
+                    "wait", .duration(),
+                    "while all claims wait, hold the response this long: at most a third of their TTL, and 20s"),
             ], result: heldLease),
         APIRoute(
-            .post, prefix + "release", .release, "Release a lease", [name, claim], result: "name claim released reason"),
+            .post, prefix + "release", .release, "Release a lease, or leave its queue", [name, claim],
+            result: "name claim released reason"),
         APIRoute(
             .post, prefix + "transfer", .transfer, "Transfer a lease to a client that waits for it",
             [name, claim, APIParameter("to", .identifier, "the claim ID of the new holder", isRequired: true)],
             result: "name claim token"),
         APIRoute(
-            .post, prefix + "cancel", .cancel, "Cancel an acquire of the command line whose outcome is unknown",
+            .post, prefix + "cancel", .cancel, "Cancel an acquire whose outcome is unknown",
             [
                 name,
                 APIParameter(
-                    "request", .pattern("^[0-9a-fA-F]{16}-[0-9]+$"), "the request ID from the error", isRequired: true),
+                    "request", .pattern("^[0-9a-fA-F]{16}-[0-9]+$"), "the request ID of the acquire", isRequired: true),
             ],
             result: "name cancelled"),
         APIRoute(
@@ -155,6 +161,9 @@ package struct APIRoute: Sendable {
             .get, prefix + "status", .status, "Read the status of all nodes",
             result: "cluster quorum leader nodes quarantine_ms"),
         APIRoute(
+            .get, prefix + "cluster", .cluster, "Read the cluster ID and the log time, for a first request ID",
+            result: "cluster log_time"),
+        APIRoute(
             .post, prefix + "break", .breakLease, "End another client's lease after a grace period",
             [name, APIParameter("grace", .duration(), "the shortest time that the holder gets to stop")] + forcedEnd,
             result: "name claim ended remaining_ms"),
@@ -165,16 +174,18 @@ package struct APIRoute: Sendable {
         APIRoute(.get, prefix + "openapi.json", .openAPI, "Read this description"),
         APIRoute(.get, "/", .page, "Show the cluster to a person, in a browser"),
         APIRoute(.get, "/livez", .live, "Whether the process runs"),
-        APIRoute(.get, "/readyz", .ready, "Whether the node has read its data and listens"),
+        APIRoute(.get, "/readyz", .ready, "Whether this server can serve requests now"),
         APIRoute(.get, "/metrics", .metrics, "Metrics of this process in the format of Prometheus"),
     ]
 
     /// Finds the route of a request.
     package static func find(_ request: HTTPRequest) throws(HTTPError) -> APIRoute {
         let path = request.path
-        let matching = all.filter { route in
-            let own = route.path.utf8
-            return route.hasName ? path.starts(with: own) : path.elementsEqual(own)
+        // Proxies merge slashes in a path, so a name can be in the query instead.
+        let hasNameInQuery = !request.query.isEmpty && parseQuery(request.query)?.contains { $0.name == "name" } == true
+        var matching = all.filter { $0.hasName && hasNameInQuery && path.elementsEqual($0.path.utf8.dropLast()) }
+        if matching.isEmpty {
+            matching = all.filter { $0.hasName ? path.starts(with: $0.path.utf8) : path.elementsEqual($0.path.utf8) }
         }
         guard !matching.isEmpty else {
             throw HTTPError(
@@ -185,7 +196,7 @@ package struct APIRoute: Sendable {
         throw .methodNotAllowed(matching[0].path, allowing: matching.map(\.method))
     }
 
-    /// Returns the lease name after the path. It may contain slashes, with or without escape sequences.
+    /// Returns the lease name after the path, or an empty text. It may contain slashes, with or without escape sequences.
     func name(in request: HTTPRequest) throws(HTTPError) -> String {
         guard let name = percentDecode(request.path.dropFirst(path.utf8.count)) else {
             throw .usage("the name in the path cannot be decoded")

@@ -34,6 +34,8 @@ package enum CallEvent: Sendable {
     case watch(WatchUpdate)
     /// The timer of the call has ended.
     case timer
+    /// The server has reached no leader for ``HTTPLimits/leaderlessWait``. Only for ``CallChannel/isBlocking``.
+    case leaderLost
 }
 
 /// What the caller gets after a step.
@@ -61,8 +63,11 @@ package struct CallContext: Sendable {
     package var wallTime = WallTime.zero
     /// A random number, for the ID of a session.
     package var nonce: UInt128 = 0
-    /// What holders of Kubernetes leases have written over the caller's connection. A call may change it.
-    package var holderWrites = HolderWrites()
+    /// What holders of Kubernetes leases have written over the caller's connection. A call may change it. Nil if the
+    /// connection may carry the requests of several clients.
+    package var holderWrites: HolderWrites?
+    /// The ID under which the call sends its command, if the caller has chosen one.
+    package var callerID: CallerRequestID?
 
     /// Creates a context.
     package init(
@@ -86,13 +91,15 @@ package struct CallChannel: Sendable {
     package private(set) var watch: WatchHandle?
     /// When the call wants ``CallEvent/timer``.
     package var timer = MonotonicTime.never
+    /// Whether the call waits for a grant without a timeout, and so wants ``CallEvent/leaderLost``.
+    package internal(set) var isBlocking = false
 
     init(_ context: CallContext) { self.context = context }
 
     /// Records that the core has completed a request.
     package mutating func complete(_ request: RequestHandle) { pending.removeAll { $0 == request } }
 
-    /// Stops waiting for anything. An acquire without a key is cancelled.
+    /// Stops waiting for anything. An acquire without a request ID of its caller is cancelled.
     package mutating func close(_ core: inout ClientCore, now: MonotonicTime) {
         for request in pending { core.abandon(request, now: now) }
         pending.removeAll()
@@ -105,6 +112,7 @@ package struct CallChannel: Sendable {
         _ core: inout ClientCore, _ body: (inout ClientCore, Nanoseconds) throws(SubmissionError) -> RequestHandle
     ) throws(HTTPError) {
         do throws(SubmissionError) { pending.append(try body(&core, context.timeout)) } catch { throw httpError(error) }
+        if let id = context.callerID, let request = pending.last { core.setCallerID(id, of: request) }
     }
 
     /// Reads records.

@@ -41,7 +41,7 @@ package enum HTTPInterface: Hashable, Sendable {
 
 /// A valid request of any interface.
 package enum RoutedRequest: Sendable {
-    case leasehold(APIOperation, APIRequest, key: String?)
+    case leasehold(APIOperation, APIRequest, CallerFields)
     case kubernetes(KubernetesRequest)
     case consul(ConsulRequest)
 
@@ -52,10 +52,10 @@ package enum RoutedRequest: Sendable {
         let route = interface == .leasehold ? try APIRoute.find(request) : nil
         if route?.operation.isPublic != true, let refusal = policy.refusal(of: request) { throw refusal }
         if let route {
-            let key = route.method.isSafe ? nil : try request.idempotencyKey()
+            let fields = route.operation.isPublic ? CallerFields() : try CallerFields(request)
             // A repeated request must have the same content, even over another connection.
-            let api = try APIRequest(request, route, caller: key == nil ? caller : "http")
-            self = .leasehold(route.operation, api, key: key)
+            let api = try APIRequest(request, route, caller: fields.requestID == nil ? caller : "http")
+            self = .leasehold(route.operation, api, fields)
         } else if interface == .kubernetes {
             self = .kubernetes(try KubernetesRequest(request))
         } else {
@@ -72,7 +72,7 @@ package enum RoutedRequest: Sendable {
     package var needsRights: Bool {
         switch self {
         case .leasehold(let operation, _, _): operation.needsRights
-        case .kubernetes(.document), .consul(.document): false
+        case .kubernetes(.document), .consul(.document), .consul(.leader): false
         case .kubernetes, .consul: true
         }
     }
@@ -94,18 +94,35 @@ package enum RoutedRequest: Sendable {
     package func makeCall(_ context: CallContext) -> any HTTPCall {
         let channel = CallChannel(context)
         return switch self {
-        case .leasehold(_, let request, let key): APICall(request, key: key, context)
+        case .leasehold(_, let request, let fields): request.makeCall(fields, context)
         case .kubernetes(.document(let value)), .consul(.document(let value)):
             DocumentCall(value: value, channel: channel)
         case .kubernetes(.get(let name, let format)): KubernetesReadCall(name, format, channel)
         case .kubernetes(.list(let query)): KubernetesReadCall(query, channel)
         case .kubernetes(.watch(let query)): KubernetesWatchCall(query, channel)
         case .kubernetes(.write(let write)): KubernetesWriteCall(write, channel)
+        case .consul(.leader): ConsulLeaderCall(channel: channel)
         case .consul(.readKeys(let query)): ConsulReadCall(query, channel)
         case .consul(.writeKey(let write)): ConsulWriteCall(write, channel)
         case .consul(.createSession(let session)): ConsulSessionCall(.create(session), channel)
         case .consul(.session(let action)): ConsulSessionCall(action, channel)
         }
+    }
+}
+
+extension APIRequest {
+    /// Creates the call that performs the request. Nothing is sent yet.
+    package func makeCall(_ fields: CallerFields, _ context: CallContext) -> any HTTPCall {
+        var channel = CallChannel(context)
+        channel.context.callerID = fields.requestID
+        let call: any HTTPCall
+        switch self {
+        case .acquire(let acquire, let blocks): call = AcquireCall(acquire, blocks: blocks, channel)
+        // A repeated renewal does no harm, so it needs no ID.
+        case .renew(let request): call = RenewCall(request, CallChannel(context))
+        default: call = APICall(self, channel)
+        }
+        return fields.cluster.map { ClusterCheckedCall(call, cluster: $0) } ?? call
     }
 }
 

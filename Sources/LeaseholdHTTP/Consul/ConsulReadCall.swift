@@ -4,22 +4,38 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 /// Reads keys. A blocking read waits for a change after its index, then reads again.
+///
+/// The holder of a lock notices a loss only through this read. So the read never blocks for long without proof that its
+/// keys are unchanged: a node confirms its watch, or another read does. Otherwise it fails.
 struct ConsulReadCall: HTTPCall {
+    /// The state of a read that blocks.
+    private struct Blocking {
+        /// When the last read that showed no change was sent.
+        var readAt: MonotonicTime
+        /// For how long the keys may be unconfirmed before they are read again.
+        let maxSilence: Nanoseconds
+        /// The version of a single key.
+        let version: UInt64?
+    }
+
     var channel: CallChannel
     private let query: KeyQuery
     private var records: [StoredRecord] = []
     /// The state of the first page. A blocking read from there misses nothing.
     private var metadata: ReadMetadata?
-    /// While the read blocks: since when, and for how long the cluster may be silent.
-    private var blocking: (since: MonotonicTime, maxSilence: Nanoseconds?)?
+    /// When the first page was requested.
+    private var readAt = MonotonicTime.zero
+    private var blocking: Blocking?
     private var mayBlock: Bool
 
     /// The size of the values in one response.
     private static let maxBytes = 8 << 20
     /// Nodes confirm a watch once a second.
     private static let minSilence = Nanoseconds.seconds(2)
-    /// `consul lock` retries a failed read three times before it stops its command. With this timeout, it gives up
-    /// before its session and lock-delay can end.
+    /// The silence for keys that nobody has locked. No lock depends on it, but a watch may be refused for long.
+    private static let unlockedSilence = Nanoseconds.seconds(15)
+    /// Enough for an election. `consul lock` retries a failed read three times before it stops its command. With this
+    /// timeout, it gives up before its session and lock-delay can end.
     private static let maxTimeout = Nanoseconds.seconds(3)
 
     init(_ query: KeyQuery, _ channel: CallChannel) {
@@ -30,14 +46,19 @@ struct ConsulReadCall: HTTPCall {
     mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep
     {
         switch event {
-        case .begin: try read(after: "", &core, now)
+        case .begin: try beginRead(&core, now)
         case .result(let result): return try add(try channel.records(in: result), &core, now)
         case .watch(.refused(let error)): throw channel.httpError(error)
-        case .watch(.begins(_, isResync: false)): break
+        case .watch(.begins(_, isResync: false)), .leaderLost: break
         case .watch: try endBlocking(&core, now)
         case .timer: try checkBlocking(&core, now)
         }
         return .wait
+    }
+
+    private mutating func beginRead(_ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) {
+        (records, metadata, readAt) = ([], nil, now)
+        try read(after: "", &core, now)
     }
 
     private mutating func read(after name: String, _ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) {
@@ -48,6 +69,9 @@ struct ConsulReadCall: HTTPCall {
         if case .names = query.format { read.wantsContent = false }
         try channel.read(read, &core, now: now)
     }
+
+    /// The version of the one key that was read. Nil for a prefix, or if the key does not exist.
+    private var singleVersion: UInt64? { query.isRecursive ? nil : records.first?.version }
 
     private mutating func add(
         _ response: RecordsResponse, _ core: inout ClientCore, _ now: MonotonicTime
@@ -62,37 +86,58 @@ struct ConsulReadCall: HTTPCall {
             try read(after: last.name, &core, now)
             return .wait
         }
-        guard mayBlock, !records.contains(where: { $0.version > query.index }) else {
-            return .respond(self.response.withConsulIndex(metadata))
+        if let version = singleVersion, blocking?.version == version {
+            blocking?.readAt = readAt
+        } else if mayBlock, !records.contains(where: { $0.version > query.index }) {
+            try beginBlocking(after: metadata.index, &core, now)
+        } else {
+            // libkv sends the index of one key back as its version.
+            let index = singleVersion.map { LogIndex($0) } ?? metadata.index
+            return .respond(self.response.withConsulIndex(ReadMetadata(index: index, staleness: metadata.staleness)))
         }
-        let shortestTTL = records.filter { !$0.holder.isEmpty }.map(\.holderTTL).min()
-        (mayBlock, records, self.metadata) = (false, [], nil)
-        blocking = (now, shortestTTL.map { max($0 / 4, Self.minSilence) })
-        // A higher index may be from another cluster. The next change must end the wait anyway.
-        try channel.beginWatch(
-            query.scope, after: .end(of: min(LogIndex(query.index), metadata.index)), &core, now: now)
+        records = []
         try checkBlocking(&core, now)
         return .wait
     }
 
     // MARK: Blocking
 
-    /// Ends a wait that has lasted long enough, or sets the timer.
+    /// - Parameter index: The index of the read.
+    private mutating func beginBlocking(
+        after index: LogIndex, _ core: inout ClientCore, _ now: MonotonicTime
+    ) throws(HTTPError) {
+        let shortestLifetime = records.filter { !$0.holder.isEmpty }.map(\.holderTTL).min()
+        let maxSilence = shortestLifetime.map { max($0 / ConsulSession.lifetimeFactor / 4, Self.minSilence) }
+        mayBlock = false
+        blocking = Blocking(readAt: readAt, maxSilence: maxSilence ?? Self.unlockedSilence, version: singleVersion)
+        // The version of one key shows that it has not changed since the caller's index, whose events may be discarded.
+        // Only events show a deletion. A higher index may be from another cluster: the next change must end the wait.
+        var start = LogIndex(singleVersion == nil ? query.index : .max)
+        #if PLANTED_BUGS
+        if planted(.blockingReadFromOldIndex) { start = LogIndex(query.index) }
+        #endif
+        start = min(start, index)
+        try channel.beginWatch(query.scope, after: .end(of: start), &core, now: now)
+    }
+
+    /// Ends a wait that has lasted long enough, reads again after silence, or sets the timer.
     private mutating func checkBlocking(_ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) {
-        guard let blocking else { return }
+        guard let blocking, let watch = channel.watch else { return }
         let endsAt = channel.context.receivedAt + query.wait
         guard now < endsAt else { return try endBlocking(&core, now) }
-        // A holder notices the loss of its lock only through this read. Its session may expire during an outage.
-        let failsAt = blocking.maxSilence.map { max(blocking.since, core.watchesConfirmedAt) + $0 } ?? .never
-        guard now < failsAt else { throw HTTPError(.internalError, "unreachable", "No cluster leader") }
-        channel.timer = min(endsAt, failsAt)
+        let silentAt = max(blocking.readAt, core.confirmedAt(watch)) + blocking.maxSilence
+        guard now >= silentAt else { return channel.timer = min(endsAt, silentAt) }
+        #if PLANTED_BUGS
+        if planted(.silenceFailsBlockingRead) { throw HTTPError(.internalError, "unreachable", "No cluster leader") }
+        #endif
+        // Only the node that serves the watch may be silent. The read finds the leader, or fails.
+        try beginRead(&core, now)
     }
 
     private mutating func endBlocking(_ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) {
-        guard let blocking = blocking.take() else { return }
+        guard blocking.take() != nil else { return }
         channel.close(&core, now: now)
-        channel.context.timeout = min(channel.context.timeout, blocking.maxSilence ?? channel.context.timeout)
-        try read(after: "", &core, now)
+        try beginRead(&core, now)
     }
 
     // MARK: Responses

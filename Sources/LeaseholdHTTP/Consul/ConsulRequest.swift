@@ -6,6 +6,8 @@ internal import LeaseholdWire
 package enum ConsulRequest: Sendable {
     /// A document about the agent.
     case document(JSON)
+    /// The address of the leader.
+    case leader
     case createSession(ConsulSession)
     case session(ConsulSession.Action)
     case readKeys(KeyQuery)
@@ -31,9 +33,8 @@ package enum ConsulRequest: Sendable {
         let path = try request.pathComponents()
         let allowed: HTTPMethod
         switch (path.dropFirst().prefix(2).joined(separator: "/"), path.count) {
-        case ("agent/self", 3):
-            let config = JSON.object([("NodeName", .string(ConsulSession.nodeName)), ("Datacenter", .string("dc1"))])
-            (allowed, self) = (.get, .document(.object([("Config", config)])))
+        case ("agent/self", 3): (allowed, self) = (.get, .document(Self.agent))
+        case ("status/leader", 3): (allowed, self) = (.get, .leader)
         case ("session/create", 3):
             (allowed, self) = (.put, .createSession(try ConsulSession(request.body, caller: caller)))
         case ("session/renew", 4): (allowed, self) = (.put, .session(.renew(id: path[3])))
@@ -43,6 +44,16 @@ package enum ConsulRequest: Sendable {
         default: throw HTTPError(.notFound, "not_found", "this server has only the sessions and keys of Consul")
         }
         guard method == allowed else { throw .methodNotAllowed("this path", allowing: [allowed]) }
+    }
+
+    /// What an agent says about itself. The status 1 means that it is alive.
+    private static var agent: JSON {
+        let name = JSON.string(ConsulSession.nodeName)
+        let member = JSON.object([
+            ("Name", name), ("Addr", .string("127.0.0.1")), ("Port", .number(0)),
+            ("Tags", .object([("dc", .string("dc1"))])), ("Status", .number(1)),
+        ])
+        return .object([("Config", .object([("NodeName", name), ("Datacenter", .string("dc1"))])), ("Member", member)])
     }
 }
 

@@ -24,8 +24,19 @@ package struct ConsulSession: Sendable {
     /// The label of the claim.
     private(set) var label = ""
 
-    /// A session without a TTL has no health check that could end it, so it gets the longest TTL.
-    var ttl: Nanoseconds { parseGoDuration(ttlText).flatMap { $0 > .zero ? $0 : nil } ?? Limits.ttl.upperBound }
+    /// How many times its TTL a session lasts without a renewal.
+    ///
+    /// Consul's documentation calls the TTL a lower bound, and its servers wait twice as long. Patroni and libkv ask for
+    /// half of the time that they need.
+    static var lifetimeFactor: Int64 {
+        #if PLANTED_BUGS
+        if planted(.sessionEndsAtItsTTL) { return 1 }
+        #endif
+        return 2
+    }
+
+    /// The TTL of the claim. Nil for a session without a TTL, which gets the longest that the cluster allows.
+    var lifetime: Nanoseconds? { parseGoDuration(ttlText).flatMap { $0 > .zero ? $0 * Self.lifetimeFactor : nil } }
 
     /// Reads the body of a request, or the value of a claim. Keys may have any case.
     init(_ body: [UInt8], caller: String) throws(HTTPError) {
@@ -52,7 +63,11 @@ package struct ConsulSession: Sendable {
             // Consul takes small numbers for seconds, and others for nanoseconds.
             case ("lockdelay", .integer(let number)) where number >= 0:
                 lockDelay = number < 1_000 ? .seconds(Int64(number)) : Nanoseconds(Int64(clamping: number))
-            case ("name", _), ("node", _), ("ttl", _), ("behavior", _), ("lockdelay", _):
+            case ("checks", .array(let checks)), ("nodechecks", .array(let checks)):
+                try Self.refuse(checks.filter { $0.stringValue != "serfHealth" })
+            case ("servicechecks", .array(let checks)): try Self.refuse(checks)
+            case ("name", _), ("node", _), ("ttl", _), ("behavior", _), ("lockdelay", _), ("checks", _),
+                ("nodechecks", _), ("servicechecks", _):
                 throw .usage("Request decode failed: invalid \(key)")
             default: break
             }
@@ -61,6 +76,16 @@ package struct ConsulSession: Sendable {
         lockDelay = min(lockDelay, .seconds(60))
         let bytes = Array(name.utf8)
         label = unsafe CommandView.validationError(forName: bytes.span.bytes) == nil ? name : caller
+    }
+
+    /// Refuses health checks. Nothing would run them, so the locks of a dead client would stay.
+    private static func refuse(_ checks: [JSON]) throws(HTTPError) {
+        #if PLANTED_BUGS
+        if planted(.sessionChecksIgnored) { return }
+        #endif
+        guard let check = checks.first else { return }
+        throw .usage(
+            "this server runs no health checks, so a session cannot depend on \(check.text): set a TTL instead")
     }
 
     /// The session of a lease under `consul-session/`, with its claim. Nil if it has none.

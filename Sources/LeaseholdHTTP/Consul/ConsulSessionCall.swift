@@ -11,6 +11,8 @@ struct ConsulSessionCall: HTTPCall {
     private var sessions: [JSON] = []
     private var metadata: ReadMetadata?
     private var created: ClaimReference?
+    /// The acquires for a new session.
+    private var attempts = 0
 
     /// The most sessions in a list, so that the response stays below the limit of a connection.
     private static let maxListed = 10_000
@@ -22,7 +24,7 @@ struct ConsulSessionCall: HTTPCall {
         switch event {
         case .begin: try begin(&core, now)
         case .result(let result): return try handle(result, &core, now).map(CallStep.respond) ?? .wait
-        case .watch, .timer: break
+        case .watch, .timer, .leaderLost: break
         }
         return .wait
     }
@@ -37,17 +39,23 @@ struct ConsulSessionCall: HTTPCall {
 
     private mutating func begin(_ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) {
         switch action {
-        case .create(let session):
-            let acquire = Acquire(
-                name: ConsulSession.leaseName(of: newID), holder: session.label, ttl: session.ttl, value: session.value)
-            try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
-                try core.acquire(acquire, isManaged: false, timeout: timeout, now: now)
-            }
+        case .create(let session): try create(session, ttl: session.lifetime ?? core.limits.longestTTL, &core, now)
         case .renew(let id), .destroy(let id), .info(let id):
             try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
                 try core.get(name: ConsulSession.leaseName(of: id), timeout: timeout, now: now)
             }
         case .list: try list(after: "", &core, now)
+        }
+    }
+
+    private mutating func create(
+        _ session: ConsulSession, ttl: Nanoseconds, _ core: inout ClientCore, _ now: MonotonicTime
+    ) throws(HTTPError) {
+        let acquire = Acquire(
+            name: ConsulSession.leaseName(of: newID), holder: session.label, ttl: ttl, value: session.value)
+        attempts += 1
+        try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
+            try core.acquire(acquire, isManaged: false, timeout: timeout, now: now)
         }
     }
 
@@ -61,6 +69,18 @@ struct ConsulSessionCall: HTTPCall {
         _ result: RequestResult, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> HTTPResponse? {
         if result.refusal == .claimUnknown { throw .foreignSession }
+        if case .create(let session) = action, case .ttlOutOfRange(let minimum, let maximum) = result.refusal {
+            // An operator has lowered the maximum since this client connected.
+            if session.lifetime == nil, attempts == 1 {
+                try create(session, ttl: maximum, &core, now)
+                return nil
+            }
+            let (least, most) = (minimum / ConsulSession.lifetimeFactor, maximum / ConsulSession.lifetimeFactor)
+            throw HTTPError(
+                .badRequest, "ttl_out_of_range",
+                "Invalid Session TTL: it must be from \(formatDuration(least)) to \(formatDuration(most)), because a "
+                    + "session lasts twice its TTL")
+        }
         switch (action, try channel.answer(result)) {
         case (.create, .acquired(let claim)):
             created = ClaimReference(id: claim.claim, name: ConsulSession.leaseName(of: newID))

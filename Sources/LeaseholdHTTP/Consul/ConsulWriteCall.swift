@@ -22,7 +22,7 @@ struct ConsulWriteCall: HTTPCall {
         switch event {
         case .begin: isDone = try begin(&core, now)
         case .result(let result): isDone = try handle(result, &core, now)
-        case .watch, .timer: isDone = nil
+        case .watch, .timer, .leaderLost: isDone = nil
         }
         return isDone.map { .respond(HTTPResponse(.bool($0))) } ?? .wait
     }

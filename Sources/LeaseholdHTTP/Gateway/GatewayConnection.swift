@@ -46,6 +46,8 @@ struct GatewayConnection {
     var isChunked = true
     var keepsConnection = true
     var allowedOrigin: String?
+    /// Whether the response names the cluster: the request is for the JSON API, and its caller is identified.
+    var mayKnowCluster = false
 
     // Times.
     /// When the first byte of the next request was read, or later. Nil between requests.

@@ -92,7 +92,7 @@ extension GatewayCore {
             }
             removeClient(idle, now)
         }
-        let core = settings.makeClient(instance: try driver.random(), seed: try driver.random(), now: now)
+        let core = settings.makeClient(instance: try driver.drawBits(), seed: try driver.drawBits(), now: now)
         if freeClients.isEmpty { clients.append(WaitingConnections()) }
         let client = freeClients.popLast() ?? clients.count - 1
         clients[client] = WaitingConnections()

@@ -20,17 +20,32 @@ extension GatewayCore {
     }
 
     /// Begins the call of a request.
-    mutating func beginCall(_ request: RoutedRequest, _ id: ConnectionID, _ now: MonotonicTime) throws(HTTPError) {
+    mutating func beginCall(_ valid: GatewayConnection.Request, _ id: ConnectionID, _ now: MonotonicTime)
+        throws(HTTPError)
+    {
+        let request = valid.routed
         var context = CallContext(
             receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: settings.endpointList,
             timeout: settings.requestTimeout, describe: settings.describe)
         context.wallTime = driver.wallTime
-        context.holderWrites = connections[id.slot].holderWrites
-        if request.needsNonce { context.nonce = UInt128(try driver.random()) << 64 | UInt128(try driver.random()) }
+        if case .kubernetes(.write) = request, isOfOneClient(valid.http) {
+            context.holderWrites = connections[id.slot].holderWrites
+        }
+        if request.needsNonce { context.nonce = UInt128(try driver.drawBits()) << 64 | UInt128(try driver.drawBits()) }
         if request.usesWatch { try reserveStream(for: id) }
         connections[id.slot].call = request.makeCall(context)
+        if connections[id.slot].call?.channel.isBlocking == true { blockingCount += 1 }
         callers.beginUse(of: connections[id.slot].client)
         continueCall(of: id, .begin, now)
+    }
+
+    /// Whether the connection of a request belongs to one client. Only the operator knows: many proxies share their
+    /// connections among clients, and add no field that says so.
+    private func isOfOneClient(_ request: HTTPRequest) -> Bool {
+        #if PLANTED_BUGS
+        if planted(.connectionTrustedBehindProxy) { return !request.isForwarded }
+        #endif
+        return settings.isDirect && !request.isForwarded
     }
 
     /// Passes the result of a request to its call.
@@ -108,10 +123,17 @@ extension GatewayCore {
             // Only reads have large responses, so nothing has to be undone.
             if let error = sizeError(of: response) { return failCall(of: id, error, now) }
             endCall(of: id, now)
-            if !respond(response, to: id, now) { call.undo(&driver[client], now: now) }
+            if !respond(completing(response, for: id), to: id, now) { call.undo(&driver[client], now: now) }
         case .success(.stream(let lines, let isLast)): send(lines, isLast: isLast, to: id, now)
         case .failure(let error): failCall(of: id, error, now)
         }
+    }
+
+    /// Adds the fields that every call of the JSON API responds with.
+    func completing(_ response: HTTPResponse, for id: ConnectionID) -> HTTPResponse {
+        var response = response
+        if connections[id.slot].mayKnowCluster { response.addClusterFields(of: driver[connections[id.slot].client]) }
+        return response
     }
 
     /// Ends a call with an error: as its response, or as the last line of its stream.
@@ -129,7 +151,8 @@ extension GatewayCore {
         let client = connections[id.slot].client
         if let watch = call.channel.watch { clients[client].forget(watch) }
         call.channel.close(&driver[client], now: now)
-        connections[id.slot].holderWrites = call.channel.context.holderWrites
+        if let writes = call.channel.context.holderWrites { connections[id.slot].holderWrites = writes }
+        if call.channel.isBlocking { blockingCount -= 1 }
         releaseStream(of: id)
         connections[id.slot].isCollecting = false
         callers.endUse(of: client, now: now)

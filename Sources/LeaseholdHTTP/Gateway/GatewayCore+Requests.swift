@@ -34,12 +34,12 @@ extension GatewayCore {
     /// - Complexity: O(connections)
     private mutating func makeRoom(for new: ConnectionID, _ now: MonotonicTime) -> Bool {
         guard settings.policy.isEncrypted else { return false }
+        let others = connections.indices.filter { connections[$0].id != nil && $0 != new.slot }
         var slotsByCaller: [CallerIdentity?: [Int]] = [:]
-        for slot in connections.indices where connections[slot].id != nil && slot != new.slot {
-            slotsByCaller[connections[slot].caller, default: []].append(slot)
-        }
+        for slot in others { slotsByCaller[connections[slot].caller, default: []].append(slot) }
+        let share = settings.maxConnections / 4
         let candidates =
-            slotsByCaller[nil] ?? slotsByCaller.values.first { $0.count > settings.maxConnections / 4 }
+            slotsByCaller[nil] ?? others.compactMap { slotsByCaller[connections[$0].caller] }.first { $0.count > share }
         guard let slot = candidates?.min(by: { connections[$0].idleSince < connections[$1].idleSince }),
             let id = connections[slot].id
         else { return false }
@@ -130,13 +130,15 @@ extension GatewayCore {
         _ request: GatewayConnection.Request, by client: Int, _ id: ConnectionID, _ now: MonotonicTime
     ) throws(HTTPError) {
         connections[id.slot].client = client
+        connections[id.slot].mayKnowCluster = connections[id.slot].interface == .leasehold && !request.routed.isPublic
         switch request.routed {
-        case .leasehold(.ready, _, _) where settings.isInNode && !driver.isNodeReady:
-            throw HTTPError(.unavailable, "not_ready", "the node is still reading its data")
+        case .leasehold(.ready, _, _):
+            if let error = readinessError(now: now) { throw error }
+            respond(HTTPResponse("ok\n"), to: id, now)
         case .leasehold(.metrics, _, _): respond(metricsResponse, to: id, now)
         case .leasehold(_, .watch(let scope, let position, let showsContent), _):
             try beginStream(scope, after: position, showsContent: showsContent, request.http, id, now)
-        default: try beginCall(request.routed, id, now)
+        default: try beginCall(request, id, now)
         }
     }
 
@@ -180,7 +182,7 @@ extension GatewayCore {
         if error.status == .unauthorized || error.report.code == "tls_required" {
             driver.reportRefusal(of: connections[id.slot].address, error.report.message)
         }
-        respond(connections[id.slot].interface.response(for: error), to: id, now)
+        respond(completing(connections[id.slot].interface.response(for: error), for: id), to: id, now)
     }
 
     /// Sends a response. Returns false if the client is gone.
@@ -200,6 +202,7 @@ extension GatewayCore {
             return isSent
         }
         connections[id.slot].idleSince = now
+        connections[id.slot].mayKnowCluster = false
         // The next request may have only just arrived. An earlier start time would overstate how long its lease is
         // valid.
         connections[id.slot].requestBeganAt = driver.hasInput(id) ? now : nil

@@ -117,9 +117,9 @@ extension GatewayCore {
     }
 
     mutating func sendHeartbeat(to id: ConnectionID) {
-        guard let stream = connections[id.slot].stream else { return }
         output.removeAll(keepingCapacity: true)
-        stream.format.encodeHeartbeat(into: &output, isChunked: connections[id.slot].isChunked)
-        if !output.isEmpty { driver.send(output, to: id) }
+        let format = connections[id.slot].stream?.format ?? .jsonValues
+        format.encodeHeartbeat(into: &output, isChunked: connections[id.slot].isChunked)
+        driver.send(output, to: id)
     }
 }

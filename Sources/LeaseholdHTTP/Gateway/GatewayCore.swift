@@ -20,6 +20,12 @@ package struct GatewayCore {
     var connections: [GatewayConnection] = []
     var connectionCount = 0
     var streamCount = 0
+    /// The calls with ``CallChannel/isBlocking``.
+    var blockingCount = 0
+    private var probe = LeaderProbe()
+    /// No blocking call has waited too long for a leader before this.
+    private var nextBlockingCheck = MonotonicTime.zero
+    private var isStopping = false
     /// Indexed like the clients of the driver.
     var clients = [WaitingConnections()]
     var callers: CallerTable
@@ -65,7 +71,8 @@ package struct GatewayCore {
     /// When the next turn is due.
     package var deadline: MonotonicTime {
         if unfinished.contains(where: { driver.queuedBytes(for: $0) <= Self.highWatermark }) { return .zero }
-        return connectionCount > 0 || callers.count > 0 ? min(nextCheck, nextTimer) : .never
+        let timers = connectionCount > 0 || callers.count > 0 ? min(nextCheck, nextTimer) : .never
+        return min(timers, probeDeadline, leaderLossDeadline)
     }
 
     /// Handles the results of requests and the events of watches.
@@ -77,6 +84,7 @@ package struct GatewayCore {
         var receivers: [ConnectionID?] = []
         for event in events { receivers.append(clients[event.client].takeConnection(waitingFor: event.effect)) }
         let finishedClients = exchange(&removedClients, with: [])
+        for case (Self.ownClient, .completed(let request, let result)) in events { probe.handle(result, of: request) }
         for (event, id) in zip(events, receivers) { handle(event, for: id, now) }
         removeRefusedClients(among: used, now)
         freeClients += finishedClients
@@ -87,12 +95,58 @@ package struct GatewayCore {
         for connection in exchange(&unfinished, with: []) { continueRequests(of: connection, now) }
         if now >= nextTimer { handleTimers(now) }
         if now >= nextCheck { check(now) }
+        if now >= probeDeadline {
+            probe.send(through: &driver[Self.ownClient], now: now)
+            driver.scheduleTurn(of: Self.ownClient)
+        }
+        if now >= leaderLossDeadline { endBlockingCalls(now) }
+    }
+
+    // MARK: Contact with the leader
+
+    /// Why this server cannot serve requests now. Nil if it can.
+    package func readinessError(now: MonotonicTime) -> HTTPError? {
+        #if PLANTED_BUGS
+        if planted(.gatewayReadyWithoutLeader) { return nil }
+        #endif
+        guard settings.isInNode ? !driver.isNodeReady : !probe.reachesLeader(now: now) else { return nil }
+        let message =
+            settings.isInNode
+            ? "the node is not a voter that has caught up and reaches a leader; leasehold health --ready says why"
+            : "this gateway reaches no leader; leasehold status shows which nodes answer"
+        return HTTPError(.unavailable, "not_ready", message)
+    }
+
+    /// A node knows whether it is ready, so its gateway probes only for callers that wait.
+    private var probeDeadline: MonotonicTime {
+        !isStopping && (!settings.isInNode || blockingCount > 0) ? probe.deadline : .never
+    }
+
+    private var leaderLossDeadline: MonotonicTime {
+        #if PLANTED_BUGS
+        if planted(.blockingWaitIgnoresSilence) { return .never }
+        #endif
+        guard blockingCount > 0, let since = probe.unansweredSince else { return .never }
+        return max(since + HTTPLimits.leaderlessWait, nextBlockingCheck)
+    }
+
+    /// Ends the blocking acquires that have waited too long for a leader, so that their callers try another server.
+    /// - Complexity: O(connections)
+    private mutating func endBlockingCalls(_ now: MonotonicTime) {
+        nextBlockingCheck = now + .milliseconds(100)
+        for slot in connections.indices {
+            guard let id = connections[slot].id, let channel = connections[slot].call?.channel, channel.isBlocking,
+                now - channel.context.receivedAt >= HTTPLimits.leaderlessWait
+            else { continue }
+            continueCall(of: id, .leaderLost, now)
+        }
     }
 
     // MARK: Stopping
 
     /// Refuses new acquires, and cancels those of waiting callers.
     package mutating func beginStop(_ now: MonotonicTime) {
+        isStopping = true
         for client in clients.indices {
             driver[client].stopAcquiring(now: now)
             driver.scheduleTurn(of: client)
@@ -121,7 +175,7 @@ package struct GatewayCore {
                 driver.abort(id)
                 continue
             }
-            if connections[slot].stream != nil {
+            if connections[slot].stream != nil || connections[slot].isCallStreaming {
                 if isHeartbeatDue { sendHeartbeat(to: id) }
             } else if !connections[slot].canBegin {
                 continue

@@ -45,7 +45,7 @@ package protocol GatewayDriver: AnyObject {
     /// Whether the node in this process is ready.
     var isNodeReady: Bool { get }
     /// Returns 64 unpredictable bits.
-    func random() throws(HTTPError) -> UInt64
+    func drawBits() throws(HTTPError) -> UInt64
     /// Returns the hash under which the cluster knows a bearer token.
     func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash
     /// The metrics of the process, and of its node if it has one.

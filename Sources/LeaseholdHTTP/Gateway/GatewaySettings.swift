@@ -14,6 +14,8 @@ package struct GatewaySettings: Sendable {
     package let describe: ErrorReport.MessageFormatter
     /// Whether the gateway runs in the process of a node.
     package var isInNode = false
+    /// Whether no proxy is in front of the gateway, so that each connection belongs to one client.
+    package var isDirect = false
     /// How long the cluster may take to answer a request.
     package var requestTimeout = Nanoseconds.seconds(10)
     /// The limit on connections.
@@ -38,7 +40,9 @@ package struct GatewaySettings: Sendable {
         var client = ClientConfiguration(endpoints: endpoints)
         client.requestTimeout = requestTimeout
         client.trustsWatchPositions = false
-        client.maxConcurrentRequests = maxConnections + HTTPLimits.refusedConnections
+        client.callerTTL = HTTPLimits.survivingTTL
+        // One request for each connection, and the probe for the leader.
+        client.maxConcurrentRequests = maxConnections + HTTPLimits.refusedConnections + 1
         return ClientCore(configuration: client, instance: ClientInstance(instance), seed: seed, now: now)
     }
 }

@@ -40,7 +40,7 @@ struct KubernetesReadCall: HTTPCall {
             else { throw .notFound(name) }
             return .respond(HTTPResponse(format.json(object, now: channel.context.wallTime)))
         case (.result(let result), .list(let query)): return try add(try channel.records(in: result), query, &core, now)
-        case (.watch, _), (.timer, _): break
+        case (.watch, _), (.timer, _), (.leaderLost, _): break
         }
         return .wait
     }

@@ -122,13 +122,10 @@ package struct ObjectWrite: Sendable {
     let name: ObjectName
     let change: Change
     private(set) var isDryRun: Bool
-    /// Whether the request has passed a proxy, which may mix the requests of several clients on one connection.
-    let isProxied: Bool
 
     init(_ request: HTTPRequest, _ query: HTTPQuery, namespace: String, name: String?) throws(HTTPError) {
         guard query["dryRun"] ?? "All" == "All" else { throw .invalid("dryRun supports only the value All") }
         isDryRun = query["dryRun"] != nil
-        isProxied = ["via", "forwarded", "x-forwarded-for"].contains { request.value(of: $0) != nil }
         let isStrict = query["fieldValidation"] == "Strict"
         // The Python client sends JSON without a media type.
         let mediaType = request.value(of: "content-type").map { lowercaseText(String($0.prefix { $0 != ";" })) }

@@ -44,6 +44,7 @@ struct KubernetesWatchCall: HTTPCall {
             guard isAfterGap else { return .wait }
             throw HTTPError(.gone, "request_expired", "too old resource version: \(version)")
         case .watch(.refused(let error)): throw channel.httpError(error)
+        case .leaderLost: return .wait
         case .timer:
             guard now < endsAt else { return .stream("", isLast: true) }
             setTimer(now)

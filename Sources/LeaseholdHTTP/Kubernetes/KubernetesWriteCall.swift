@@ -6,7 +6,7 @@ internal import LeaseholdWire
 /// The last successful writes of holders over one HTTP connection.
 ///
 /// client-go fetches a Lease before it releases it. A deposed elector can therefore send its successor's version, and
-/// clear its successor's lease. Only the connection tells the two apart.
+/// clear its successor's lease. Only the connection tells the two apart, and only if no proxy shares it.
 package struct HolderWrites: Sendable {
     private var writes: [(claim: ClaimID, renewTime: MicroTime?)] = []
 
@@ -51,7 +51,7 @@ struct KubernetesWriteCall: HTTPCall {
         case (.begin, _): return try read(&core, now)
         case (.result(let result), nil): return try decide(try channel.records(in: result).page, &core, now)
         case (.result(let result), let writing?): return try finish(writing.write, writing.object, result, &core, now)
-        case (.watch, _), (.timer, _): return .wait
+        case (.watch, _), (.timer, _), (.leaderLost, _): return .wait
         }
     }
 
@@ -74,8 +74,19 @@ struct KubernetesWriteCall: HTTPCall {
         let record = page.records.first
         let current = record.flatMap { LeaseObject($0, cluster: core.clusterID) }
         var write = RecordWrite(name: name.leaseName, content: nil, version: record?.version ?? 0)
+        let ownClaim = claimOfCaller(page.holder, current)
         guard var object = try newObject(replacing: current) else {
+            if let ownClaim { write.claim = .release(ownClaim) }
+            #if PLANTED_BUGS
+            if planted(.deletionKeepsOwnLease) { write.claim = .none }
+            #endif
             return try send(write, current ?? LeaseObject(), &core, now)
+        }
+        if isAnonymousRenewal, ownClaim == nil {
+            throw .conflict(
+                name,
+                "a patch that renews must name spec.holderIdentity or metadata.resourceVersion, because its sender may have lost the lease"
+            )
         }
         let old = current ?? LeaseObject()
         (object.name, object.namespace, object.uid) = (name.name, name.namespace, old.uid)
@@ -83,7 +94,8 @@ struct KubernetesWriteCall: HTTPCall {
         object.createdAt = current == nil ? MicroTime(channel.context.wallTime) : old.createdAt
         var hasClaim = record?.holder.isEmpty == false
         if object.holder != old.holder || object.acquireTime != old.acquireTime || object.renewTime != old.renewTime {
-            write.claim = try claimAction(for: object, replacing: old, isNamed: hasClaim, heldBy: page.holder)
+            write.claim = try claimAction(
+                for: object, replacing: old, isNamed: hasClaim, heldBy: page.holder, ownClaim: ownClaim)
             hasClaim = write.claim.extendsClaim || write.claim == .none && hasClaim
         }
         if current != nil, !object.holder.isEmpty, object.holder != old.holder,
@@ -96,6 +108,25 @@ struct KubernetesWriteCall: HTTPCall {
             return .respond(HTTPResponse(old.json))
         }
         return try send(write, object, &core, now)
+    }
+
+    /// The claim that holds the lease, if the connection shows that the caller is its holder.
+    private func claimOfCaller(_ holder: RecordPage.Holder?, _ current: LeaseObject?) -> ClaimID? {
+        guard let holder, let current, !current.holder.isEmpty,
+            channel.context.holderWrites?.contains(holder.claimID, renewTime: current.renewTime) == true
+        else { return nil }
+        return holder.claimID
+    }
+
+    /// Whether the request is a patch that would renew the lease of any holder, and report success to any sender.
+    private var isAnonymousRenewal: Bool {
+        #if PLANTED_BUGS
+        if planted(.anonymousPatchRenews) { return false }
+        #endif
+        guard case .patch(let patch, _) = request.change, case .object(let spec)? = patch["spec"] else { return false }
+        let keys = spec.map(\.key)
+        return (keys.contains("renewTime") || keys.contains("acquireTime")) && !keys.contains("holderIdentity")
+            && (patch["metadata"]?["resourceVersion"]?.stringValue ?? "").isEmpty
     }
 
     /// The object that the client wants, after the checks of Kubernetes. Nil for a deletion.
@@ -145,14 +176,11 @@ struct KubernetesWriteCall: HTTPCall {
     /// What a change of the holder or of its times does to the claim.
     /// - Parameter isNamed: Whether the record names a holder.
     private func claimAction(
-        for object: LeaseObject, replacing old: LeaseObject, isNamed: Bool, heldBy holder: RecordPage.Holder?
+        for object: LeaseObject, replacing old: LeaseObject, isNamed: Bool, heldBy holder: RecordPage.Holder?,
+        ownClaim: ClaimID?
     ) throws(HTTPError) -> RecordWrite.ClaimAction {
         if object.holder.isEmpty {
-            if let holder, object.durationSeconds == 1, !request.isProxied,
-                channel.context.holderWrites.contains(holder.claimID, renewTime: old.renewTime)
-            {
-                return .release(holder.claimID)
-            }
+            if let ownClaim, object.durationSeconds == 1 { return .release(ownClaim) }
             return isNamed ? .vacate : .none
         }
         if let holder, !holder.label.utf8.elementsEqual(object.holder.utf8) {
@@ -217,7 +245,7 @@ struct KubernetesWriteCall: HTTPCall {
         if write.claim.extendsClaim {
             guard case .holding(let token, _) = status else { throw .conflict(name, "the lease was lost meanwhile") }
             object.token = token
-            if !request.isProxied { channel.context.holderWrites.record(claim, renewTime: object.renewTime) }
+            channel.context.holderWrites?.record(claim, renewTime: object.renewTime)
         }
         return .respond(response(to: write, object))
     }

@@ -27,11 +27,11 @@ struct HTTPQuery {
 }
 
 extension HTTPRequest {
-    /// The value of `Idempotency-Key`.
-    func idempotencyKey() throws(HTTPError) -> String? {
-        guard let key = value(of: "idempotency-key") else { return nil }
-        guard (1...255).contains(key.utf8.count) else { throw .usage("Idempotency-Key needs 1 to 255 bytes") }
-        return key
+    /// Whether a proxy has marked the request as forwarded. Many proxies do not.
+    var isForwarded: Bool {
+        ["via", "forwarded", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"].contains {
+            count(of: $0) > 0
+        }
     }
 
     /// The decoded parts of the path.

@@ -75,7 +75,7 @@ package struct HTTPResponse: Sendable {
 
     /// Appends the status line and the fields that all responses have.
     ///
-    /// The last three keep browsers from guessing a type, from storing what a caller may read, and from telling other
+    /// `Leasehold-API` tells a response of this server from that of a proxy. The last three keep browsers from guessing a type, from storing what a caller may read, and from telling other
     /// sites the name of a lease.
     static func encodeHead(
         into bytes: inout [UInt8], _ status: HTTPStatus, _ mediaType: String, allowedOrigin: String?, time: WallTime
@@ -85,6 +85,7 @@ package struct HTTPResponse: Sendable {
                 HTTP/1.1 \(status.rawValue) \(status.reason)\r
                 Date: \(httpDate(time))\r
                 Content-Type: \(mediaType)\r
+                Leasehold-API: 1\r
                 X-Content-Type-Options: nosniff\r
                 Cache-Control: no-store\r
                 Referrer-Policy: no-referrer\r
@@ -95,9 +96,10 @@ package struct HTTPResponse: Sendable {
             text: """
                 Access-Control-Allow-Origin: \(allowedOrigin)\r
                 Access-Control-Allow-Headers: Authorization, Content-Type, Last-Event-ID, Idempotency-Key, If-Match, \
-                If-None-Match, Leasehold-Claim\r
+                If-None-Match, Leasehold-Claim, Leasehold-Request, Leasehold-Lowest-Unanswered, Leasehold-Cluster, \
+                Leasehold-Log-Time\r
                 Access-Control-Allow-Methods: GET, POST, PUT, DELETE\r
-                Access-Control-Expose-Headers: Retry-After, ETag\r
+                Access-Control-Expose-Headers: Retry-After, ETag, Leasehold-API, Leasehold-Cluster, Leasehold-Log-Time\r
 
                 """)
     }

@@ -2,6 +2,7 @@
 package enum HTTPStatus: Int, Hashable, Sendable, CaseIterable {
     case ok = 200
     case created = 201
+    case accepted = 202
     case badRequest = 400
     case unauthorized = 401
     case forbidden = 403
@@ -31,6 +32,7 @@ package enum HTTPStatus: Int, Hashable, Sendable, CaseIterable {
         switch self {
         case .ok: "OK"
         case .created: "Created"
+        case .accepted: "Accepted"
         case .badRequest: "Bad Request"
         case .unauthorized: "Unauthorized"
         case .forbidden: "Forbidden"

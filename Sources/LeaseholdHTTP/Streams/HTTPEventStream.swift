@@ -26,6 +26,8 @@ package enum HTTPEventStream: Hashable, Sendable {
     /// - Parameter isChunked: Whether the client speaks HTTP/1.1. Otherwise the response ends with the connection.
     package func encodeHead(into bytes: inout [UInt8], isChunked: Bool, allowedOrigin: String?, time: WallTime) {
         HTTPResponse.encodeHead(into: &bytes, .ok, mediaType, allowedOrigin: allowedOrigin, time: time)
+        // Without this field, nginx holds events back until its buffer is full.
+        bytes.append(text: "X-Accel-Buffering: no\r\n")
         bytes.append(text: (isChunked ? "Transfer-Encoding: chunked\r\n" : "") + "Connection: close\r\n\r\n")
     }
 
@@ -50,10 +52,11 @@ package enum HTTPEventStream: Hashable, Sendable {
         Self.encode("id: \(position)\n\n", into: &bytes, isChunked: isChunked)
     }
 
-    /// Appends a comment, which shows proxies and clients that the connection works. Only for `text/event-stream`.
+    /// Appends bytes without a meaning, which show proxies and clients that the connection works.
+    ///
+    /// Between JSON values it is a space. An empty line would break clients that parse each line.
     package func encodeHeartbeat(into bytes: inout [UInt8], isChunked: Bool) {
-        guard self == .serverSentEvents else { return }
-        Self.encode(":\n\n", into: &bytes, isChunked: isChunked)
+        Self.encode(self == .serverSentEvents ? ":\n\n" : " ", into: &bytes, isChunked: isChunked)
     }
 
     /// Appends the reason why no event follows, and ends the response.

@@ -54,7 +54,8 @@ package struct DevClusterLayout: Hashable, Sendable {
         return [
             "serve", "--id", "\(id)", "--data", dataDirectory(id), "--listen-client", clientEndpoint(id).description,
             "--listen-peer",
-            peerEndpoint(id).description, "--listen-http", httpEndpoint(id).description, "--cluster", cluster,
+            peerEndpoint(id).description, "--listen-http", httpEndpoint(id).description, "--http-direct",
+            "--cluster", cluster,
         ] + (certificates.map { ["--tls", "\($0)/node-\(id)"] } ?? [])
             + (hasAuditLogs ? ["--audit", "\(directory)/\(id).audit"] : [])
     }

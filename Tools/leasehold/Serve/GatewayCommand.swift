@@ -8,7 +8,7 @@ extension Subcommand {
     static let gateway = Subcommand(
         name: "gateway",
         flags: [
-            .value("listen-http", "ADDRESS", "the address for HTTP clients"), .httpHost, .httpCORS,
+            .value("listen-http", "ADDRESS", "the address for HTTP clients"), .httpHost, .httpCORS, .httpDirect,
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
         ] + Flag.client.filter { $0.name != Flag.bearerTokenFile.name },
         summary: "Serve HTTP clients of a cluster, as serve --listen-http does inside a node.",
@@ -28,6 +28,7 @@ extension Subcommand {
         configuration.requestTimeout = try arguments.timeout()
         configuration.hosts = httpHosts(arguments, cluster + [endpoint])
         configuration.trustedOrigin = try trustedOrigin(arguments)
+        configuration.isDirect = arguments.has(Flag.httpDirect.name)
         warnAboutUncoveredHosts(arguments, endpoint.isAdvertisable ? endpoint : nil)
         let refusalLog = Monitor(RefusalLog())
         configuration.reportRefusal = { address, reason in

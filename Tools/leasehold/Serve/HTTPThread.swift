@@ -94,7 +94,8 @@ extension Subcommand {
         for node: ServerConfiguration, _ arguments: Arguments
     ) throws(CommandError) -> GatewayConfiguration? {
         guard let endpoint = try arguments.endpoint("listen-http") else {
-            for flag in [Flag.httpHost, .httpCORS] where arguments.text(flag.name) != nil {
+            for flag in [Flag.httpHost, .httpCORS, .httpDirect]
+            where arguments.text(flag.name) != nil || arguments.has(flag.name) {
                 throw CommandError(.usage, "--\(flag.name) needs --listen-http")
             }
             return nil
@@ -106,6 +107,7 @@ extension Subcommand {
         var http = GatewayConfiguration(
             endpoint: endpoint, cluster: [own].compactMap { $0 } + others, version: Dispatcher.version)
         http.trustedOrigin = try trustedOrigin(arguments)
+        http.isDirect = arguments.has(Flag.httpDirect.name)
         http.certificateFolder = node.certificateFolder
         http.hosts = httpHosts(arguments, listed + [endpoint])
         // A wildcard address stands for the address under which clients know the node.
@@ -157,6 +159,9 @@ extension Flag {
     /// Names under which browsers and other HTTP clients reach the server.
     static let httpHost = Flag.value(
         "http-host", "NAME,…", "host names that HTTP clients use, beside those in the other addresses")
+    /// The operator's promise that a connection belongs to one client.
+    static let httpDirect = Flag.boolean(
+        "http-direct", "no proxy is in front: a Kubernetes Lease is free at once when its holder releases it")
     /// Another site whose pages may use the server.
     static let httpCORS = Flag.value(
         "http-cors", "ORIGIN", "let pages of this origin send requests with a bearer token (default: none)")

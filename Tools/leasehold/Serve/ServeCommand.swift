@@ -14,6 +14,7 @@ extension Subcommand {
             .value("listen-client", "ADDRESS", "the address for clients"),
             .value("listen-peer", "ADDRESS", "the address for other nodes"),
             .value("listen-http", "ADDRESS", "the address for HTTP clients (default: no HTTP)"), .httpHost, .httpCORS,
+            .httpDirect,
             .value("cluster", "1=PEER/CLIENT,2=…", "all nodes of a new cluster, including this one"),
             .value("join", "ADDRESS", "instead of --cluster: join the cluster with this client address"),
             .value("advertise-client", "ADDRESS", "with --join: the address to tell clients (default --listen-client)"),

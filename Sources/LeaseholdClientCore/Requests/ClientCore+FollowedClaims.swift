@@ -1,0 +1,43 @@
+internal import LeaseStateMachine
+public import LeaseholdBase
+internal import LeaseholdWire
+
+/// Waiting for claims that the client does not renew.
+extension ClientCore {
+    /// How often the node is asked again. A node that has fallen silent sends no notice, and only a request shows that.
+    private static let followInterval = Nanoseconds.seconds(2)
+    /// Such timers end at multiples of this, so that thousands of them cause few passes over the requests.
+    private static let followResolution: UInt64 = 50_000_000
+
+    /// Waits until one of some waiting claims holds its lease or has ended. Nothing is renewed.
+    ///
+    /// The answer is a hint: only a renewal shows the state of a claim. The request completes as *not done* after its
+    /// timeout, or when a third of the shortest TTL has passed. It also does so if no node has reported that TTL within
+    /// ``ClientConfiguration/attemptTimeout``.
+    /// - Parameters:
+    ///   - claims: From 1 to ``ClientLimits/claimsPerRenewal`` claims.
+    ///   - renewedAt: When their last renewal began. The timeout and the TTL count from there.
+    public mutating func followClaims(
+        _ claims: [ClaimID], renewedAt: MonotonicTime, timeout: Nanoseconds, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        guard (1...ClientLimits.claimsPerRenewal).contains(claims.count) else { throw .invalid(.malformed) }
+        let endsAt = renewedAt + timeout
+        let index = try submit(.followClaims, timeout: Swift.min(endsAt - now, configuration.attemptTimeout), now: now)
+        (requests[index].operation, requests[index].allowsStale) = (.followClaims, true)
+        (requests[index].followedSince, requests[index].waitEndsAt) = (renewedAt, endsAt)
+        FollowClaimsRequest(claims: claims).encode(into: &requests[index].body)
+        return requests.handle(index)
+    }
+
+    /// Handles a node's answer about followed claims. The attempt stays unresolved, because a notice may follow.
+    mutating func handleFollowedClaims(_ claims: FollowedClaims, of index: Int, isNewest: Bool) {
+        guard case .waiting(let ttl) = claims else { return complete(index, with: .done(.claimChanged)) }
+        guard isNewest else { return }
+        func rounded(_ time: MonotonicTime) -> MonotonicTime {
+            MonotonicTime(time.rawValue - time.rawValue % Self.followResolution)
+        }
+        let deadline = rounded(Swift.min(requests[index].waitEndsAt, requests[index].followedSince + ttl / 3))
+        (requests[index].deadline, requests[index].failures) = (deadline, 0)
+        requests.awaitNotice(index, until: Swift.min(deadline, rounded(context.now + Self.followInterval)))
+    }
+}

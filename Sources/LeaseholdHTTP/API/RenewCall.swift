@@ -1,0 +1,88 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdReports
+internal import LeaseholdWire
+
+/// Renews claims for a caller of the JSON API, and may hold the response while all of them wait.
+///
+/// It renews when the request arrives, and once more when a claim leaves its queue. So only the caller keeps a claim
+/// alive, even if a proxy hides that the caller is gone.
+struct RenewCall: HTTPCall {
+    var channel: CallChannel
+    private let request: RenewRequest
+    /// The response that says that all claims wait, while the call follows them.
+    private var waiting: HTTPResponse?
+    private var hasFollowed = false
+
+    init(_ request: RenewRequest, _ channel: CallChannel) { (self.request, self.channel) = (request, channel) }
+
+    mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep
+    {
+        switch (event, waiting.take()) {
+        case (.begin, _), (.result(.done(.claimChanged)), _?):
+            try channel.renew(request.claims, wantsRecords: request.wait != nil, &core, now: now)
+        case (.result, let response?):
+            #if PLANTED_BUGS
+            if planted(.serverKeepsWaiterAlive) {
+                (hasFollowed, channel.context.receivedAt) = (false, now)
+                return try handle(.begin, &core, now: now)
+            }
+            #endif
+            return .respond(response)
+        case (.result(let result), nil):
+            let answer = try channel.answer(result, advice: "repeat it, which does no harm")
+            guard case .renewed(let range) = answer, range.count == request.claims.count else {
+                throw .unexpectedAnswer
+            }
+            return try handle(Array(core.renewedClaims[range]), &core, now)
+        case (.watch, let response), (.timer, let response), (.leaderLost, let response): waiting = response
+        }
+        return .wait
+    }
+
+    private mutating func handle(
+        _ renewed: [RenewedClaim], _ core: inout ClientCore, _ now: MonotonicTime
+    ) throws(HTTPError) -> CallStep {
+        let results = zip(request.claims, renewed).map { result(for: $0, $1, core, now) }
+        let areWaiting = renewed.allSatisfy { if case .waiting = $0.status { true } else { false } }
+        let response =
+            request.isList
+            ? HTTPResponse(.object([("claims", .array(results.map(\.json)))]))
+            : HTTPResponse(try results[0].get(), status: areWaiting ? .accepted : .ok)
+        let since = channel.context.receivedAt
+        guard areWaiting, !hasFollowed, let wait = request.wait, now - since < wait,
+            (try? channel.follow(request.claims, renewedAt: since, for: wait, &core, now: now)) != nil
+        else { return .respond(response) }
+        (waiting, hasFollowed) = (response, true)
+        return .wait
+    }
+
+    private func result(
+        for claim: ClaimReference, _ renewed: RenewedClaim, _ core: borrowing ClientCore, _ now: MonotonicTime
+    ) -> Result<JSON, HTTPError> {
+        switch renewed.status {
+        case .waiting(let position): return .success(channel.json(waiting: claim, position: position))
+        case .holding(let token, let ttl) where renewed.heldUntil > now:
+            // The response has no key for a record that did not fit into the answer.
+            let hasRecord = request.wait != nil && (renewed.granted == nil || renewed.granted?.record != nil)
+            return .success(
+                channel.json(
+                    held: claim, token, holder: nil, ttl: ttl, record: hasRecord ? .some(renewed.granted?.record) : nil,
+                    until: renewed.heldUntil, core, now: now))
+        // The claim may still hold its lease, so this must not say that it has ended.
+        case .holding:
+            return .failure(channel.unknownOutcome("the answer came too late", advice: "renew the claim again"))
+        case .ending, .ended, .unknown: return .failure(channel.error(for: renewed.status, of: claim))
+        }
+    }
+}
+
+extension Result<JSON, HTTPError> {
+    fileprivate var json: JSON {
+        switch self {
+        case .success(let value): value
+        case .failure(let error): error.report.json
+        }
+    }
+}

@@ -37,7 +37,10 @@ struct DispatcherTests {
         ("trace /nowhere --profile smoke", "--profile needs a seed; a replay file contains this value"),
         ("view /nowhere --time 5s -o /tmp/none", "--time needs a seed; a replay file contains this value"),
         ("crash-states --workload nope", "unknown workload 'nope'; see --list"),
-        ("run 1 --profile some", "unknown profile 'some'; profiles are smoke, swarm, clocks, disks, membership, quiet"),
+        (
+            "run 1 --profile some",
+            "unknown profile 'some'; profiles are smoke, swarm, clocks, disks, membership, http, quiet"
+        ),
         ("run 1 --time 5s --time 5s", "--time is given twice"), ("run 1 --json=x", "--json takes no value"),
         ("run 1 --profile", "--profile needs a value: --profile P"),
         ("run 1 --profile smok", "unknown profile 'smok'; did you mean smoke?"),
@@ -89,7 +92,7 @@ struct DispatcherTests {
     }
 
     @Test func fleetProfilesTakeTurns() {
-        #expect(Profile.supported == [.smoke, .swarm, .clocks, .disks, .membership, .quiet])
+        #expect(Profile.supported == [.smoke, .swarm, .clocks, .disks, .membership, .http, .quiet])
         #expect(Dispatcher(commands: Subcommand.all).run(["run", "1", "--profile", "restores"]) == 1)
     }
 

@@ -24,6 +24,7 @@ extension World {
         faultEngine[position].peers =
             fault.others.isEmpty ? processes.indices.filter { !processIndices.contains($0) } : fault.others
         statistics.faults += 1
+        http?.checks.recordFault(until: now + UInt64(max(0, fault.lasts)) * 1_000_000)
         record(.faultBegan, processIndices[0], value: UInt64(fault.number)) { fault.description(nodes: plan.nodes) }
         if fault.lasts > 0 { eventQueue.schedule(.faultEnds(position), at: now + UInt64(fault.lasts) * 1_000_000) }
         recordDisturbance(fault, faultEngine[position])
@@ -184,7 +185,7 @@ extension World {
     /// Blocks the network between two groups until `end`.
     private func clog(_ state: FaultEngine.State, until end: UInt64) {
         for one in state.targets {
-            for other in state.peers where other != one {
+            for other in state.peers where !network.isLocal(one, other) {
                 for path in [network.path(from: one, to: other), network.path(from: other, to: one)] {
                     network.paths[path].cloggedUntil = max(network.paths[path].cloggedUntil, end)
                 }
@@ -294,7 +295,7 @@ extension World {
 
     private func applyToPaths(_ fault: Fault, _ state: FaultEngine.State) {
         for one in state.targets {
-            for other in state.peers where other != one && other < processes.count {
+            for other in state.peers where !network.isLocal(one, other) && other < processes.count {
                 change(network.path(from: one, to: other), by: fault)
                 if fault.kind != .oneWay { change(network.path(from: other, to: one), by: fault) }
             }

@@ -44,6 +44,7 @@ extension World {
             if isOfCore || plan.faults[position].kind.category != "disks" { endFault(position) }
         }
         manualBlocks = []
+        for node in nodes { node.running?.replica.restoreOrdinaryLimits() }
         for path in network.paths.indices { network.paths[path].cloggedUntil = 0 }
         updatePaths()
         let degradedDuration = DegradedPhase.duration(for: plan)

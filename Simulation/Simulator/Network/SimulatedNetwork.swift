@@ -54,6 +54,8 @@ struct SimulatedLink {
     /// receive messages that they did not ask for. All other connections may also lose, repeat and reorder packets,
     /// which is stricter than reality.
     let isStream: Bool
+    /// Whether it carries HTTP, which has no checksums and relies on those of TCP.
+    var isHTTP = false
     var sides: [Side]
 }
 
@@ -94,11 +96,14 @@ struct SimulatedNetwork {
     private(set) var packetCounts: [UInt64] = []
     var paths: [PathState] = []
     private var stride = 0
+    /// For each process, the one whose machine it runs on. All processes of a machine share its paths.
+    private var machines: [Int] = []
 
     struct Listener {
         var address: String
         var process: Int
         var kind: ListenerKind
+        var isHTTP = false
     }
 
     struct Slot {
@@ -122,15 +127,22 @@ struct SimulatedNetwork {
         }
     }
 
-    /// Adds a process.
-    mutating func addProcess() {
+    /// Adds a process, on a machine of its own or on that of another process.
+    mutating func addProcess(beside host: Int? = nil) {
+        machines.append(host.map { machines[$0] } ?? machines.count)
         slots.append([])
         generations.append([])
         reserve(processes: slots.count)
     }
 
     /// Index of a path.
-    func path(from: Int, to: Int) -> Int { from * stride + to }
+    func path(from: Int, to: Int) -> Int { machine(of: from) * stride + machine(of: to) }
+
+    /// Whether packets between two processes never leave their machine, so that no fault affects them.
+    func isLocal(_ one: Int, _ other: Int) -> Bool { machine(of: one) == machine(of: other) }
+
+    /// Paths are reserved for clients before they are added.
+    private func machine(of process: Int) -> Int { process < machines.count ? machines[process] : process }
 
     /// Blocks a path. Packets are lost, or kept until the path is open again.
     mutating func block(_ path: Int, losesPackets isLosing: Bool) {

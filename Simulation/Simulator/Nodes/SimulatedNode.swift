@@ -115,6 +115,7 @@ public final class SimulatedNode: SimulatedProcess {
             configuration.eventLogBytes = watching.eventBytes
             configuration.watchWindowBytes = watching.windowBytes
         }
+        if let http = world.plan.http, !world.faultEngine.hasStopped { configuration.ordinaryLimits = http.limits }
         configuration.electionTimeout = .milliseconds(Int64(world.plan.process.electionTimeout(of: processIndex)))
         configuration.heartbeat = .milliseconds(Int64(world.plan.process.heartbeat))
         driver = NodeDriver(electionTimeout: configuration.electionTimeout, now: world.now)

@@ -10,10 +10,11 @@ extension Plan {
         var random = choices.randomSource(.plan)
         nodes = random.chance(1, in: 40) ? 1 : random.chance(1, in: 4) ? 5 : 3
         clients = random.integer(in: 2...8)
+        if profile == .http { clients = 2 }
         let drawn =
             switch profile {
             case .smoke: 8_000
-            case .quiet: 60_000
+            case .quiet, .http: 60_000
             default: random.chance(1, in: 8) ? random.integer(in: 60_000...180_000) : 60_000
             }
         self.faultDuration = faultDuration ?? drawn
@@ -24,6 +25,16 @@ extension Plan {
         guard profile != .quiet else { return }
         drawConditions(&random)
         drawSnapshots()
+        if profile != .http { drawFeatures() }
+        rules = drawRules(&random)
+        faults = rules.flatMap { schedule($0) } + drawLastingRates() + drawLeaderCuts()
+        faults.sort { ($0.at, $0.kind.rawValue) < ($1.at, $1.kind.rawValue) }
+        for position in faults.indices { faults[position].number = position + 1 }
+        if profile == .http { drawHTTP() }
+    }
+
+    /// Chooses what native clients and operators use beside leases.
+    private mutating func drawFeatures() {
         drawWatches()
         drawAccess()
         drawIdentities()
@@ -37,10 +48,6 @@ extension Plan {
         assignOperations()
         drawTimeouts(&operators)
         drawDistance()
-        rules = drawRules(&random)
-        faults = rules.flatMap { schedule($0) } + drawLastingRates() + drawLeaderCuts()
-        faults.sort { ($0.at, $0.kind.rawValue) < ($1.at, $1.kind.rawValue) }
-        for position in faults.indices { faults[position].number = position + 1 }
     }
 
     /// A majority, or in half of the runs all nodes.

@@ -48,6 +48,8 @@ public struct Plan: Codable, Hashable, Sendable {
     public var identities: IdentityPlan?
     /// The use of records. Nil means none.
     public var records: RecordPlan?
+    /// Gateways and their clients. Nil means none.
+    public var http: HTTPPlan?
     /// Membership changes in order of time.
     public var members: [MemberChange]?
     /// Indices of the nodes that are healed at the end: a majority. The others stay broken.

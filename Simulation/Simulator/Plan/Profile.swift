@@ -11,6 +11,8 @@ public enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case disks
     /// Membership changes.
     case membership
+    /// Gateways and the programs that use them: libraries, scripts, and clients of Kubernetes and Consul.
+    case http
     /// No faults. Any disturbance is a bug of the program.
     case quiet
 }

@@ -29,6 +29,7 @@ extension RunStatistics {
             (planned { [.crash, .powerLoss, .gracefulStop].contains($0) } >= 10, comparedStarts, "compared restarts"),
             (planned { [.writeError, .syncError].contains($0) } >= 20, diskFailures, "disk errors"),
             (planned(\.violatesClockAssumptions) >= 10, wrongClocks, "wrong clocks"),
+            (plan.http?.checksProgress == true, httpTenures, "tenures of HTTP clients"),
             (plan.profile == .quiet, termWatchTime / UInt64(plan.faultDuration / 2), "time with checked terms"),
             (plan.profile == .quiet && expirations >= 10, checkedExpirations, "checked expirations"),
             (plan.profile == .quiet && tenures >= 50, expirationWatchTime, "time with checked expirations"),

@@ -34,6 +34,8 @@ public struct RunStatistics: Codable, Hashable, Sendable {
     public var watchEvents: UInt64 = 0
     /// Watches that had to start over.
     public var watchResyncs: UInt64 = 0
+    /// Tenures of HTTP clients.
+    public var httpTenures: UInt64 = 0
     /// Requests that were sent again.
     public var retries: UInt64 = 0
     /// Clients that were stopped gracefully.
@@ -108,6 +110,7 @@ public struct RunStatistics: Codable, Hashable, Sendable {
         reads += other.reads
         watchEvents += other.watchEvents
         watchResyncs += other.watchResyncs
+        httpTenures += other.httpTenures
         retries += other.retries
         clientStops += other.clientStops
         delayedReleases += other.delayedReleases

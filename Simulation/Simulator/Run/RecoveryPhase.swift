@@ -77,7 +77,10 @@ struct RecoveryPhase {
         // A probe that ended early for lack of space leaves a lease of one minute.
         let isCutShort = world.clients.contains { $0.probe?.failure(isDiskLow: false) != nil }
         // A new leader may have entries that no node has applied yet.
-        expect("a claim outlived its TTL", within: isCutShort ? stepTimeout + .seconds(60) : nil) {
+        // So may a session of Consul with its lock-delay.
+        expect(
+            "a claim outlived its TTL", within: isCutShort || world.plan.http != nil ? stepTimeout + .seconds(60) : nil
+        ) {
             core.allSatisfy {
                 // This includes slots blocked by a lock-delay, because their capacity may conflict with later requests.
                 ($0.running?.replica.machine.leaseCount ?? 1) == 0

@@ -44,7 +44,9 @@ public struct Run {
         for _ in 0..<plan.clients { world.addClient() }
         world.addIntruder()
         world.addBearerTokenClient()
+        world.addHTTP()
         world.run(for: .milliseconds(Int64(plan.faultDuration)))
+        world.http?.stop()
         let backup = world.violations.isEmpty ? BackupCheck(world) : nil
         var recovery = RecoveryPhase(world: world, stepTimeout: stepTimeout)
         if world.violations.isEmpty { recovery.run() }

@@ -65,6 +65,7 @@ extension World {
             return eventQueue.schedule(.dialTimeout(number), at: now + delay)
         }
         let link = connect(dialer, server, FlowControl(limits: limits(listener.kind)))
+        network.links[link].isHTTP = listener.isHTTP
         let connection = network.links[link].sides[1].connection
         deliver(.accepted(connection, listener.kind, as: principal(of: dialer)), to: server)
         network.links[link].sides[0].lastArrival = now + delay
@@ -85,7 +86,7 @@ extension World {
 
     private func connect(_ dialer: SimulatedProcess, _ server: SimulatedProcess, _ flow: FlowControl) -> Int {
         let link = network.links.count
-        let isStream = plan.watching != nil && dialer.processIndex >= nodes.count
+        let isStream = (plan.watching != nil || plan.http != nil) && dialer.processIndex >= nodes.count
         network.links.append(SimulatedLink(isStream: isStream, sides: []))
         let accepted = network.attach(process: server.processIndex, link: link, side: 1)
         let dialed = network.attach(process: dialer.processIndex, link: link, side: 0)

@@ -42,7 +42,9 @@ extension World {
             return holdBack(bytes, link, toward)
         }
         var sent = bytes
-        if state.corruption > 0, choices.below(10_000, .corruption, process, other, count) < state.corruption {
+        if state.corruption > 0, !network.links[link].isHTTP,
+            choices.below(10_000, .corruption, process, other, count) < state.corruption
+        {
             damage(&sent, choices.bits(.corruption, process, other, count))
         }
         var arrival = max(now, state.cloggedUntil) + packetDelay(process, other, count, state)
@@ -55,7 +57,9 @@ extension World {
             arrival = max(arrival, network.links[link].sides[toward].lastArrival)
             network.links[link].sides[toward].lastArrival = arrival
         }
-        record(.sent, process, other, arrival - now) { PacketDescription.describe(in: bytes) }
+        record(.sent, process, other, arrival - now) {
+            network.links[link].isHTTP ? HTTPMessage.summary(of: bytes) : PacketDescription.describe(in: bytes)
+        }
         scheduleInPieces(link, toward, sent, at: arrival, isInOrder: !overtakes, process, other, count)
         guard !isStream else { return }
         if state.duplication > 0, choices.below(10_000, .duplication, process, other, count) < state.duplication {

@@ -39,6 +39,8 @@ public final class World {
     public internal(set) var clients: [SimulatedClient] = []
     /// The client that tries all kinds of bearer tokens, if the plan has them.
     var bearerTokenClient: BearerTokenClient?
+    /// The gateways and their clients, while they run.
+    var http: HTTPScene?
     var faultEngine: FaultEngine
     /// The damage of disks, and where it is allowed.
     var atlas: FaultAtlas
@@ -119,9 +121,10 @@ public final class World {
         id > NodeID(0) && id.rawValue <= UInt64(nodes.count) ? nodes[Int(id.rawValue) - 1] : nil
     }
 
-    private func add(_ process: SimulatedProcess) {
+    /// Adds a process that does not run yet.
+    func add(_ process: SimulatedProcess, beside host: SimulatedProcess? = nil) {
         processes.append(process)
-        network.addProcess()
+        network.addProcess(beside: host?.processIndex)
     }
 
     /// Adds and starts a process that is neither a node nor a client.
@@ -175,9 +178,10 @@ public final class World {
         let length = UInt64(max(0, time.rawValue))
         process.pausedUntil = max(process.pausedUntil, now + length)
         record(.paused, process.processIndex, value: length)
+        if let gateway = http?.gateway(in: process) { gateway.pausedUntil = process.pausedUntil }
     }
 
-    private func prepareStart(of process: SimulatedProcess) {
+    func prepareStart(of process: SimulatedProcess) {
         process.recordStart()
         process.isUp = true
         process.inbox = []
@@ -206,6 +210,7 @@ public final class World {
         // Recovery takes time before the first turn. The kernel accepts connections meanwhile.
         if node.isUp {
             stall(node, for: node.disk.durationOfCalls(at: now))
+            http?.gateway(in: node)?.start()
         } else {
             record(.ended, node.processIndex) { node.exitReason ?? "" }
         }
@@ -224,6 +229,7 @@ public final class World {
         node.terminate()
         finishDirectoryDeletion(of: node)
         closeConnections(of: node.processIndex, notifiesPeers: !losingPower)
+        http?.gateway(in: node)?.stop(notifiesPeers: !losingPower)
         if losingPower { losePower(node) } else { node.disk.endProcess() }
     }
 
@@ -294,7 +300,10 @@ public final class World {
     }
 
     /// Removes all scheduled events. A test's actions may retain the world that stores them.
-    public func discardEvents() { eventQueue = EventQueue() }
+    public func discardEvents() {
+        http?.stop()
+        eventQueue = EventQueue()
+    }
 
     /// Runs for some true time, or until a violation.
     public func run(for time: Nanoseconds) { run(until: now + UInt64(time.rawValue)) { false } }

@@ -1,0 +1,172 @@
+import LeaseholdBase
+
+/// A library for the JSON API, which knows all nodes.
+///
+/// It numbers its requests, waits without blocking, and sends each attempt to another node after a failure. Under its
+/// lease it counts in the record.
+final class LibraryClient: HTTPProgram {
+    private let addresses: [String]
+    private var server: Int
+    private var instance: UInt64 = 0
+    private var sequence: UInt64 = 0
+    private var cluster = ""
+    private var logTime: UInt64 = 0
+    /// Whether the server has not refused a write without a version yet.
+    private var omitsVersion = false
+    private var heldUntil = MonotonicTime.zero
+
+    private static let name = "library"
+
+    init(_ number: Int, addresses: [String], beside host: SimulatedProcess, in scene: HTTPScene) {
+        (self.addresses, server) = (addresses, number)
+        // An acquire is not urgent, so a node that has to forward it may refuse it.
+        let promptness: Nanoseconds? = scene.plan.forwardedRequests == 0 ? nil : .milliseconds(700)
+        super.init("library \(number + 1)", lease: Self.name, promptness: promptness, beside: host, in: scene)
+    }
+
+    override func run() {
+        (instance, sequence, omitsVersion) = (random.next() >> 1 | 1, 0, plan.triesUnsafeRequests)
+        attempt("GET cluster") { [unowned self] response, _ in
+            guard let id = response?.field("Leasehold-Cluster") else { return run() }
+            cluster = id
+            acquire()
+        }
+    }
+
+    // MARK: Requests
+
+    /// Sends one attempt. The completion gets nil if the attempt has decided nothing, and the time of sending.
+    private func attempt(
+        _ line: String, _ body: String = "", fields: [String] = [], wait: Nanoseconds = .zero,
+        then completion: @escaping (HTTPMessage?, MonotonicTime) -> Void
+    ) {
+        let (sentAt, used, parts) = (now, server, line.split(separator: " "))
+        send(
+            "\(parts[0]) /leasehold/v1/\(parts[1])", body, fields: fields, to: addresses[used % addresses.count],
+            timeout: wait + ttl / 4
+        ) { [unowned self] response in
+            logTime = max(logTime, response?.field("Leasehold-Log-Time").flatMap { UInt64($0) } ?? 0)
+            if let response, response.field("Leasehold-API") != nil, response.status != 429, response.status < 500 {
+                return completion(response, sentAt)
+            }
+            server = max(server, used + 1)
+            after(.milliseconds(20)) { completion(nil, sentAt) }
+        }
+    }
+
+    /// The fields of the next request ID.
+    private func nextID(lowestUnanswered: UInt64? = nil) -> [String] {
+        sequence += 1
+        return [
+            "Leasehold-Request: \(hexadecimal(instance))-\(sequence)", "Leasehold-Cluster: \(cluster)",
+            "Leasehold-Lowest-Unanswered: \(lowestUnanswered ?? sequence)", "Leasehold-Log-Time: \(logTime)",
+        ]
+    }
+
+    /// Repeats a command until it is answered.
+    private func command(
+        _ line: String, _ body: String, id: [String], then completion: @escaping (HTTPMessage, MonotonicTime) -> Void
+    ) {
+        attempt(line, body, fields: id) { [unowned self] response, sentAt in
+            guard let response else { return command(line, body, id: id, then: completion) }
+            completion(response, sentAt)
+        }
+    }
+
+    private func reference(_ claim: String, _ more: String = "") -> String {
+        #"{"name": "\#(Self.name)", "claim": "\#(claim)"\#(more)}"#
+    }
+
+    // MARK: Waiting
+
+    private func acquire() {
+        let body = #"{"name": "\#(Self.name)", "ttl": "\#(plan.ttl)s", "wait": "forever", "block": false}"#
+        command("POST acquire", body, id: nextID()) { [unowned self] in handleClaim($0, sentAt: $1) }
+        guard random.chance(1, in: 4) else { return }
+        // The caller gives up, at any moment of the request or of the wait.
+        let (target, longest) = (sequence, random.chance(1, in: 2) ? Nanoseconds.milliseconds(2) : ttl * 2)
+        after(random.duration(in: .zero...longest)) { [unowned self] in
+            // The server renews once more at the grant, because a proxy hides that the caller has gone.
+            if random.chance(1, in: 2) { return crash(blockingFor: ttl + ttl / 3) }
+            stopWork()
+            let body = #"{"name": "\#(Self.name)", "request": "\#(hexadecimal(instance))-\#(target)"}"#
+            command("POST cancel", body, id: nextID(lowestUnanswered: target)) { [unowned self] _, _ in acquire() }
+        }
+    }
+
+    /// Continues after the response to an acquire, or to the renewal of a waiting claim.
+    private func handleClaim(_ response: HTTPMessage, sentAt: MonotonicTime) {
+        let json = response.json
+        guard response.status < 300, let claim = json["claim"]?.stringValue else { return acquire() }
+        guard response.status == 200 else { return wait(for: claim) }
+        guard extend(by: json, sentAt: sentAt) else { return wait(for: claim) }
+        cancelAll()
+        watchDeadline()
+        after(ttl / 3 - (now - sentAt)) { [unowned self] in renew(claim) }
+        after(random.duration(in: .zero...(.seconds(1)))) { [unowned self] in count(under: claim) }
+        after(randomWorkTime()) { [unowned self] in
+            // A renewal may still be on its way.
+            if random.chance(1, in: 6) { return crash(blockingFor: ttl) }
+            stopWork()
+            command("POST release", reference(claim), id: nextID()) { [unowned self] _, _ in acquire() }
+        }
+    }
+
+    private func wait(for claim: String) {
+        let body = reference(claim, #", "wait": "20s""#)
+        attempt("POST renew", body, fields: ["Leasehold-Cluster: \(cluster)"], wait: ttl / 3) {
+            [unowned self] response, sentAt in
+            guard let response else { return wait(for: claim) }
+            handleClaim(response, sentAt: sentAt)
+        }
+    }
+
+    // MARK: Holding
+
+    /// Relies on the validity in a response. Returns false if it has already passed.
+    private func extend(by lease: JSON, sentAt: MonotonicTime) -> Bool {
+        let until = sentAt + .milliseconds(lease["valid_ms_from_request"]?.integerValue ?? 0)
+        guard until > now else { return false }
+        heldUntil = until
+        hold(until: until)
+        return true
+    }
+
+    private func watchDeadline() {
+        guard now >= heldUntil else { return after(heldUntil - now) { [unowned self] in watchDeadline() } }
+        lose("no renewal was confirmed in time")
+        acquire()
+    }
+
+    private func renew(_ claim: String) {
+        attempt("POST renew", reference(claim)) { [unowned self] response, sentAt in
+            guard let response else { return renew(claim) }
+            guard response.status == 200 else {
+                if now < heldUntil { world.violate(12, by: label, "gets \(response.text)", "its lease is still valid") }
+                return
+            }
+            guard now < heldUntil, extend(by: response.json, sentAt: sentAt) else { return }
+            after(ttl / 3 - (now - sentAt)) { [unowned self] in renew(claim) }
+        }
+    }
+
+    /// Reads the record, and writes the next number. No acknowledged write may be undone (property 35).
+    private func count(under claim: String) {
+        let (saved, path) = (savedValue, "records?name=\(Self.name)")
+        let next = { [unowned self] in
+            after(random.duration(in: .milliseconds(100)...(.seconds(2)))) { [unowned self] in count(under: claim) }
+        }
+        attempt("GET \(path)") { [unowned self] response, _ in
+            guard let response, response.status == 200 || response.status == 404 else { return next() }
+            let value = Int(response.text) ?? 0
+            if value < saved { world.violate(35, by: label, "reads \(value)", "a write of \(saved) was acknowledged") }
+            let condition = response.field("ETag").map { "If-Match: \($0)" } ?? "If-None-Match: *"
+            let fields = ["Leasehold-Claim: \(claim)"] + (omitsVersion ? [] : [condition])
+            attempt("PUT \(path)", "\(value + 1)", fields: fields) { [unowned self] response, _ in
+                if response?.status == 428 { omitsVersion = false }
+                if response?.status == 200 { savedValue = value + 1 }
+                next()
+            }
+        }
+    }
+}

@@ -1,0 +1,227 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdClientCore
+import LeaseholdHTTP
+import LeaseholdReplica
+import LeaseholdWire
+
+/// The production ``GatewayCore`` without TLS, in turns like those of its event loop.
+///
+/// The gateway of a node shares its fate: it starts, pauses and ends with it.
+final class SimulatedGateway: SimulatedProcess, GatewayDriver {
+    unowned let world: World
+    /// The node in whose process it runs. Nil for a separate gateway.
+    let node: SimulatedNode?
+    /// Nil while the process does not run.
+    private(set) var gateway: GatewayCore?
+    private var clients: [ClientCore] = []
+    private var isClientScheduled = false
+    /// How many effects of the client have been carried out.
+    private var performedEffects = 0
+    private var events: [GatewayCore.ClientEvent] = []
+    /// The input of each connection that is not consumed, and whether an HTTP client has opened it.
+    private var connections: [(id: ConnectionID, isHTTP: Bool, input: [UInt8])] = []
+    /// The blocking acquires without a response, each with the last true time at which the node was not cut off.
+    private var blockingAcquires: [(id: ConnectionID, since: UInt64)] = []
+    private var dials: [(tag: UInt64, endpoint: EndpointID)] = []
+    private var lastDialTag: UInt64 = 0
+    private var randomSource = RandomSource(seed: 0)
+
+    /// The address at which it listens.
+    var address: String { "gateway\(processIndex):7601" }
+
+    /// Adds a gateway to the world, on the machine of a node or of a client.
+    init(beside host: SimulatedProcess?, in world: World) {
+        let index = world.processes.count
+        (self.world, node) = (world, host as? SimulatedNode)
+        super.init(
+            processIndex: index, label: "the gateway of \(host?.label ?? "machine \(index)")",
+            clock: world.clock(of: index))
+        world.add(self, beside: host)
+        world.network.listeners.append(.init(address: address, process: index, kind: .client, isHTTP: true))
+    }
+
+    override var isUnreachable: Bool { node?.isUnreachable ?? false }
+
+    override var deadline: MonotonicTime {
+        guard let gateway else { return .never }
+        return isClientScheduled ? .zero : min(gateway.deadline, clients[0].deadline)
+    }
+
+    func start() {
+        guard !isUp else { return }
+        world.prepareStart(of: self)
+        pausedUntil = node?.pausedUntil ?? 0
+        randomSource = world.choices.randomSource(.seed, processIndex, choiceKey)
+        // A node's gateway lists its own node first.
+        let nodes = world.nodes.filter { $0 === node } + world.nodes.filter { $0 !== node }
+        var settings = GatewaySettings(
+            endpoints: nodes.map(\.listing.clientAddress), policy: HTTPOriginPolicy(isEncrypted: false, knownHosts: []),
+            version: "", describe: { $0.code })
+        (settings.isInNode, settings.isDirect) = (node != nil, world.plan.http?.hasProxies == false)
+        let client = settings.makeClient(
+            instance: randomSource.next() >> 1 | 1, seed: randomSource.next(), now: reading(at: world.now).monotonic)
+        gateway = GatewayCore(settings, client: client, driver: self)
+        world.scheduleTurn(self)
+    }
+
+    func stop(notifiesPeers: Bool = true) {
+        guard isUp else { return }
+        world.endedProcessCoverage.client |= clients[0].marks.bits
+        (isUp, gateway, clients, events, connections, dials) = (false, nil, [], [], [], [])
+        blockingAcquires = []
+        world.closeConnections(of: processIndex, notifiesPeers: notifiesPeers)
+    }
+
+    /// A node that is cut off must end its blocking acquires, so that their callers try another one (property 40).
+    func checkBlockingAcquires() {
+        let isCutOff = world.nodes.allSatisfy { other in
+            other === node || world.isBlocked(from: processIndex, to: other.processIndex)
+                || world.isBlocked(from: other.processIndex, to: processIndex)
+        }
+        blockingAcquires.removeAll { position(of: $0.id) == nil }
+        if !isCutOff { blockingAcquires = blockingAcquires.map { ($0.id, world.now) } }
+        guard let since = blockingAcquires.first?.since, world.now - since > 4_000_000_000 else { return }
+        world.violate(40, by: label, "still holds a blocking acquire", "it is cut off since \(seconds(since))")
+    }
+
+    // MARK: Turns
+
+    override func beginTurn(_ world: World) {
+        guard var gateway = gateway.take() else { return }
+        let now = reading(at: world.now).monotonic
+        // Calls of the last turn may have had effects at once, for example an abandoned request.
+        performEffects(now)
+        clients[0].clearEffects()
+        (performedEffects, isClientScheduled) = (0, false)
+        let httpInputs = exchange(&inbox, with: []).filter { !handleInputOfClient($0, now) }
+        clients[0].endTurn(now: now)
+        performEffects(now)
+        gateway.handleClientEvents(exchange(&events, with: []), used: [GatewayCore.ownClient], now)
+        for input in httpInputs {
+            switch input {
+            case .accepted(let id, _, _): gateway.accept(id, from: "", now)
+            case .received(let id, _): gateway.receive(id, now)
+            case .closed(let id):
+                gateway.end(id, now)
+                connections.removeAll { $0.id == id }
+            default: break
+            }
+        }
+        gateway.endTurn(now)
+        self.gateway = gateway
+        if let broken = clients[0].brokenInvariant { world.violate(0, by: label, broken, "its client's invariants") }
+    }
+
+    /// Reads an input. Returns false if it concerns an HTTP client, so that the gateway has to handle it.
+    private func handleInputOfClient(_ input: ProcessInput, _ now: MonotonicTime) -> Bool {
+        switch input {
+        case .accepted(let id, _, _):
+            connections.append((id, true, []))
+            return false
+        case .dialed(let tag, let id, _):
+            guard let position = dials.firstIndex(where: { $0.tag == tag }) else {
+                world.close(from: processIndex, id)
+                break
+            }
+            connections.append((id, false, []))
+            clients[0].connected(dials.remove(at: position).endpoint, id, now: now)
+        case .dialFailed(let tag):
+            guard let position = dials.firstIndex(where: { $0.tag == tag }) else { break }
+            clients[0].dialFailed(dials.remove(at: position).endpoint, now: now)
+        case .received(let id, let arrived):
+            guard let position = position(of: id),
+                let bytes = world.read(processIndex, id, arrived, unconsumed: connections[position].input.count)
+            else { break }
+            connections[position].input += bytes
+            if connections[position].isHTTP { return false }
+            let input = connections[position].input
+            connections[position].input.removeFirst(unsafe clients[0].received(id, input.span.bytes, now: now))
+        case .closed(let id):
+            guard let position = position(of: id) else { break }
+            if connections[position].isHTTP { return false }
+            connections.remove(at: position)
+            clients[0].closed(id, now: now)
+        case .writable(let id): world.resumeWriting(processIndex, id)
+        case .disk, .stopRequested, .readingPaused: break
+        }
+        return true
+    }
+
+    private func performEffects(_ now: MonotonicTime) {
+        while performedEffects < clients[0].effects.count {
+            let effect = clients[0].effects[performedEffects]
+            performedEffects += 1
+            switch effect {
+            case .dial(let endpoint, let address):
+                lastDialTag += 1
+                dials.append((lastDialTag, endpoint))
+                world.dial(from: self, tag: lastDialTag, address: address)
+            case .cancelDial(let endpoint):
+                for dial in dials where dial.endpoint == endpoint { world.abandonDial(of: self, tag: dial.tag) }
+                dials.removeAll { $0.endpoint == endpoint }
+            case .send(let id, let range): world.send(from: processIndex, id, Array(clients[0].outgoing[range]))
+            case .close(let id): close(id)
+            case .completed, .leaseChanged, .watchUpdated, .clusterChanged: events.append((0, effect))
+            }
+        }
+    }
+
+    private func position(of id: ConnectionID) -> Int? { connections.firstIndex { $0.id == id } }
+
+    // MARK: The driver
+
+    subscript(client: Int) -> ClientCore {
+        _read { yield clients[client] }
+        _modify { yield &clients[client] }
+    }
+
+    func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?) {
+        precondition(client == GatewayCore.ownClient, "without TLS and bearer tokens, a gateway has one client")
+        (clients, performedEffects, isClientScheduled) = ([core], 0, true)
+    }
+
+    func scheduleTurn(of client: Int) { isClientScheduled = true }
+
+    func parse(_ id: ConnectionID, by parser: inout HTTPRequestParser) -> HTTPRequestParser.Progress {
+        guard let position = position(of: id) else { return .needsInput }
+        let input = connections[position].input
+        let (consumed, progress) = unsafe parser.parse(input.span.bytes)
+        connections[position].input.removeFirst(consumed)
+        if case .request(let request) = progress, request.body.reversed().starts(with: #""forever"}"#.utf8.reversed()) {
+            blockingAcquires.append((id, world.now))
+        }
+        return progress
+    }
+
+    func hasInput(_ id: ConnectionID) -> Bool { position(of: id).map { !connections[$0].input.isEmpty } ?? false }
+
+    func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool {
+        blockingAcquires.removeAll { $0.id == id }
+        world.send(from: processIndex, id, bytes)
+        return world.network.endpoint(of: processIndex, id) != nil
+    }
+
+    func queuedBytes(for id: ConnectionID) -> Int {
+        world.network.endpoint(of: processIndex, id).map { world.network.links[$0.link].sides[$0.side].output.count }
+            ?? 0
+    }
+
+    func close(_ id: ConnectionID) {
+        connections.removeAll { $0.id == id }
+        world.close(from: processIndex, id)
+    }
+
+    func abort(_ id: ConnectionID) { close(id) }
+
+    var dialFailure: String? { nil }
+    var wallTime: WallTime { reading(at: world.now).wall }
+    /// Property 37 checks the readiness of nodes.
+    var isNodeReady: Bool { true }
+    func isPrivate(_ id: ConnectionID) -> Bool { false }
+    func principal(of id: ConnectionID) -> Principal { .anonymous }
+    func drawBits() -> UInt64 { randomSource.next() }
+    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash { throw .unauthenticated("no TLS") }
+    func processMetrics() -> MetricsPage { MetricsPage() }
+    func reportRefusal(of address: String, _ reason: String) {}
+}

@@ -1,0 +1,85 @@
+import LeaseholdBase
+import Testing
+
+@testable import Simulator
+
+struct ForeignInterfaceTests {
+    private static let leases = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
+
+    private static func lease(_ holder: String, seconds: Int = 60, version: String = "") -> String {
+        #"{"metadata": {"name": "a", "resourceVersion": "\#(version)"}, "#
+            + #""spec": {"holderIdentity": "\#(holder)", "leaseDurationSeconds": \#(seconds)}}"#
+    }
+
+    private static func version(of response: HTTPMessage) -> String {
+        response.json["metadata"]?["resourceVersion"]?.stringValue ?? ""
+    }
+
+    // MARK: Kubernetes
+
+    /// The holder is caller 0. Caller 1 has another connection.
+    @Test(arguments: [
+        (true, 0, [], true), (false, 0, [], false), (true, 1, [], false), (true, 0, ["Via: 1.1 a"], false),
+    ])
+    func onlyTheHoldersOwnConnectionProvesWhoSends(isDirect: Bool, caller: Int, fields: [String], isProved: Bool) {
+        let scene = GatewayScene(isDirect: isDirect)
+        scene.call("POST \(Self.leases)", Self.lease("one"))
+        let patch = #"{"spec": {"renewTime": "2026-01-01T00:00:00.000000Z"}}"#
+        #expect(
+            scene.call("PATCH \(Self.leases)/a", patch, fields: fields, by: caller).status == (isProved ? 200 : 409))
+        #expect(scene.call("DELETE \(Self.leases)/a", fields: fields, by: caller).status == 200)
+        let next = scene.call("POST \(Self.leases)", Self.lease("two"))
+        #expect(next.status == (isProved ? 201 : 409))
+
+        let version = Self.version(of: isProved ? next : scene.call("POST \(Self.leases)", Self.lease("one")))
+        let release = Self.lease("", seconds: 1, version: version)
+        let released = scene.call("PUT \(Self.leases)/a", release, fields: fields, by: caller)
+        let third = Self.lease("three", version: Self.version(of: released))
+        #expect(scene.call("PUT \(Self.leases)/a", third).status == (isProved ? 200 : 409))
+    }
+
+    @Test func patchRenewsIfItNamesTheHolderOrTheVersionAndNotAfterARevocation() {
+        let scene = GatewayScene()
+        let version = Self.version(of: scene.call("POST \(Self.leases)", Self.lease("one")))
+        func patch(_ second: Int, _ spec: String = "", _ metadata: String = "", by caller: Int) -> Int {
+            let body = #"{\#(metadata)"spec": {\#(spec)"renewTime": "2026-01-01T00:00:0\#(second).000000Z"}}"#
+            return scene.call("PATCH \(Self.leases)/a", body, by: caller).status
+        }
+        #expect(patch(1, "", #""metadata": {"resourceVersion": "\#(version)"}, "#, by: 1) == 200)
+        #expect(patch(2, #""holderIdentity": "one", "#, by: 0) == 200)
+        scene.call("POST revoke", #"{"name": "k8s/default/a"}"#, by: 1)
+        #expect(patch(3, by: 0) == 409)
+    }
+
+    // MARK: Consul
+
+    @Test func sessionLastsTwiceItsTTL() {
+        let scene = GatewayScene()
+        let id = scene.call("PUT /v1/session/create", #"{"TTL": "1s"}"#).json["ID"]?.stringValue ?? ""
+        scene.world.run(for: .milliseconds(1_900))
+        #expect(scene.call("GET /v1/session/info/\(id)").json.firstElement?["TTL"]?.stringValue == "1s")
+        scene.world.run(for: .milliseconds(300))
+        #expect(scene.call("PUT /v1/session/renew/\(id)").status == 404)
+    }
+
+    @Test func sessionsThatCannotKeepTheirPromiseAreRefused() {
+        let scene = GatewayScene()
+        let expected = [
+            (#"{"TTL": "12h"}"#, 200), (#"{"TTL": "12h1s"}"#, 400), ("", 200), (#"{"Checks": ["serfHealth"]}"#, 200),
+            (#"{"Checks": ["serfHealth", "a"]}"#, 400), (#"{"nodechecks": ["a"]}"#, 400), (#"{"Checks": "a"}"#, 400),
+            (#"{"ServiceChecks": [{"ID": "a"}]}"#, 400), (#"{"ServiceChecks": null, "Checks": []}"#, 200),
+        ]
+        for (body, status) in expected {
+            #expect(scene.call("PUT /v1/session/create", body).status == status, "\(body)")
+        }
+    }
+
+    @Test func indexOfOneKeyIsItsVersion() {
+        let scene = GatewayScene()
+        for key in ["a", "b"] { scene.call("PUT /v1/kv/\(key)", "1") }
+        let index = scene.call("GET /v1/kv/a").field("X-Consul-Index") ?? ""
+        #expect(scene.call("PUT /v1/kv/a?cas=\(index)", "2").text.hasPrefix("true"))
+        #expect(scene.call("GET /v1/status/leader").json.stringValue == "node\(scene.leader.id):7501")
+        #expect(scene.call("GET /v1/agent/self").json["Member"]?["Name"]?.stringValue == "leasehold")
+    }
+}

@@ -87,14 +87,17 @@ struct ArgumentTests {
 
     @Test(arguments: [
         ("500ms", Nanoseconds.milliseconds(500)), ("15s", .seconds(15)), ("2m", .seconds(120)), ("1h", .seconds(3_600)),
-        ("0s", .zero), ("007s", .seconds(7)),
+        ("0s", .zero), ("007s", .seconds(7)), ("1m30s", .seconds(90)), ("1.5s", .milliseconds(1_500)),
+        ("7d", .seconds(604_800)), ("1d0.5h1ms", .milliseconds(88_200_001)),
     ])
     func durationsHaveAUnit(text: String, expected: Nanoseconds) {
         #expect(parseDuration(text) == expected)
     }
 
     @Test(arguments: [
-        "", "15", "s", "-1s", "+1s", "1.5s", "1 s", "1S", "1d", "1us", "1sm", "٣s", "99999999999999999999s", "3000000h",
+        "", "15", "s", "-1s", "+1s", "1 s", "1S", "1w", "1us", "1sm", "٣s", "99999999999999999999s", "3000000h",
+        "1m30", "1m 30s", "1m-30s", ".s", "1.2.3s", "1e3s", "0.5ms", "106751d106751d", "999999999999999999999d",
+        String(repeating: "9", count: 63) + "d", String(repeating: "1s", count: 33),
     ])
     func invalidDurationsAreRefused(text: String) {
         #expect(parseDuration(text) == nil)

@@ -27,12 +27,12 @@ struct DispatcherTests {
         ("run 1 --seeds 1..2", "unknown flag --seeds"),
         ("run -1", "a seed must be an integer from 0 to 18446744073709551615, not '-1'"),
         ("trace -1", "a seed must be an integer from 0 to 18446744073709551615, not '-1'"),
-        ("run 1 --time 60", "--time must be a duration such as 500ms, 1.5s, 2m or 1h, not '60'"),
-        ("run 1 --time 0.0005s", "--time must be a duration such as 500ms, 1.5s, 2m or 1h, not '0.0005s'"),
+        ("run 1 --time 60", "--time must be a duration such as 500ms, 1.5s, 1m30s or 7d, not '60'"),
+        ("run 1 --time 0.0005s", "--time must be a duration such as 500ms, 1.5s, 1m30s or 7d, not '0.0005s'"),
         ("run 1 --time 25h", "--time must be at most 24h, not '25h'"),
         ("fleet --seeds 1..2 --time 25h", "--time must be at most 24h, not '25h'"),
-        ("run 1 --timeout 9999999999h", "--timeout must be at most 1000000h, not '9999999999h'"),
-        ("trace 42 --to 9999999999h", "--to must be at most 1000000h, not '9999999999h'"),
+        ("run 1 --timeout 1000001h", "--timeout must be at most 1000000h, not '1000001h'"),
+        ("trace 42 --to 1000001h", "--to must be at most 1000000h, not '1000001h'"),
         ("trace 42 --from 5s --to 1s", "--from is later than --to"),
         ("trace /nowhere --profile smoke", "--profile needs a seed; a replay file contains this value"),
         ("view /nowhere --time 5s -o /tmp/none", "--time needs a seed; a replay file contains this value"),
@@ -71,12 +71,13 @@ struct DispatcherTests {
 
     @Test(arguments: [
         ("500ms", 500), ("1.5s", 1_500), ("0.001s", 1), ("2m", 120_000), ("0.5h", 1_800_000), ("0s", 0),
+        ("1m30s", 90_000), ("7d", 604_800_000),
     ]) func durationsMayHaveFractions(text: String, time: Int) {
         #expect(milliseconds(text) == time)
     }
 
     @Test(arguments: [
-        "", "s", "5", ".5s", "5.s", "1.2.3s", "0.5ms", "-1s", "99999999999999999999s", "9999999999999999h",
+        "", "s", "5", ".s", "1.2.3s", "0.5ms", "-1s", "99999999999999999999s", "9999999999999999h",
     ])
     func invalidDurationsAreRejected(text: String) { #expect(milliseconds(text) == nil) }
 

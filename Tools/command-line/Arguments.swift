@@ -145,7 +145,7 @@ package struct Arguments: Sendable {
     package func duration(_ name: String) throws(CommandError) -> Nanoseconds? {
         guard let text = values[name] else { return nil }
         guard let value = parseDuration(text) else {
-            throw CommandError(.usage, "--\(name) takes a duration such as 500ms, 15s, 2m or 1h, not '\(text)'")
+            throw CommandError(.usage, "--\(name) takes a duration such as 500ms, 1.5s, 1m30s or 7d, not '\(text)'")
         }
         return value
     }

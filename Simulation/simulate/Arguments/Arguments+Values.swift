@@ -6,11 +6,11 @@ extension Arguments {
     /// Default limit for durations: a million hours, which fit into nanoseconds.
     package static let maxTime = 3_600_000_000_000
 
-    /// The duration of a flag in milliseconds, or nil if it is missing. Unlike ``duration(_:)`` it accepts fractions.
+    /// The duration of a flag in milliseconds, or nil if it is missing.
     package func time(_ name: String, in range: ClosedRange<Int> = 1...maxTime) throws(CommandError) -> Int? {
         guard let text = text(name) else { return nil }
         guard let value = milliseconds(text), value > 0 || range.contains(value) else {
-            throw CommandError("--\(name) must be a duration such as 500ms, 1.5s, 2m or 1h, not '\(text)'")
+            throw CommandError("--\(name) must be a duration such as 500ms, 1.5s, 1m30s or 7d, not '\(text)'")
         }
         guard value <= range.upperBound else {
             throw CommandError("--\(name) must be at most \(range.upperBound / 3_600_000)h, not '\(text)'")

@@ -1,30 +1,9 @@
 package import CommandLineToolkit
+internal import LeaseholdBase
 package import Simulator
 
-/// Parses a duration with a unit, such as `500ms`, `1.5s`, `2m` or `1h`, and returns milliseconds. Returns nil if the
-/// unit is missing, the result is not a whole number, or it is too large.
-package func milliseconds(_ text: String) -> Int? {
-    let number = text.prefix { $0 == "." || ("0"..."9").contains($0) }
-    let unit: Int
-    switch text.dropFirst(number.count) {
-    case "ms": unit = 1
-    case "s": unit = 1_000
-    case "m": unit = 60_000
-    case "h": unit = 3_600_000
-    default: return nil
-    }
-    let parts = number.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
-    // Seven decimals are enough for an hour in milliseconds.
-    guard let whole = Int(parts[0]), parts.count == 1 || (1...7).contains(parts[1].count) else { return nil }
-    var (sum, overflow) = whole.multipliedReportingOverflow(by: unit)
-    if parts.count == 2 {
-        guard let fraction = Int(parts[1]) else { return nil }
-        let scale = parts[1].reduce(1) { scale, _ in scale * 10 }
-        guard fraction * unit % scale == 0, !overflow else { return nil }
-        (sum, overflow) = sum.addingReportingOverflow(fraction * unit / scale)
-    }
-    return overflow ? nil : sum
-}
+/// Parses a duration, and returns milliseconds. Returns nil if it is invalid.
+package func milliseconds(_ text: String) -> Int? { parseDuration(text).map { Int($0.milliseconds) } }
 
 /// Parses a seed: a non-negative integer.
 package func seed(_ text: String) throws(CommandError) -> UInt64 {

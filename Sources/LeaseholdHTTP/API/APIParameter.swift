@@ -64,7 +64,7 @@ package struct APIParameter: Sendable {
         case .text: type("string")
         case .name: name
         case .pattern(let pattern): matching(pattern)
-        case .duration(let text): either(matching("^[0-9]+(ms|s|m|h)$"), or: text)
+        case .duration(let text): either(matching(#"^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$"#), or: text)
         case .identifier: identifier
         case .number(let range, let text):
             either(
@@ -139,7 +139,8 @@ struct APIArguments {
     func duration(_ name: String) throws(HTTPError) -> Nanoseconds? {
         guard let value = value(name) else { return nil }
         guard case .string(let text) = value, let duration = parseDuration(text) else {
-            throw .usage("'\(name)' takes a duration such as \"500ms\", \"15s\", \"2m\" or \"1h\", not \(value.text)")
+            throw .usage(
+                "'\(name)' takes a duration such as \"500ms\", \"1.5s\", \"1m30s\" or \"7d\", not \(value.text)")
         }
         return duration
     }

@@ -132,24 +132,8 @@ package struct KeyWrite: Sendable {
 
 /// Parses a duration of Go, such as `15s`, `1m30s` or `1.5s`. Nil if it is invalid, negative, or longer than a year.
 func parseGoDuration(_ text: String) -> Nanoseconds? {
-    let units: [(name: String, nanoseconds: Int128)] = [
-        ("ns", 1), ("us", 1_000), ("µs", 1_000), ("ms", 1_000_000), ("s", 1_000_000_000), ("m", 60_000_000_000),
-        ("h", 3_600_000_000_000),
-    ]
     if text == "0" { return .zero }
-    var (rest, total) = (text[...], Int128(0))
-    repeat {
-        let number = rest.prefix { $0 == "." || $0.isASCII && $0.isNumber }
-        rest = rest.dropFirst(number.count)
-        let parts = number.split(separator: ".", omittingEmptySubsequences: false)
-        guard number.count <= 20, parts.count <= 2, let digits = Int128(parts.joined()),
-            let unit = units.first(where: { rest.hasPrefix($0.name) })
-        else { return nil }
-        rest = rest.dropFirst(unit.name.count)
-        total += (parts.count == 2 ? parts[1] : "").reduce(digits * unit.nanoseconds) { value, _ in value / 10 }
-        guard total <= 366 * 86_400_000_000_000 else { return nil }
-    } while !rest.isEmpty
-    return Nanoseconds(Int64(total))
+    return parseDuration(text, resolution: Nanoseconds(1)).flatMap { $0 <= .seconds(366 * 86_400) ? $0 : nil }
 }
 
 extension HTTPResponse {

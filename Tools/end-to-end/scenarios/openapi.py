@@ -20,7 +20,7 @@ import re, schemathesis
 
 @schemathesis.hook
 def before_call(context, case, kwargs):
-    if isinstance(case.body, dict) and re.fullmatch("forever|[0-9]+(ms|s|m|h)", str(case.body.get("wait"))):
+    if isinstance(case.body, dict) and re.fullmatch(r"forever|([0-9.]+[a-zµ]+)+", str(case.body.get("wait"))):
         case.body["wait"] = "20ms"
 """
 

@@ -24,8 +24,8 @@ public struct ServerConfiguration: Sendable {
     public var knownPeers: KnownPeers?
     /// File descriptors that other threads of the process need. Fewer clients can connect then.
     public var reservedDescriptors = 0
-    /// Called once, when the node has read its data and listens.
-    public var whenServing: (@Sendable () -> Void)?
+    /// Called with the time until which the node is ready, whenever that changes. It must not block.
+    public var publishReadiness: (@Sendable (MonotonicTime) -> Void)?
     /// Called once a second with the node's metrics, on the node's thread. It must not block.
     public var publishMetrics: (@Sendable (MetricsPage) -> Void)?
     /// Returns the callers that other threads have refused since the last call. Called like ``publishMetrics``, and

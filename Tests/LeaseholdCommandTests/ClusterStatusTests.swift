@@ -94,12 +94,20 @@ struct ClusterStatusTests {
         for (statuses, hasQuorum) in states { #expect(ClusterStatus(statuses)?.hasQuorum == hasQuorum) }
     }
 
-    @Test func readyNodesKnowALeaderAndAreUpToDate() {
-        #expect(NodeHealth(status: Self.status(1, .follower)).notReadyReason == nil)
+    @Test func healthSaysWhyANodeIsNotReady() {
+        func health(_ readiness: NodeReadiness?, _ role: NodeRole = .follower, leader: UInt64? = 2) -> NodeHealth {
+            var status = Self.status(1, role, leader: leader)
+            status.readiness = readiness
+            return NodeHealth(status: status)
+        }
+        #expect(health(.ready).notReadyReason == nil)
         #expect(NodeHealth(status: nil).notReadyReason?.contains("not bootstrapped") == true)
-        #expect(NodeHealth(status: Self.status(1, .follower, leader: nil)).notReadyReason == "it knows no leader")
-        let late = NodeHealth(status: Self.status(1, .follower, staleness: .seconds(12)))
-        #expect(late.notReadyReason == "its state may be 12 s behind the cluster's")
-        #expect(late.json.text.hasPrefix(#"{"node": 1, "ready": false, "reason": "its state may be 12 s"#))
+        #expect(health(.noRoundTrip, leader: nil).notReadyReason == "it knows no leader")
+        #expect(health(.noRoundTrip).notReadyReason?.hasSuffix("with the leader, node 2, within 2s") == true)
+        #expect(health(.noRoundTrip, .leader).notReadyReason?.hasSuffix("with a majority within 2s") == true)
+        #expect(health(.notVoter, .learner).notReadyReason?.contains("member promote 1") == true)
+        #expect(health(.stopping).notReadyReason == "it is stopping")
+        #expect(health(nil).notReadyReason != nil)
+        #expect(health(.catchingUp).json.text.hasPrefix(#"{"node": 1, "ready": false, "reason": "it has not caught"#))
     }
 }

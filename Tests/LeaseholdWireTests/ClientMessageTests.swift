@@ -17,7 +17,7 @@ struct ClientMessageTests {
         digestHigh: 1, digestLow: 2, clock: .slow, levels: CommandLevels(supported: 4, active: 3),
         protection: ProtectionStatus(
             kind: .migration, certificateRemaining: .seconds(9), plaintextConnections: 3),
-        isDiskLow: true,
+        isDiskLow: true, readiness: .catchingUp,
         members: (1...3).map {
             MemberStatus(
                 node: NodeID($0), isVoter: $0 < 3, peerAddress: "127.0.0.1:750\($0)",
@@ -141,7 +141,7 @@ struct ClientMessageTests {
         earlier += [0, 0]
         var expected = Self.status
         (expected.clock, expected.levels, expected.staleness, expected.timing) = (.unknown, .first, nil, nil)
-        (expected.protection, expected.isDiskLow) = (nil, nil)
+        (expected.protection, expected.isDiskLow, expected.readiness) = (nil, nil, nil)
         let old = try NodeStatus(decoding: earlier.span.bytes)
         #expect(old == expected)
         bytes[bytes.count - fields - 2] += 2

@@ -19,6 +19,7 @@ final class ClusterChecks {
     var snapshots: SnapshotLedger
     private(set) var memberships: MembershipLedger
     var audit: AuditLedger
+    var readiness: ReadinessCheck
     /// True if every node is a member for the whole run.
     let hasFixedMembership: Bool
     private var logClocks: LogClockCheck
@@ -59,6 +60,7 @@ final class ClusterChecks {
         snapshots = SnapshotLedger(nodeCount: plan.nodes)
         memberships = MembershipLedger(nodeCount: plan.nodes)
         audit = AuditLedger(nodeCount: plan.nodes)
+        readiness = ReadinessCheck(nodeCount: plan.nodes)
         hasFixedMembership = plan.members == nil && plan.founders == nil
         claims = ClaimLedger()
         health = MajorityHealth(nodeCount: plan.nodes)
@@ -235,6 +237,7 @@ final class ClusterChecks {
         lastSampleAt = world.now
         sampleCount += 1
         sampleHealth(world)
+        readiness.sample(world)
         let node = world.nodes[Int(sampleCount % UInt64(world.nodes.count))]
         if let running = node.running {
             let gauges = running.inPlace { ResourceLimits.gauges(of: $0) } + world.connectionGauges(of: node)

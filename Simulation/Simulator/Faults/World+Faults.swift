@@ -277,6 +277,7 @@ extension World {
 
     /// Combines the effects of all active faults on every network path.
     func updatePaths() {
+        defer { checks.readiness.sample(self) }
         let clogs = network.paths.map(\.cloggedUntil)
         for path in network.paths.indices {
             network.paths[path] = PathState()

@@ -39,6 +39,7 @@ public enum Property {
         (34, "audit lines are equal on all nodes"),
         (35, "records are fenced and versioned"),
         (36, "keys end with their session"),
+        (37, "nodes that are cut off are not ready"),
         (38, "HTTP clients keep their leases"),
         (39, "free leases reach HTTP clients"),
         (40, "gateways respond when they should"),

@@ -104,6 +104,9 @@ struct RecoveryPhase {
                     && $0.running?.replica.machine.digest == first?.replica.machine.digest
             }
         }
+        expect("a healed voter is not ready") { [world] in
+            core.allSatisfy { !world.membership.isVoter($0.id) || $0.isReady(at: world.now) }
+        }
         checkNothingInFlight()
         guard world.violations.isEmpty else { return }
         for node in core {

@@ -17,6 +17,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case stalledLeaderStays = "stalled-leader-stays"
     case deviatingClockKeepsLeading = "deviating-clock-keeps-leading"
     case stopIgnored = "stop-ignored"
+    case readyWithoutRoundTrip = "ready-without-round-trip"
     case wipedQuorumBootstrapsAgain = "wiped-quorum-bootstraps-again"
 
     // MARK: Replication

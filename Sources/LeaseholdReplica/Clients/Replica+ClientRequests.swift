@@ -170,7 +170,7 @@ extension Replica {
                     kind: $0.kind, certificateRemaining: $0.certificateEnds.map { $0 - now.wall },
                     plaintextConnections: UInt32(sessions.anonymousCount))
             },
-            isDiskLow: journal.isDiskLow,
+            isDiskLow: journal.isDiskLow, readiness: readiness(at: now.monotonic),
             members: membership.members.map {
                 MemberStatus(
                     node: $0.id, isVoter: membership.isVoter($0.id), peerAddress: $0.peerAddress,

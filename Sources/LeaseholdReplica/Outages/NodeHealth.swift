@@ -4,6 +4,8 @@ internal import LeaseholdBase
 struct NodeHealth: Sendable {
     /// How old this node's state may be.
     var staleness: StalenessTracker
+    /// Until when this node is ready.
+    var readiness = ReadinessTracker()
     /// Which outages there are, and which were logged.
     var outages: OutageMonitor
     /// Free disk space.

@@ -116,6 +116,8 @@ extension Replica {
                     health.staleness.recordProgress(
                         leaderApplied: report.applied, ownApplied: appliedIndex, probedAt: probe.at,
                         now: now.monotonic)
+                    health.readiness.recordRoundTrip(
+                        begunAt: probe.at, leaderApplied: report.applied, ownApplied: appliedIndex)
                 }
             }
         }

@@ -14,6 +14,11 @@ extension Replica {
         let received = try RaftMessageCodec.decode(body, into: &turn.entries)
         guard isInitialized, isValid(received.envelope, from: sender) else { return dropMisdirectedMessage() }
         if sender.node == raft.leader { health.staleness.recordLeaderContact(at: now.monotonic) }
+        #if PLANTED_BUGS
+        if planted(.readyWithoutRoundTrip), sender.node == raft.leader {
+            health.readiness.recordRoundTrip(begunAt: now.monotonic, leaderApplied: .zero, ownApplied: appliedIndex)
+        }
+        #endif
         let entries = turn.entries
         raft.step(.received(from: sender.node, received.message, entries), now: now, into: &turn.raftEffects)
     }

@@ -59,7 +59,7 @@ package struct ClusterStatus: Sendable {
     }
 
     /// Whether any up-to-date node confirms a leader with a majority.
-    package var hasQuorum: Bool { nodes.contains { $0.status?.isReady == true } }
+    package var hasQuorum: Bool { nodes.contains { $0.status?.isUpToDate == true } }
 
     /// The form for scripts.
     package var json: JSON {

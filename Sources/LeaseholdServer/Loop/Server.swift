@@ -34,6 +34,9 @@ public struct Server: ~Copyable {
     let takeRefusedCallers: (@Sendable () -> RefusedCallers)?
     /// The file of the audit log, if there is one.
     let audit: AuditFile?
+    private let readinessReceiver: (@Sendable (MonotonicTime) -> Void)?
+    /// What ``readinessReceiver`` was told last.
+    private var readyUntil = MonotonicTime.zero
     private let metricsReceiver: (@Sendable (MetricsPage) -> Void)?
     /// When the metrics are published next.
     private var nextMetrics = MonotonicTime.zero
@@ -60,7 +63,6 @@ public struct Server: ~Copyable {
     /// Runs a node. Returns after it was asked to stop.
     public static func run(_ configuration: ServerConfiguration) throws(ServerError) {
         var server = try open(configuration)
-        configuration.whenServing?()
         try server.runLoop()
     }
 
@@ -77,6 +79,7 @@ public struct Server: ~Copyable {
         self.audit = audit
         acceptsPlaintext = configuration.acceptsPlaintext
         knownPeers = configuration.knownPeers
+        readinessReceiver = configuration.publishReadiness
         metricsReceiver = configuration.publishMetrics
         takeRefusedCallers = configuration.takeRefusedCallers
         signalPolicy = SignalPolicy(
@@ -231,10 +234,17 @@ public struct Server: ~Copyable {
             if now.monotonic >= nextMetrics { reportRefusedCallers(now) }
             replica.endTurn(now: now)
             performEffects()
+            publishReadiness()
             if now.monotonic >= nextMetrics { publishMetrics(now) }
         }
         loop.flush()
         try throwStopReason()
+    }
+
+    private mutating func publishReadiness() {
+        guard let readinessReceiver else { return }
+        let until = replica.readyUntil
+        if exchange(&readyUntil, with: until) != until { readinessReceiver(until) }
     }
 
     /// The node publishes its metrics at its own pace, so that requests for them cannot delay it.

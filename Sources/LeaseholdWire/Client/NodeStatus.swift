@@ -100,6 +100,8 @@ public struct NodeStatus: Hashable, Sendable {
     public var protection: ProtectionStatus?
     /// Whether the space for the node's journal is nearly used up. Nil from older versions.
     public var isDiskLow: Bool?
+    /// Whether the node should get traffic. Nil from older versions, and for a reason that this build does not know.
+    public var readiness: NodeReadiness?
     /// All members, ordered by ID. At most ``WireLimits/statusMembers`` are sent.
     public var members: [MemberStatus]
 
@@ -109,7 +111,8 @@ public struct NodeStatus: Hashable, Sendable {
         commit: LogIndex, applied: LogIndex, process: UInt64, clientAddress: String, peerAddress: String,
         digestHigh: UInt64, digestLow: UInt64, clock: ClockStatus = .unknown, levels: CommandLevels = .first,
         staleness: Nanoseconds? = nil, quarantine: Nanoseconds = .zero, timing: NodeTiming? = nil,
-        protection: ProtectionStatus? = nil, isDiskLow: Bool? = nil, members: [MemberStatus]
+        protection: ProtectionStatus? = nil, isDiskLow: Bool? = nil, readiness: NodeReadiness? = nil,
+        members: [MemberStatus]
     ) {
         self.cluster = cluster
         self.identity = identity
@@ -131,18 +134,19 @@ public struct NodeStatus: Hashable, Sendable {
         self.timing = timing
         self.protection = protection
         self.isDiskLow = isDiskLow
+        self.readiness = readiness
         self.members = members
     }
 
-    /// The maximum staleness of a node that is ready. It allows for several missed heartbeats, and is shorter than most
-    /// TTLs.
-    public static let readyStaleness: Nanoseconds = .seconds(3)
+    /// The maximum staleness of a node that is up to date. It allows for several missed heartbeats, and is shorter than
+    /// most TTLs.
+    public static let maxStaleness: Nanoseconds = .seconds(3)
 
-    /// Whether the node can serve requests: it knows a leader, and its state is up to date.
-    public var isReady: Bool { leader != nil && (staleness ?? .zero) <= Self.readyStaleness }
+    /// Whether the node knows a leader and has a recent state. Then the cluster has a quorum.
+    public var isUpToDate: Bool { leader != nil && (staleness ?? .zero) <= Self.maxStaleness }
 
     /// The size of all optional fields in bytes.
-    package static let optionalFieldBytes = 1 + CommandLevels.byteCount + 4 + 8 + 8 + ProtectionStatus.byteCount + 1
+    package static let optionalFieldBytes = 1 + CommandLevels.byteCount + 4 + 8 + 8 + ProtectionStatus.byteCount + 2
 
     /// The digest as 32 hexadecimal digits.
     public var digest: String { hexadecimal(digestHigh) + hexadecimal(digestLow) }
@@ -178,9 +182,11 @@ public struct NodeStatus: Hashable, Sendable {
             $0.append(milliseconds: timing?.heartbeat ?? .zero)
             $0.append(milliseconds: timing?.electionTimeout ?? .zero)
             // Unknown fields at the end are left out. If you add a field after them, always encode these.
-            guard protection != nil || isDiskLow != nil else { return }
+            guard protection != nil || isDiskLow != nil || readiness != nil else { return }
             (protection ?? .unknown).encode(into: &$0)
-            if let isDiskLow { $0.append(flag: isDiskLow) }
+            guard isDiskLow != nil || readiness != nil else { return }
+            $0.append(flag: isDiskLow ?? false)
+            if let readiness { $0.append(readiness.rawValue) }
         }
     }
 
@@ -229,6 +235,7 @@ public struct NodeStatus: Hashable, Sendable {
             if reported != .unknown { protection = reported }
         }
         if optional.remaining > 0 { isDiskLow = try optional.flag() }
+        if optional.remaining > 0 { readiness = NodeReadiness(rawValue: try optional.byte()) }
         try reader.expectEnd()
     }
 }

@@ -48,14 +48,15 @@ struct HTTPThread {
 
     /// Lets the node report its state to the gateway.
     private static func observe(_ configuration: inout ServerConfiguration) -> GatewayConfiguration.Node {
-        let isServing = Monitor(false)
+        // A deadline passes by itself while the node is stuck or paused. A flag would stay set.
+        let readyUntil = Monitor(MonotonicTime.zero)
         let metrics = Monitor((page: MetricsPage(), expiresAt: MonotonicTime.zero))
-        configuration.whenServing = { isServing.withLock { $0 = true } }
+        configuration.publishReadiness = { until in readyUntil.withLock { $0 = until } }
         configuration.publishMetrics = { page in
             metrics.withLock { $0 = (page, SystemClocks.monotonic + maxMetricsAge) }
         }
         return GatewayConfiguration.Node(
-            isReady: { isServing.withLock { $0 } },
+            isReady: { readyUntil.withLock { SystemClocks.monotonic < $0 } },
             metrics: { metrics.withLock { SystemClocks.monotonic < $0.expiresAt ? $0.page : nil } })
     }
 

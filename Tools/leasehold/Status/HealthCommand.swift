@@ -9,7 +9,7 @@ extension Subcommand {
         name: "health",
         parameters: [.optional("ADDRESS")],
         flags: [
-            .boolean("ready", "also exit with 69 unless the node knows a leader and is up to date"),
+            .boolean("ready", "also exit with 69 unless the node is ready, and say why it is not"),
             .value("timeout", "TIME", "give up after this long (default 800ms)"), .tls,
             .bearerTokenFile,
         ],
@@ -17,6 +17,9 @@ extension Subcommand {
         details: """
             Asks only the node whose clients connect at ADDRESS (default 127.0.0.1:7401) and ignores LEASE_ENDPOINTS. It
             answers within a second, whatever state the rest of the cluster is in.
+
+            A node is ready if it is a voter that has caught up, and has completed a round trip with the leader within 2s.
+            A leader needs a round trip with a majority. /readyz of the node gives the same answer.
 
             A node that is still reading its data directory does not answer: delay the first probe, or tolerate some
             failures.
@@ -75,10 +78,20 @@ package struct NodeHealth: Sendable {
     /// Why the node should not get traffic; nil if it should.
     package var notReadyReason: String? {
         guard let status else { return Self.unknownReason }
-        if status.isReady { return nil }
-        if status.leader == nil { return "it knows no leader" }
-        let seconds = (status.staleness ?? .zero).milliseconds / 1_000
-        return "its state may be \(seconds) s behind the cluster's"
+        let timeout = formatDuration(NodeReadiness.timeout)
+        switch status.readiness {
+        case .ready: return nil
+        case .notVoter:
+            return "it is not a voter; leasehold member promote \(status.identity.node) gives a learner a vote"
+        case .noRoundTrip where status.role == .leader:
+            return "it has completed no round trip with a majority within \(timeout)"
+        case .noRoundTrip:
+            return status.leader.map { "it has completed no round trip with the leader, node \($0), within \(timeout)" }
+                ?? "it knows no leader"
+        case .catchingUp: return "it has not caught up with the leader"
+        case .stopping: return "it is stopping"
+        case nil: return "it does not report that it is ready; use the same version of leasehold as the node"
+        }
     }
 
     /// The form for scripts.

@@ -1,0 +1,31 @@
+public import LeaseholdBase
+internal import LeaseholdWire
+internal import Raft
+
+/// Whether this node should get traffic.
+extension Replica {
+    /// The node is ready before this time (see ``NodeReadiness/ready``).
+    ///
+    /// Another thread can compare it with the clock. It then needs no further turn to see that the node is no longer
+    /// ready.
+    public var readyUntil: MonotonicTime {
+        stopState == .running && isVoter ? health.readiness.readyUntil(applied: appliedIndex) : .zero
+    }
+
+    /// Whether the node is ready, and if not, why.
+    func readiness(at now: MonotonicTime) -> NodeReadiness {
+        if now < readyUntil { return .ready }
+        guard stopState == .running else { return .stopping }
+        guard isVoter else { return .notVoter }
+        return now < health.readiness.reachableUntil ? .catchingUp : .noRoundTrip
+    }
+
+    /// Records that a quorum has acknowledged a heartbeat that this leader sent at a time.
+    mutating func recordQuorumRoundTrip(begunAt time: MonotonicTime) {
+        // Before that, the time is that of the election, and the leader may not have applied all committed entries.
+        guard raft.hasCommittedInTerm else { return }
+        health.readiness.recordRoundTrip(begunAt: time, leaderApplied: appliedIndex, ownApplied: appliedIndex)
+    }
+
+    private var isVoter: Bool { raft.membership.isVoter(configuration.id) }
+}

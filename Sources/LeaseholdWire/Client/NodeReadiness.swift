@@ -1,0 +1,19 @@
+public import LeaseholdBase
+
+/// Whether a node should get traffic, and if not, why.
+public enum NodeReadiness: UInt8, Hashable, Sendable {
+    /// The node is a voter that has caught up, and has completed a round trip with the leader within ``timeout``. A
+    /// leader needs a round trip with a majority.
+    case ready = 1
+    /// The node is a learner, or not a member.
+    case notVoter = 2
+    /// The last round trip is too old.
+    case noRoundTrip = 3
+    /// The node reaches the leader, but has not applied what the leader had applied ``timeout`` ago.
+    case catchingUp = 4
+    /// The node was asked to stop.
+    case stopping = 5
+
+    /// For how long a round trip counts, from its beginning.
+    public static let timeout: Nanoseconds = .seconds(2)
+}

@@ -191,22 +191,21 @@ struct TLSSessionTests {
         let authority = try TestAuthority()
         let (client, server) = (try authority.folder("leasehold:client/worker"), try authority.node(1))
         let contexts = (try TLSContext(client, .dialing, .client), try TLSContext(server, .accepting, .client))
-        var (random, failures) = (SystemRandomNumberGenerator(), 0)
+        var (random, failures) = (RandomSource(seed: 1), 0)
         for _ in 0..<300 {
             let near = try #require(TLSSession(contexts.0))
             let far = try #require(TLSSession(contexts.1))
             var results: [TLSSession.Handshake] = []
             // The first, second or third flight is damaged.
-            let damagedFlight = Int.random(in: 0..<3, using: &random)
+            let damagedFlight = random.integer(in: 0...2)
             for (flight, (from, to)) in [(near, far), (far, near), (near, far)].enumerated() {
                 _ = from.continueHandshake()
                 var bytes = from.takeOutput()
                 if flight == damagedFlight, !bytes.isEmpty {
-                    for _ in 0..<Int.random(in: 1...4, using: &random) {
-                        bytes[Int.random(in: 0..<bytes.count, using: &random)] = UInt8.random(
-                            in: 0...255, using: &random)
+                    for _ in 0..<random.integer(in: 1...4) {
+                        bytes[random.integer(in: 0...bytes.count - 1)] = UInt8(random.below(256))
                     }
-                    if Bool.random(using: &random) { bytes.removeLast(Int.random(in: 0..<bytes.count, using: &random)) }
+                    if random.chance(1, in: 2) { bytes.removeLast(random.integer(in: 0...bytes.count - 1)) }
                 }
                 append(bytes, to: to)
                 results.append(to.continueHandshake())
@@ -219,12 +218,11 @@ struct TLSSessionTests {
     @Test func damagedFilesAreReported() throws {
         let authority = try TestAuthority()
         let whole = try authority.node(1)
-        var random = SystemRandomNumberGenerator()
+        var random = RandomSource(seed: 2)
         for _ in 0..<300 {
             var files = [whole.authorities, whole.certificates, whole.key]
-            let index = Int.random(in: 0..<3, using: &random)
-            files[index][Int.random(in: 0..<files[index].count, using: &random)] = UInt8.random(
-                in: 0...255, using: &random)
+            let index = random.integer(in: 0...2)
+            files[index][random.integer(in: 0...files[index].count - 1)] = UInt8(random.below(256))
             let folder = CertificateFolder(path: "d", authorities: files[0], certificates: files[1], key: files[2])
             // Some damage has no effect, such as that of a line end.
             _ = try? TLSContext(folder, .accepting, .client)

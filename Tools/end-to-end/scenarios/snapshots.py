@@ -1,7 +1,6 @@
 """Snapshots keep the log short, and bring back nodes that were down."""
 import os
 import pathlib
-import threading
 
 from cluster import Cluster
 from command_line import BENCH, CommandLine
@@ -9,15 +8,15 @@ from proof import expect, expect_equal, milliseconds, boot_time, say, wait_for
 from scenarios.audit import check_gaps
 
 LOG = 1 << 20
-SNAPSHOTS = 3
-SECONDS = 3
+#: The state remembers ended claims, so it grows with each operation. These write 7 MB of log, and leave 0.8 MB of state.
+ROUNDS, OPERATIONS = 5, 5000
 LEASES = 50
 
 
-def size(directory):
-    """The disk usage of a data directory in bytes. Files may disappear meanwhile."""
+def size(directory, pattern="**/*"):
+    """The disk usage of files in a data directory in bytes. Files may disappear meanwhile."""
     total = 0
-    for path in pathlib.Path(directory).glob("**/*"):
+    for path in pathlib.Path(directory).glob(pattern):
         try:
             total += path.stat().st_blocks * 512
         except FileNotFoundError:
@@ -25,22 +24,15 @@ def size(directory):
     return total
 
 
-class Largest(threading.Thread):
-    """Measures the largest disk usage of each data directory."""
+def wait_until_small(nodes):
+    """Waits until the nodes have finished their snapshots, and removed the log before them.
 
-    def __init__(self, nodes):
-        super().__init__(daemon=True)
-        self.nodes, self.bytes = nodes, {node.id: 0 for node in nodes}
-        self._over = threading.Event()
-
-    def run(self):
-        while not self._over.wait(0.05):
-            for node in self.nodes:
-                self.bytes[node.id] = max(self.bytes[node.id], size(node.data))
-
-    def finish(self):
-        self._over.set()
-        self.join(5)
+    How much log arrives while a snapshot is written depends on the machine. What remains afterwards does not: the log
+    since the snapshot, five partly used or retained segments of a quarter of that each, and a state of less than `LOG`.
+    """
+    for node in nodes:
+        wait_for(lambda: size(node.data, "**/*.seg") <= 2.25 * LOG and size(node.data) <= 3.5 * LOG, 20,
+                 f"a small data directory of node {node.id}")
 
 
 def snapshots(stage):
@@ -55,25 +47,16 @@ def snapshots(stage):
     away.kill()
     others = cluster.running
     line = CommandLine(stage.binary, cluster.endpoints)
-    largest = Largest(others)
-    largest.start()
-    results, began = [], boot_time()
-
-    def taken():
-        return {node.id: node.said().count(" snapshot_taken ") for node in others}
-
-    while min(taken().values()) < SNAPSHOTS:
-        expect(boot_time() < began + 60, f"too few snapshots: {taken()} after {results}")
+    results = []
+    for _ in range(ROUNDS):
         results.append(
-            line.value(BENCH, "bench", "--workload", "cycle", "--connections", "32", "--seconds", str(SECONDS)))
-    largest.finish()
+            line.value(BENCH, "bench", "--workload", "cycle", "--connections", "32", "--count", str(OPERATIONS)))
+        wait_until_small(others)
     expect_equal(sum(result["errors"] for result in results), 0, "errors under load")
-    # The log between two snapshots and during one, the log that is kept, a preallocated segment, and two snapshots.
-    bound = 8 * LOG
-    expect(max(largest.bytes.values()) <= bound, f"a directory is larger than {bound} bytes: {largest.bytes}")
     operations, gap = sum(result["ops"] for result in results), max(result["gap_ms_max"] for result in results)
-    say(f"{operations} operations, longest gap {gap} ms; snapshots {sorted(taken().values())}, largest directory "
-        f"{max(largest.bytes.values()) / 1e6:.1f} MB with a snapshot every {LOG / 1e6:.1f} MB of log")
+    taken = sorted(node.said().count(" snapshot_taken ") for node in others)
+    say(f"{operations} operations, longest gap {gap} ms; snapshots {taken}, largest directory afterwards "
+        f"{max(size(node.data) for node in others) / 1e6:.1f} MB with a snapshot every {LOG / 1e6:.1f} MB of log")
 
     began = boot_time()
     away.start()
@@ -93,7 +76,7 @@ def snapshots(stage):
         expect_equal(holders, [pair], f"holder of {name} after a restart of all nodes from snapshots")
     cluster.agree()
     say(f"all nodes were killed and restarted from snapshots: all {len(held)} leases are held under their tokens")
-    wait_for(lambda: all(size(node.data) <= bound for node in cluster.nodes.values()), 20, "smaller data directories")
+    wait_until_small(cluster.nodes.values())
 
 
 def audited_gap(stage, cluster, away, other):

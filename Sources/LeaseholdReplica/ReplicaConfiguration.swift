@@ -48,6 +48,11 @@ public struct ReplicaConfiguration: Sendable {
     /// Whether an empty data directory joins an existing cluster instead of bootstrapping a new one. Then ``listed``
     /// has only this node.
     public var joinsExistingCluster = false
+    /// Whether a new cluster begins at index 1, and not at an index from the wall clock. It then reuses the tokens of
+    /// earlier clusters, so this is for development and tests.
+    public var hasSmallTokens = false
+    /// The only cluster that this node may belong to. If set, the node never bootstraps a new one.
+    public var expectedCluster: ClusterID?
     /// The process ID, shown in status responses.
     public var processID: Int32 = 0
     /// Client connections, at most ``ReplicaLimits/clientConnections``. Lower if the process may have few open files.

@@ -54,6 +54,7 @@ struct InMemoryClusterState: @unchecked Sendable {
     init() throws(JournalError) {
         let node = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:2", clientAddress: Self.address)
         var configuration = ReplicaConfiguration(id: node.id, listed: [node])
+        configuration.hasSmallTokens = true
         configuration.heartbeat = Self.heartbeat
         // This is also the shortest TTL that the cluster allows.
         configuration.electionTimeout = Self.heartbeat * 2

@@ -17,6 +17,9 @@ extension RaftNode {
             return
         }
         guard request.isWellFormed(entries) else { return dropInvalidMessage() }
+        if request.previousIndex == .zero, let first = entries.headers.first, !canBeginLog(at: first.index) {
+            return dropInvalidMessage()
+        }
         observeTerm(request.term)
         guard !role.isLeader, termLeader == nil || termLeader == request.sender else { return dropInvalidMessage() }
         recordLeaderContact(request.sender)
@@ -32,7 +35,7 @@ extension RaftNode {
         }
         #endif
         guard appendMissingEntries(entries, from: request.sender) else { return dropInvalidMessage() }
-        let matchIndex = request.previousIndex + UInt64(entries.count)
+        let matchIndex = entries.headers.last?.index ?? request.previousIndex
         role.followerState?.leader?.recordMatch(through: matchIndex, round: request.round)
         #if PLANTED_BUGS
         if planted(.heartbeatCommitsAll), entries.isEmpty {
@@ -42,6 +45,12 @@ extension RaftNode {
         // Entries after the match index may be a former leader's, so they are not committed yet (trap 13).
         if request.commitIndex > matchIndex { marks.hit(.commitIndexLimitedToMatch) }
         advanceCommitIndex(to: min(request.commitIndex, matchIndex), into: &effects)
+    }
+
+    /// Whether the cluster's first entry can have this index, according to this log.
+    private func canBeginLog(at index: LogIndex) -> Bool {
+        guard log.compactedPosition == .zero else { return index <= log.compactedPosition.index }
+        return log.lastIndex == .zero || index == log.index(after: .zero)
     }
 
     /// Follows the leader of the term, and restarts the election timer.

@@ -3,7 +3,7 @@ import LeaseholdBase
 extension RaftNode {
     /// Raises the commit index, and has the entries up to it applied. Every commit goes through here.
     mutating func advanceCommitIndex(to index: LogIndex, into effects: inout [RaftEffect]) {
-        guard index > commitIndex else { return }
+        guard index >= log.index(after: commitIndex) else { return }
         precondition(index <= log.lastIndex, "only entries in the log can be committed")
         commitIndex = index
         effects.append(.committed(through: index))

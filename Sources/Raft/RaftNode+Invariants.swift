@@ -10,8 +10,10 @@ extension RaftNode {
         func check(_ holds: Bool, _ violation: @autoclosure () -> String) { if !holds { found.append(violation()) } }
         check(commitIndex <= log.lastIndex, "commit index \(commitIndex) is after the last index \(log.lastIndex)")
         check(appliedIndex <= commitIndex, "applied index \(appliedIndex) is after the commit index \(commitIndex)")
-        check(log.releasedIndex <= appliedIndex, "released entry \(log.releasedIndex) is not applied")
-        check(log.releasedIndex <= persistQueue.durableIndex, "released entry \(log.releasedIndex) is not durable")
+        if log.releasedIndex > log.baseIndex {
+            check(log.releasedIndex <= appliedIndex, "released entry \(log.releasedIndex) is not applied")
+            check(log.releasedIndex <= persistQueue.durableIndex, "released entry \(log.releasedIndex) is not durable")
+        }
         check(log.lastTerm <= term, "the last entry has term \(log.lastTerm) in term \(term)")
         check(persistQueue.durableState.term <= term, "the term on disk is greater than the current one")
         if persistQueue.durableState.term == term, let vote = persistQueue.durableState.votedFor {

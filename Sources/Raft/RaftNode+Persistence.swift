@@ -5,9 +5,9 @@ extension RaftNode {
     /// its vote, nor after entries of that term (trap 6).
     mutating func submitPersistRequest(into effects: inout [RaftEffect]) {
         let state = HardState(term: term, votedFor: votedFor)
-        if let request = persistQueue.submit(state, lastIndex: log.lastIndex, commit: commitIndex, at: now) {
-            effects.append(.persist(request))
-        }
+        let request = persistQueue.submit(
+            state, baseIndex: log.baseIndex, lastIndex: log.lastIndex, commit: commitIndex, at: now)
+        if let request { effects.append(.persist(request)) }
     }
 
     /// Does what had to wait until something was durable: grants a vote, requests votes, or commits entries.

@@ -26,7 +26,7 @@ extension RaftNode {
     /// durable.
     mutating func compact(through wanted: LogIndex) {
         let index = min(wanted, appliedIndex, persistQueue.durableIndex)
-        guard index > log.compactedPosition.index else { return }
+        guard index > log.compactedPosition.index, index > log.baseIndex else { return }
         marks.hit(.logCompacted)
         log.compact(through: index)
     }

@@ -54,6 +54,7 @@ struct NodeInMemory {
     static var configuration: ReplicaConfiguration {
         let listed = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")
         var configuration = ReplicaConfiguration(id: listed.id, listed: [listed])
+        configuration.hasSmallTokens = true
         // Small files and buffers are copied quickly.
         configuration.journalBytesMax = 4 << 20
         configuration.segmentBytes = 64 << 10

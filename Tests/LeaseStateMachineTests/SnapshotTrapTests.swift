@@ -65,7 +65,7 @@ struct SnapshotTrapTests {
     @Test func trap45_restoresNeverReuseTokens() throws {
         let second: UInt64 = 1_000_000_000
         // The origin of the state: an old cluster, a recently restored one, or one that was just restored.
-        for (last, wall) in [(900, 100), (1 << 51, 1_700_000_000), (1 << 55, 1_700_000_000)] as [(UInt64, UInt64)] {
+        for (last, wall) in [(900, 100), (1 << 51, 1_700_000_000), (3 << 50, 1_700_000_000)] as [(UInt64, UInt64)] {
             var machine = StateMachine()
             var output = ApplyOutput()
             let stamp = EntryStamp(

@@ -10,7 +10,7 @@ struct BootstrapLogTests {
             ListedNode(id: NodeID($0), peerAddress: "127.0.0.1:\($0)", clientAddress: "127.0.0.1:1\($0)")
         }
         func time(_ tenth: UInt64) -> TimeReading {
-            TimeReading(monotonic: MonotonicTime(1_000_000_000 + tenth * 100_000_000), wall: WallTime(1))
+            TimeReading(monotonic: MonotonicTime(1_000_000_000 + tenth * 100_000_000), wall: WallTime(1 << 61))
         }
         var disk = SimulatedDisk()
         var replica = try Replica.open(

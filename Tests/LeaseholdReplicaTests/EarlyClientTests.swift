@@ -12,8 +12,10 @@ struct EarlyClientTests {
         var disk = SimulatedDisk()
         var time: UInt64 = 1_000_000_000
         let listed = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")
+        var configuration = ReplicaConfiguration(id: NodeID(1), listed: [listed])
+        configuration.hasSmallTokens = true
         var replica = try Replica.open(
-            ReplicaConfiguration(id: NodeID(1), listed: [listed]), disk: &disk, seed: 7,
+            configuration, disk: &disk, seed: 7,
             now: TimeReading(monotonic: MonotonicTime(time), wall: WallTime(1)))
         replica.accepted(
             early, on: .client, as: .anonymous, now: TimeReading(monotonic: MonotonicTime(time), wall: WallTime(1)))

@@ -82,6 +82,7 @@ struct RightsTests {
         var configuration = ReplicaConfiguration(
             id: NodeID(1),
             listed: [ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")])
+        configuration.hasSmallTokens = true
         configuration.knownLevel = Settings.rightsLevel
         node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
         node.connectClient(as: try #require(Principal("client/worker")))

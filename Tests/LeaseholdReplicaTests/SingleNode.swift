@@ -28,17 +28,22 @@ struct SingleNode {
     var delaysEffect: @Sendable (DiskEffect.Operation) -> Bool = { _ in false }
     var delayedEffects: [DiskEffect] = []
 
-    var now: TimeReading { TimeReading(monotonic: MonotonicTime(time), wall: WallTime(time)) }
+    /// How far the wall clock is ahead of ``time``.
+    let wallOffset: UInt64
+
+    var now: TimeReading { TimeReading(monotonic: MonotonicTime(time), wall: WallTime(time + wallOffset)) }
 
     /// Starts a node, waits until it leads, and connects a client.
     init(
-        journalBytesMax: UInt64 = 4 << 20, on disk: SimulatedDisk = SimulatedDisk(),
+        journalBytesMax: UInt64 = 4 << 20, on disk: SimulatedDisk = SimulatedDisk(), wallOffset: UInt64 = 0,
         _ configure: (inout ReplicaConfiguration) -> Void = { _ in }
     ) throws {
         self.disk = disk
+        self.wallOffset = wallOffset
         var configuration = ReplicaConfiguration(
             id: NodeID(1),
             listed: [ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")])
+        configuration.hasSmallTokens = true
         configuration.journalBytesMax = journalBytesMax
         // Most tests do not expect the entry that raises the command level.
         configuration.knownLevel = 1

@@ -47,6 +47,26 @@ struct MembershipTests {
         #expect(world.violations == [])
     }
 
+    @Test func newNodeReadsALogThatBeginsAtTheWallClockFromTheLeadersJournal() throws {
+        var plan = Plan(seed: 5)
+        (plan.nodes, plan.founders, plan.core, plan.snapshots) = (4, 3, [0, 1, 2, 3], nil)
+        (plan.clocks.wallError, plan.disk.logMemoryBytes, plan.disk.segmentBytes) = (3_600, 256, 4 << 10)
+        let world = World(plan)
+        world.startAll()
+        let (client, learner) = (world.addClient(), world.nodes[3])
+        world.run(for: .seconds(5))
+        try ask(world.membershipChange(for: MemberChange(at: 0, client: 0, kind: .add, node: 3)), client, world)
+        let committed = world.checks.committedIndex
+        #expect(committed > LogIndex(1 << 50))
+        #expect(world.run(for: .seconds(10)) { learner.replica?.appliedIndex ?? .zero > committed })
+        world.run(for: .seconds(1))
+        #expect(!learner.isReady(at: world.now), "a learner is not ready")
+        world.crash(learner, losingPower: true)
+        world.start(learner)
+        #expect(learner.replica?.raft.log.baseIndex == world.committedLog.baseIndex)
+        #expect(world.violations == [])
+    }
+
     @Test func returningNodeInstallsASnapshot() throws {
         let (world, _) = world(3, founders: 3)
         let away = try #require(world.nodes.first { $0 !== world.leader })

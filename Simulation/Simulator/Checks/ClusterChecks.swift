@@ -160,7 +160,10 @@ final class ClusterChecks {
             let deciding = memberships.decidingMemberships(of: node.processIndex, now: replica.raft.membershipInLog)
             checkCommit(facts, termAt(facts.commitIndex), node, by: deciding, world)
         }
-        if isNew || facts.commitIndex != before.commitIndex { recordCommits(facts, node, world, termAt: termAt) }
+        if isNew || facts.commitIndex != before.commitIndex {
+            commitLedger.recordBase(log.baseIndex)
+            recordCommits(facts, node, world, termAt: termAt)
+        }
         if isNew || facts.appliedIndex != before.appliedIndex {
             world.sampleLeases(of: node, replica, after: isNew ? .zero : before.appliedIndex)
             commitLedger.checkApplied(

@@ -9,7 +9,8 @@ import Raft
 struct DurableImage: JournalVisitor {
     private(set) var term = Term.zero
     private(set) var votedFor: NodeID?
-    /// Last entry of the snapshot, which covers everything before it; zero without a snapshot.
+    /// Last entry of the snapshot, which covers everything before it. Without a snapshot, the index before the
+    /// first entry, with term zero.
     private(set) var snapshotPosition = LogPosition.zero
     /// Terms of the entries from the snapshot position on.
     private var entryTerms: [Term] = [.zero]
@@ -59,6 +60,7 @@ struct DurableImage: JournalVisitor {
     mutating func visitHardState(term: Term, votedFor: NodeID?) { (self.term, self.votedFor) = (term, votedFor) }
 
     mutating func visitEntry(_ header: EntryHeader, payload: RawSpan) -> Bool {
+        if lastIndex == .zero, header.canBeginLog { snapshotPosition.index = header.index.previous }
         guard header.index == lastIndex.next else { return false }
         entryTerms.append(header.term)
         return true

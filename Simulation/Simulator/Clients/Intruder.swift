@@ -162,7 +162,7 @@ extension SimulatedNode {
                 let connection = running.inPlace({ $0.peerConnection(to: other.id) })
             else { continue }
             let sender = running.inPlace { $0.directory }
-            let (last, forged) = (LogIndex(1 << 40), Self.forgedTerm)
+            let (last, forged) = (LogIndex(1 << 60), Self.forgedTerm)
             let bodies: [RaftMessage.Body] = [
                 .requestVote(lastIndex: last, lastTerm: forged, transfer: true), .voteResponse(granted: false),
                 .appendEntries(previousIndex: last, previousTerm: forged, commit: last, round: 1, entryCount: 0),

@@ -36,8 +36,11 @@ extension World {
     /// Ends all faults permanently, except disk damage outside the core. Every node outside the core is then isolated
     /// in its own way.
     func heal() {
-        // The bootstrap needs every listed node.
-        if !isBootstrapped { core = Array(nodes.indices) }
+        // The bootstrap needs every listed node, and a plausible wall clock.
+        if !isBootstrapped {
+            core = Array(nodes.indices)
+            for node in nodes { node.clock.correctWall() }
+        }
         faultEngine.hasStopped = true
         for position in faultEngine.active {
             let isOfCore = !faultEngine[position].targets.contains { $0 < nodes.count && !core.contains($0) }

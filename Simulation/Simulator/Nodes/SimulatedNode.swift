@@ -107,6 +107,7 @@ public final class SimulatedNode: SimulatedProcess {
             knownLevel = startCount > 1 ? max(knownLevel, level) : max(1, level - 1)
         }
         configuration.knownLevel = knownLevel
+        configuration.hasSmallTokens = world.plan.clocks.wallError == nil
         configuration.auditPosition = world.checks.audit.end(ofFile: processIndex)
         configuration.joinsExistingCluster =
             processIndex >= world.plan.founders ?? world.plan.nodes && world.plan.listsAll != true

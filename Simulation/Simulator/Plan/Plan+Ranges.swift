@@ -45,6 +45,7 @@ extension Plan {
             RangeCheck("disk.segmentBytes", disk.segmentBytes, 4_096...1 << 26),
             RangeCheck("disk.logMemoryBytes", disk.logMemoryBytes, 1...1 << 40),
             RangeCheck("clocks.ratePartsPerMillion", clocks.ratePartsPerMillion, 0...900_000),
+            RangeCheck("clocks.wallError", clocks.wallError ?? 0, 0...3_600),
             RangeCheck("process.turnDelayAtMost", process.turnDelayAtMost, 0...1_000_000),
             RangeCheck("process.stumblePerTenThousand", process.stumblePerTenThousand, 0...10_000),
             RangeCheck("process.stumble", process.stumble, 0...60_000),

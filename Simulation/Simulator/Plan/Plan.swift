@@ -142,6 +142,9 @@ public struct SnapshotPlan: Codable, Hashable, Sendable {
 public struct ClockPlan: Codable, Hashable, Sendable {
     /// Maximum deviation of the clock rate in parts per million. Clients may rely on their leases up to ρ (10,000).
     public var ratePartsPerMillion = 100
+    /// The maximum error of a node's wall clock at the start, in seconds. If set, the cluster takes its first index from
+    /// the wall clock. Nil means that it begins at index 1.
+    public var wallError: Int?
 
     /// Creates accurate clocks.
     public init() {}

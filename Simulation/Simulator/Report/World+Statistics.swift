@@ -8,7 +8,7 @@ extension World {
         sum.simulatedMilliseconds = now / 1_000_000
         sum.events = eventCount
         sum.elections = UInt64(checks.electionCount)
-        sum.entries = checks.committedIndex.rawValue
+        sum.entries = UInt64(committedLog.entries.count)
         sum.tenures = UInt64(exclusion.tenureCount)
         sum.expirations = checks.claims.expirations
         sum.queuedGrants = checks.claims.queuedGrants

@@ -52,6 +52,7 @@ public struct Run {
         if world.violations.isEmpty { recovery.run() }
         if world.violations.isEmpty, recovery.livenessFailures.isEmpty { world.checks.checkAtEnd(of: world) }
         if world.violations.isEmpty { backup?.checkAtEnd(of: world) }
+        if world.violations.isEmpty { ReinstallCheck.checkAtEnd(of: world) }
         if backup != nil { world.statistics.backups += 1 }
         if world.violations.isEmpty { world.checkHistory() }
         let report = report(of: world, stuck: recovery.livenessFailures)

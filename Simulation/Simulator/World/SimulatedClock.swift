@@ -102,6 +102,9 @@ struct SimulatedClock {
         ownBase += time
     }
 
+    /// Sets the wall clock to true time.
+    mutating func correctWall() { wallOffset = 0 }
+
     /// Moves the wall clock.
     mutating func jumpWall(by seconds: Int64) {
         wallOffset = max(-Self.maxWallOffset, min(Self.maxWallOffset, wallOffset + seconds))

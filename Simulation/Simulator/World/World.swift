@@ -137,7 +137,9 @@ public final class World {
     func clock(of index: Int) -> SimulatedClock {
         var random = choices.randomSource(.clock, index)
         let most = plan.clocks.ratePartsPerMillion
-        return SimulatedClock(rate: Int64(random.integer(in: -most...most)), initialReading: random.below(1 << 50))
+        var clock = SimulatedClock(rate: Int64(random.integer(in: -most...most)), initialReading: random.below(1 << 50))
+        if let error = plan.clocks.wallError { clock.jumpWall(by: Int64(random.integer(in: -error...error))) }
+        return clock
     }
 
     // MARK: Processes

@@ -69,6 +69,8 @@ extension PlantedBug {
         case .wipedQuorumBootstrapsAgain:
             Trial(
                 [4, 6, 10], "swarm", seeds: 500, "wiped nodes bootstrap a new cluster although other nodes have data")
+        case .bootstrapReusesTokens:
+            Trial([13], "smoke", seeds: 20, "a reinstalled cluster begins at index 1")
         case .appendBeforeSync:
             Trial([7, 8], "swarm", seeds: 100, "a follower acknowledges entries before they are durable")
         case .appendBeforeTermDurable:

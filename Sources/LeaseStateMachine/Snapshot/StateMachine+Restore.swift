@@ -4,7 +4,7 @@ public import LeaseholdBase
 public enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The clock is behind the wall-clock time of the state, so the new cluster could reuse tokens.
     case clockBehind(snapshot: WallTime, clock: WallTime)
-    /// There are no unused log indices above those of the old cluster.
+    /// The first index of the new cluster would be above 2⁵².
     case exhausted
     /// More principals would be blocked than a cluster can block.
     case tooManyBlocks
@@ -15,7 +15,8 @@ public enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
         case .clockBehind(let snapshot, let clock):
             "this machine's clock (\(clock.rawValue / 1_000_000_000) s since 1970) is behind the snapshot's time "
                 + "(\(snapshot.rawValue / 1_000_000_000) s since 1970): correct the clock first"
-        case .exhausted: "there are no unused log indices above those of the snapshot"
+        case .exhausted:
+            "the first token would be above 2^52: this machine's clock is far ahead, or a clock of the old cluster was wrong"
         case .tooManyBlocks: "a cluster can block \(Limits.blockedPrincipals) principals"
         }
     }
@@ -27,7 +28,7 @@ extension StateMachine {
     /// **Indices.** Tokens are log indices, so the new cluster must begin above every index that an older cluster may
     /// have used, no matter which backups are restored, in which order, and how often (trap 45). The base is therefore
     /// taken from the clock: the number of ticks of 2⁻²⁰ seconds since 1970. No cluster commits a million entries per
-    /// second, so a cluster that begins at index 1, or at the ticks of its own restore, always stays behind the ticks
+    /// second, so a cluster that begins at index 1, or at the ticks of its bootstrap or restore, stays behind the ticks
     /// of the current time. A later restore begins above all of them, even above clusters that its backup knows nothing
     /// about.
     ///
@@ -84,24 +85,16 @@ extension StateMachine {
         #if PLANTED_BUGS
         if planted(.restoreKeepsIndex) { return last }
         #endif
-        let (then, now) = (ticks(wallTime), ticks(clock))
+        guard last < .maxFirst else { return nil }
+        let (then, now) = (LogIndex(ticksAt: wallTime).rawValue, LogIndex(ticksAt: clock).rawValue)
         let elapsed = now - min(now, then)
-        let isOnTheClock = now >= minTicks && last.rawValue <= then + maxSkewTicks
+        let isOnTheClock = !clock.isUnset && last.rawValue <= then + maxSkewTicks
         let base = max(LogIndex(now), max(last.next, last + elapsed + (isOnTheClock ? 0 : 1 << 40)))
-        return base.rawValue < 1 << 62 ? base : nil
+        return base < .maxFirst ? base : nil
     }
-
-    /// A clock below this value, which is in 2004, has never been set.
-    private static var minTicks: UInt64 { 1 << 50 }
 
     /// How far an index may be ahead of its entry's wall-clock time because clocks differ: 4,096 seconds.
     private static var maxSkewTicks: UInt64 { 1 << 32 }
-
-    /// A clock reading in units of 2⁻²⁰ seconds.
-    private static func ticks(_ time: WallTime) -> UInt64 {
-        let (seconds, rest) = time.rawValue.quotientAndRemainder(dividingBy: 1_000_000_000)
-        return seconds << 20 + (rest << 20) / 1_000_000_000
-    }
 }
 
 extension StateMachine {

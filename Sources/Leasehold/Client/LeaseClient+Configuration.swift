@@ -41,7 +41,7 @@ extension LeaseClient {
 
         var coreConfiguration: ClientConfiguration {
             var core = ClientConfiguration(endpoints: endpoints)
-            core.clusterID = clusterID.flatMap(Self.parseClusterID) ?? .uninitialized
+            core.clusterID = clusterID.flatMap(ClusterID.init(parsing:)) ?? .uninitialized
             core.requestTimeout = Nanoseconds(requestTimeout)
             core.maxConcurrentRequests = maxConcurrentRequests
             core.maxLeases = maxLeases
@@ -64,15 +64,7 @@ extension LeaseClient {
                     throw .bearerTokenInvalid("\(error)")
                 }
             }
-            if let clusterID, Self.parseClusterID(clusterID) == nil { throw .clusterIDInvalid(clusterID) }
-        }
-
-        private static func parseClusterID(_ text: String) -> ClusterID? {
-            guard text.utf8.count == 32, text.allSatisfy(\.isHexDigit), let high = UInt64(text.prefix(16), radix: 16),
-                let low = UInt64(text.suffix(16), radix: 16)
-            else { return nil }
-            let cluster = ClusterID(high: high, low: low)
-            return cluster == .uninitialized ? nil : cluster
+            if let clusterID, ClusterID(parsing: clusterID) == nil { throw .clusterIDInvalid(clusterID) }
         }
     }
 

@@ -128,6 +128,14 @@
         self.low = low
     }
 
+    /// Parses the ID of an existing cluster: 32 hexadecimal digits, not all zero.
+    package init?(parsing text: String) {
+        guard text.utf8.count == 32, text.utf8.allSatisfy({ hexadecimalDigit($0) != nil }),
+            let high = UInt64(text.prefix(16), radix: 16), let low = UInt64(text.suffix(16), radix: 16), high | low != 0
+        else { return nil }
+        self.init(high: high, low: low)
+    }
+
     /// The ID before the bootstrap.
     @inlinable public static var uninitialized: ClusterID { ClusterID(high: 0, low: 0) }
 

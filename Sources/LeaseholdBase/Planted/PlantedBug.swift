@@ -19,6 +19,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case stopIgnored = "stop-ignored"
     case readyWithoutRoundTrip = "ready-without-round-trip"
     case wipedQuorumBootstrapsAgain = "wiped-quorum-bootstraps-again"
+    case bootstrapReusesTokens = "bootstrap-reuses-tokens"
 
     // MARK: Replication
     case appendBeforeSync = "append-before-sync"

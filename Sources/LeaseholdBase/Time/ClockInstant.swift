@@ -66,7 +66,7 @@ extension ClockInstant {
     @inlinable public static var never: MonotonicTime { MonotonicTime(.max) }
 }
 
-/// Wall-clock time. It is displayed and stored, but no decision depends on it.
+/// Wall-clock time. It is displayed and stored. Only the first index of a new or restored cluster depends on it.
 @frozen public struct WallTime: ClockInstant {
     /// Nanoseconds since 1970-01-01 UTC.
     public let rawValue: UInt64

@@ -44,9 +44,11 @@ struct TermRuns: Sendable {
         return low > 0 ? runs[low - 1].term : baseTerm
     }
 
-    /// Returns whether an entry can follow the last one.
+    /// Returns whether an entry can follow the last one. A cluster's first entry has term 1, and may have any index. The
+    /// indices before it have term zero.
     func canAppend(_ index: LogIndex, _ term: Term) -> Bool {
-        index.rawValue == lastIndex.rawValue &+ 1 && term >= lastTerm && term > .zero
+        if lastIndex == .zero, term == Term(1) { return index > .zero && index <= .maxFirst }
+        return index.rawValue == lastIndex.rawValue &+ 1 && term >= lastTerm && term > .zero
     }
 
     /// Adds an entry after the last one.

@@ -99,7 +99,7 @@ struct BackupVisitor: JournalVisitor {
     mutating func visitEntry(_ header: EntryHeader, payload: RawSpan) -> Bool {
         guard failure == nil else { return false }
         let last = uncommittedEntries.last?.header.index ?? position.index
-        guard header.index == last.next else {
+        guard last == .zero ? header.canBeginLog : header.index == last.next else {
             return fail(.contradiction("entry \(header.index) follows entry \(last)"))
         }
         uncommittedEntries.append(Entry(header: header, payload: payload.copiedBytes))
@@ -136,7 +136,7 @@ struct BackupVisitor: JournalVisitor {
             }
         case .membership:
             (membership, membershipIndex) = (entry.payload, header.index)
-            if header.index == LogIndex(1) { bootstrapPayload = entry.payload }
+            if position == .zero { bootstrapPayload = entry.payload }
             machine.applyEmpty(at: stamp, into: &output)
         case .empty: machine.applyEmpty(at: stamp, into: &output)
         }

@@ -98,7 +98,7 @@ extension Replica {
 
     private var stallReason: String {
         if raft.durableIndex < raft.lastIndex {
-            return "its disk has not completed the write of entry \(raft.durableIndex.next)"
+            return "its disk has not completed the write of entry \(raft.log.index(after: raft.durableIndex))"
         }
         guard let leader = raft.leader else { return "it has no contact with a leader" }
         return sessions.connection(fromPeer: leader) != nil

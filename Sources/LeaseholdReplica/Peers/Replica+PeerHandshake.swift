@@ -97,6 +97,9 @@ extension Replica {
         if hello.cluster != .uninitialized, cluster != .uninitialized, hello.cluster != cluster {
             return (.wrongCluster, "this node belongs to cluster \(cluster), not to \(hello.cluster)")
         }
+        if let expected = configuration.expectedCluster, hello.cluster != .uninitialized, hello.cluster != expected {
+            return (.wrongCluster, "this node expects cluster \(expected), not \(hello.cluster)")
+        }
         if hello.receiver.incarnation != .unknown, hello.receiver.incarnation != identity.incarnation {
             return (.wrongNode, "another data directory of node \(configuration.id) was meant")
         }

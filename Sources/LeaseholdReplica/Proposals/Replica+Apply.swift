@@ -7,7 +7,7 @@ extension Replica {
     /// Applies committed entries one by one, and answers the requests that wait for them.
     mutating func applyCommitted(through last: LogIndex, now: TimeReading) {
         while appliedIndex < last, stopState != .stopped {
-            let index = appliedIndex.next
+            let index = raft.log.index(after: appliedIndex)
             guard let header = raft.header(at: index) else {
                 // Consensus keeps entries in memory until they are applied.
                 preconditionFailure("entry \(index) is committed and neither applied nor in memory")
@@ -31,12 +31,13 @@ extension Replica {
             case .bearerToken(.revoked): enforceCredentials()
             default: break
             }
+            // Every snapshot contains the bootstrap entry, and nodes that join later have it from the log.
+            if appliedIndex == .zero, header.kind == .membership {
+                bootstrap.payload = Self.payload(at: index, of: raft.log)
+                watches.recordFirstIndex(index)
+            }
             applied = AppliedPosition(index: index, logTime: header.logTime)
             output.counters.entriesApplied &+= 1
-            // Every snapshot contains the bootstrap entry, and nodes that join later have it from the log.
-            if index == LogIndex(1), header.kind == .membership {
-                bootstrap.payload = Self.payload(at: index, of: raft.log)
-            }
             proposals.entryApplied(index, term: header.term)
             respondToCompletedProposals()
             logLevelChange()

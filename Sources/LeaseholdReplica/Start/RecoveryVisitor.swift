@@ -83,11 +83,15 @@ struct RecoveryVisitor: JournalVisitor {
 
     mutating func visitEntry(_ header: EntryHeader, payload: RawSpan) -> Bool {
         guard failure == nil else { return false }
+        let isFirst = recovery.log.lastIndex == .zero
         do throws(RecoveryError) { try recovery.append(header, payload: payload) } catch {
             failure = "\(error)"
             return false
         }
-        if header.index == LogIndex(1) { bootstrapPayload = payload.copiedBytes }
+        if isFirst {
+            bootstrapPayload = payload.copiedBytes
+            eventLog.firstIndex = header.index
+        }
         return true
     }
 
@@ -98,7 +102,7 @@ struct RecoveryVisitor: JournalVisitor {
     mutating func visitCommitIndex(_ index: LogIndex) {
         attempt { visitor throws(RecoveryError) in try visitor.recovery.commit(through: index) }
         while failure == nil, applied.index < recovery.commitIndex {
-            let next = applied.index.next
+            let next = recovery.log.index(after: applied.index)
             guard let header = recovery.log.header(at: next) else {
                 failure = "entry \(next) is committed and missing"
                 return

@@ -49,8 +49,20 @@ extension Replica {
 
     /// Continues the bootstrap as time passes.
     mutating func advanceBootstrap(now: TimeReading) {
-        logMissingNodes(now: now.monotonic)
+        logBootstrapDelay(now: now)
         stepBootstrap(.tick, now: now)
+        guard let expected = configuration.expectedCluster, bootstrap.existingCluster == nil, bootstrap.persist == nil,
+            bootstrap.process?.value.areAllDirectoriesEmpty == true
+        else { return }
+        let message = "no listed node has the data of cluster \(expected): \(Self.lostClusterAdvice)"
+        log(.error, "wrong_identity", message)
+        terminate(.wrongIdentity(message))
+    }
+
+    /// What an operator does if the data of the expected cluster is missing.
+    static var lostClusterAdvice: String {
+        "--expect-cluster forbids a bootstrap; check --data and its volume, restore a backup, or remove the flag to "
+            + "create a new cluster"
     }
 
     /// Handles that the bootstrap entry is durable.
@@ -117,7 +129,8 @@ extension Replica {
         bootstrap.complete(payload: entry.payload)
         log(
             .info, "bootstrapped",
-            "cluster \(entry.membership.clusterID) has \(entry.membership.voters.count) nodes")
+            "cluster \(entry.membership.clusterID) has \(entry.membership.voters.count) nodes, and begins at index "
+                + "\(entry.header.index)")
         updateLinks()
         closeEarlyClients()
     }
@@ -130,12 +143,23 @@ extension Replica {
 
     // MARK: The operator's log
 
-    /// Logs which listed nodes the bootstrap waits for: some time after the start, and then at intervals.
-    private mutating func logMissingNodes(now: MonotonicTime) {
-        guard let process = bootstrap.process?.value, stopState == .running, bootstrap.shouldLog(now: now) else {
-            return
-        }
+    /// Logs what the bootstrap waits for: some time after the start, and then at intervals.
+    private mutating func logBootstrapDelay(now: TimeReading) {
+        guard let process = bootstrap.process?.value, stopState == .running, bootstrap.shouldLog(now: now.monotonic)
+        else { return }
         if let existing = bootstrap.existingCluster { return logExistingCluster(existing) }
+        if let expected = configuration.expectedCluster {
+            return log(
+                .warning, "bootstrap_refused",
+                "the data directory is empty, and no node of cluster \(expected) answers: \(Self.lostClusterAdvice)")
+        }
+        if let error = process.clockError(at: now.wall) {
+            let problem = error == .unset ? "has never been set" : "would give tokens above 2^52"
+            log(
+                .error, "bootstrap_refused",
+                "the first token of a new cluster comes from this machine's clock, which says \(calendarTime(now.wall)) "
+                    + "UTC and \(problem); the cluster starts once the clock is corrected")
+        }
         let missing = process.missingNodes.compactMap { id in configuration.listed.first { $0.id == id } }
         guard !missing.isEmpty else { return }
         let nodes = missing.map { "node \($0.id) at \($0.peerAddress)" }.joined(separator: ", ")

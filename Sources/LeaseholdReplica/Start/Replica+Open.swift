@@ -24,6 +24,14 @@ extension Replica {
     ) throws(JournalError) -> Replica {
         var random = RandomSource(seed: seed)
         if try JournalDirectory.identity(on: &disk) == nil {
+            // Nobody could give this node a cluster. The directory stays empty, so that a backup can be restored into it.
+            if let expected = configuration.expectedCluster, configuration.listed.count == 1,
+                !configuration.joinsExistingCluster
+            {
+                throw .wrongIdentity(
+                    file: "the data directory", expected: "cluster \(expected): \(lostClusterAdvice)",
+                    found: "no cluster")
+            }
             let incarnation = Incarnation(max(1, random.next()))
             try JournalDirectory.initialize(
                 on: &disk, identity: DirectoryIdentity(node: configuration.id, incarnation: incarnation),
@@ -50,6 +58,11 @@ extension Replica {
 
     /// Refuses a data directory of another cluster.
     private mutating func checkCluster() throws(JournalError) {
+        if let expected = configuration.expectedCluster, cluster != .uninitialized, cluster != expected {
+            throw .wrongIdentity(
+                file: "the data directory", expected: "cluster \(expected): check --data and --expect-cluster",
+                found: "cluster \(cluster)")
+        }
         if !bootstrap.isJoining, let relocated = raft.membership.relocatedNode(of: configuration.listed) {
             if canConfirmCluster { return awaitClusterConfirmation() }
             throw .wrongIdentity(
@@ -114,7 +127,9 @@ extension Replica {
                     id: $0.id, peerAddress: $0.peerAddress, clientAddress: $0.clientAddress, incarnation: .unknown)
             }
             process = Bootstrap(
-                configuration: BootstrapConfiguration(id: configuration.id, incarnation: incarnation, listed: listed),
+                configuration: BootstrapConfiguration(
+                    id: configuration.id, incarnation: incarnation, listed: listed,
+                    hasSmallTokens: configuration.hasSmallTokens, expectedCluster: configuration.expectedCluster),
                 seed: self.random.next(), now: now)
         }
         bootstrap = BootstrapState(process: process, isJoining: isJoining, payload: recovered.bootstrapPayload)

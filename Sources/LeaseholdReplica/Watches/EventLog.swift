@@ -35,6 +35,8 @@ struct EventLog: Sendable {
     private let pageBytes: Int
     /// All events after this position are kept.
     private(set) var floor: EventPosition
+    /// The index of the cluster's first entry. Zero if this node does not know it.
+    var firstIndex = LogIndex.zero
 
     /// Creates an empty log that continues after `floor`.
     /// - Parameter bytes: The memory for events, at least as much as two events need.
@@ -49,6 +51,15 @@ struct EventLog: Sendable {
     var end: Int { newer.end }
     /// The size of the events, in bytes.
     var byteCount: Int { older.bytes.count + newer.bytes.count }
+
+    /// The position from which a watch must resync, because the events after its own are not kept. Nil if they are.
+    ///
+    /// The indices 0 and 1 stand for the beginning of the log. Any other before the first entry is one of an earlier
+    /// cluster, whose leases have ended without events.
+    func resyncPosition(after position: EventPosition) -> EventPosition? {
+        if position < floor { return floor }
+        return position.index > LogIndex(1) && position.index < firstIndex ? .end(of: firstIndex) : nil
+    }
 
     // MARK: Writing
 

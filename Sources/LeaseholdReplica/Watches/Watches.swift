@@ -36,6 +36,9 @@ struct Watches: Sendable {
 
     // MARK: Events
 
+    /// Records the index of the cluster's first entry.
+    mutating func recordFirstIndex(_ index: LogIndex) { log.firstIndex = index }
+
     /// Records what an applied entry did to leases.
     mutating func record(_ output: borrowing ApplyOutput, at stamp: EntryStamp) {
         for ordinal in output.events.indices {
@@ -73,7 +76,7 @@ struct Watches: Sendable {
         applied: LogIndex, now: MonotonicTime
     ) -> StartResult {
         let position = request.position ?? .end(of: applied)
-        guard position >= log.floor else { return .compacted(after: position, floor: log.floor) }
+        if let floor = log.resyncPosition(after: position) { return .compacted(after: position, floor: floor) }
         var next = log.firstNumber(after: position)
         #if PLANTED_BUGS
         if planted(.watchResumesAtWrongIndex), next < log.end { next += 1 }

@@ -162,9 +162,11 @@ public enum RaftMessageCodec {
         var previous = (index: previousIndex, term: previousTerm)
         for _ in 0..<count {
             let header = try EntryCodec.decodeHeader(&reader)
-            guard header.index.rawValue == previous.index.rawValue &+ 1, header.index.rawValue != 0,
-                header.term >= previous.term, header.term <= term
-            else { throw .invalid }
+            let isNext =
+                previous.index == .zero ? header.canBeginLog : header.index.rawValue == previous.index.rawValue &+ 1
+            guard isNext, header.index > .zero, header.term >= previous.term, header.term <= term else {
+                throw .invalid
+            }
             batch.append(header, payload: try reader.slice(header.payloadCount))
             previous = (header.index, header.term)
         }

@@ -14,6 +14,9 @@ public import LeaseholdBase
 /// An announcement counts only if it names the receiver's current incarnation. That proves that it was sent after the
 /// sender had heard from this very directory. It also expires, because a directory may be wiped while the nodes wait
 /// for others.
+///
+/// The creator takes the entry's index from its wall clock, so that the tokens of a reinstalled cluster are above those
+/// of the previous one (trap 45). It waits while its clock is obviously wrong. The clocks of the others do not matter.
 public struct Bootstrap: Sendable {
     /// A node on the list, as last seen.
     struct ObservedNode: Hashable, Sendable {
@@ -71,6 +74,19 @@ public struct Bootstrap: Sendable {
     /// The nodes on the list that have not announced an empty directory yet.
     public var missingNodes: [NodeID] { observedNodes.filter { $0.confirmedEmptyAt == nil }.map(\.id) }
 
+    /// Whether every other node on the list has announced an empty directory at some time.
+    public var areAllDirectoriesEmpty: Bool { observedNodes.allSatisfy { $0.incarnation != .unknown } }
+
+    /// Why this node cannot create the bootstrap entry at a time. Nil if it can, or if another node creates it.
+    public func clockError(at time: WallTime) -> BootstrapClockError? {
+        guard isCreator, !configuration.hasSmallTokens else { return nil }
+        return time.isUnset ? .unset : LogIndex(ticksAt: time) > .maxFirst ? .tooFarAhead : nil
+    }
+
+    private var isCreator: Bool {
+        stage == .discovering && nodeIDs.first == configuration.id && configuration.expectedCluster == nil
+    }
+
     /// Handles an event.
     public mutating func step(_ event: BootstrapEvent, now: TimeReading, into effects: inout [BootstrapEffect]) {
         switch (event, stage) {
@@ -98,7 +114,7 @@ public struct Bootstrap: Sendable {
             effects.append(.completed(entry))
         default: break
         }
-        createEntryIfComplete(now.monotonic, into: &effects)
+        createEntryIfComplete(now, into: &effects)
     }
 
     /// How a node of an existing cluster answers an announcement. A node gets the bootstrap entry if the membership has
@@ -116,8 +132,10 @@ public struct Bootstrap: Sendable {
     }
 
     private func announce(to node: ObservedNode, into effects: inout [BootstrapEffect]) {
+        // Without the receiver's incarnation, an announcement cannot count for a new cluster. An existing one answers it.
+        let heard = configuration.expectedCluster == nil ? node.incarnation : .unknown
         let presence = BootstrapMessage.announcement(
-            listed: nodeIDs, incarnation: configuration.incarnation, heard: node.incarnation)
+            listed: nodeIDs, incarnation: configuration.incarnation, heard: heard)
         effects.append(.send(to: node.id, presence))
     }
 
@@ -142,7 +160,9 @@ public struct Bootstrap: Sendable {
     private mutating func handleInitialized(
         _ payload: [UInt8], from sender: NodeID, into effects: inout [BootstrapEffect]
     ) {
-        guard let membership = unsafe try? Membership(payload: payload.span.bytes) else { return }
+        guard let entry = unsafe try? BootstrapEntry(payload: payload.span.bytes) else { return }
+        let membership = entry.membership
+        if let expected = configuration.expectedCluster, expected != membership.clusterID { return }
         // Earlier versions also send the entry to members that were added later. Those wait for the answer of a newer
         // node.
         guard let own = membership.member(configuration.id) else { return }
@@ -151,13 +171,14 @@ public struct Bootstrap: Sendable {
             effects.append(.refused(by: sender, .otherIncarnation))
             return
         }
-        store(BootstrapEntry(membership), into: &effects)
+        store(entry, into: &effects)
     }
 
     /// Creates the bootstrap entry once all nodes have announced empty directories. Only the node with the lowest ID
     /// does so.
-    private mutating func createEntryIfComplete(_ now: MonotonicTime, into effects: inout [BootstrapEffect]) {
-        guard stage == .discovering, nodeIDs.first == configuration.id else { return }
+    private mutating func createEntryIfComplete(_ time: TimeReading, into effects: inout [BootstrapEffect]) {
+        guard isCreator, clockError(at: time.wall) == nil else { return }
+        let now = time.monotonic
         let span = configuration.announcementInterval * Self.announcementLifetimeIntervals
         for node in observedNodes {
             #if PLANTED_BUGS
@@ -176,7 +197,14 @@ public struct Bootstrap: Sendable {
         }
         let clusterID = ClusterID(high: random.next() | 1, low: random.next())
         guard let membership = Membership(clusterID: clusterID, members: members, voters: nodeIDs) else { return }
-        store(BootstrapEntry(membership), into: &effects)
+        #if PLANTED_BUGS
+        if planted(.bootstrapReusesTokens) { return store(BootstrapEntry(membership), into: &effects) }
+        #endif
+        let entry =
+            configuration.hasSmallTokens
+            ? BootstrapEntry(membership)
+            : BootstrapEntry(membership, index: LogIndex(ticksAt: time.wall), wallTime: time.wall)
+        store(entry, into: &effects)
     }
 
     private mutating func store(_ entry: BootstrapEntry, into effects: inout [BootstrapEffect]) {

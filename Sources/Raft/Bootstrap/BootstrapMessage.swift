@@ -25,26 +25,64 @@ public enum BootstrapRefusal: UInt8, Hashable, Sendable {
     case joinedLater = 4
 }
 
-/// A cluster's first entry, with index 1 and term 1. Contains the random cluster ID and all members with their
-/// incarnations.
+/// A cluster's first entry, with term 1. Contains the random cluster ID and all members with their incarnations.
+///
+/// The node that creates it chooses its index. The payload repeats the index and the wall time, so that every other node
+/// derives the same header from it. Without these fields, the index is 1 and the wall time is zero.
+///
+///     | membership | optional: 0 u8, index u64, wall time u64 |
 public struct BootstrapEntry: Hashable, Sendable {
     /// The entry's header.
     public var header: EntryHeader
-    /// The encoded membership.
+    /// The entry's payload.
     public var payload: [UInt8]
     /// The membership.
     public var membership: Membership
     /// The term that is persisted together with the entry (trap 6).
     public var hardState: HardState { HardState(term: header.term, votedFor: nil) }
 
-    /// Creates the entry. Its log time and wall time are zero, so that every node creates the same bytes.
-    public init(_ membership: Membership) {
+    /// The size of the index and the wall time in the payload.
+    static let originByteCount = 16
+
+    /// Creates the entry. Its log time is zero.
+    /// - Parameters:
+    ///   - membership: The founding members.
+    ///   - index: The cluster's first index.
+    ///   - wallTime: The time from which the index was taken. A restore compares the two.
+    public init(_ membership: Membership, index: LogIndex = LogIndex(1), wallTime: WallTime = .zero) {
         self.membership = membership
         payload = membership.encoded()
+        if index != LogIndex(1) || wallTime != .zero {
+            payload.append(0)
+            payload.append(uint64: index.rawValue)
+            payload.append(uint64: wallTime.rawValue)
+        }
         header = EntryHeader(
-            index: LogIndex(1), term: Term(1), logTime: .zero, wallTime: .zero, kind: .membership,
+            index: index, term: Term(1), logTime: .zero, wallTime: wallTime, kind: .membership,
             payloadCount: payload.count)
     }
+
+    /// Decodes the entry from its payload.
+    public init(payload: RawSpan) throws(ByteDecodingError) {
+        var reader = ByteReader(payload)
+        let membership = try Membership(decoding: &reader)
+        var (index, wallTime) = (LogIndex(1), WallTime.zero)
+        if reader.remaining > 0 {
+            guard try reader.byte() == 0 else { throw .invalid }
+            (index, wallTime) = (LogIndex(try reader.uint64()), WallTime(try reader.uint64()))
+        }
+        try reader.expectEnd()
+        self.init(membership, index: index, wallTime: wallTime)
+        guard header.canBeginLog else { throw .invalid }
+    }
+}
+
+/// Why a node cannot take the first index of a new cluster from its wall clock.
+public enum BootstrapClockError: Hashable, Sendable {
+    /// The clock shows a time before 2020.
+    case unset
+    /// The index would be above 2⁵².
+    case tooFarAhead
 }
 
 /// What a node needs to bootstrap a cluster.
@@ -57,15 +95,23 @@ public struct BootstrapConfiguration: Hashable, Sendable {
     public var listed: [Member]
     /// How often the node announces itself.
     public var announcementInterval: Nanoseconds
+    /// Whether the log begins at index 1, and not at an index from the wall clock. Such a cluster reuses the tokens of
+    /// earlier ones. Only the setting of the node with the lowest ID counts.
+    public var hasSmallTokens: Bool
+    /// The only cluster that the node may belong to. If set, the node takes no part in creating a new one.
+    public var expectedCluster: ClusterID?
 
     /// Creates a configuration.
     public init(
-        id: NodeID, incarnation: Incarnation, listed: [Member], interval: Nanoseconds = .milliseconds(100)
+        id: NodeID, incarnation: Incarnation, listed: [Member], interval: Nanoseconds = .milliseconds(100),
+        hasSmallTokens: Bool = false, expectedCluster: ClusterID? = nil
     ) {
         self.id = id
         self.incarnation = incarnation
         self.listed = listed
         self.announcementInterval = interval
+        self.hasSmallTokens = hasSmallTokens
+        self.expectedCluster = expectedCluster
     }
 }
 

@@ -68,7 +68,7 @@ public struct RaftRecovery: Sendable {
 
     /// Replays an entry. Its term must have been persisted with it or before (trap 6).
     public mutating func append(_ header: EntryHeader, payload: RawSpan) throws(RecoveryError) {
-        guard header.index == log.lastIndex.next, header.payloadCount == payload.byteCount else {
+        guard log.isNext(header), header.payloadCount == payload.byteCount else {
             throw .gap(expected: log.lastIndex.next, found: header.index)
         }
         guard header.term >= log.lastTerm, header.term <= hardState.term else { throw .term(at: header.index) }
@@ -140,7 +140,7 @@ public struct RaftRecovery: Sendable {
     /// Replays a commit index.
     public mutating func commit(through index: LogIndex) throws(RecoveryError) {
         guard index <= log.lastIndex else { throw .commitBeyondLog(index) }
-        commitIndex = max(commitIndex, index)
+        if index > log.baseIndex { commitIndex = max(commitIndex, index) }
     }
 
     /// Records that the state machine has applied the committed entries up to an index, so that their memory can be

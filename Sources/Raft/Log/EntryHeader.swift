@@ -29,7 +29,7 @@ public import LeaseholdBase
     public let term: Term
     /// The leader's log clock when it appended the entry.
     public let logTime: LogTime
-    /// The leader's wall clock when it appended the entry. Informational only.
+    /// The leader's wall clock when it appended the entry. Consensus does not use it.
     public let wallTime: WallTime
 
     /// Creates a header for a payload of at most `UInt32.max` bytes.
@@ -51,6 +51,11 @@ public import LeaseholdBase
 
     /// The size of the payload in bytes.
     @inlinable public var payloadCount: Int { Int(prefix >> 32) }
+
+    /// Whether this can be the first entry of a cluster. Only a ``BootstrapEntry`` may skip indices.
+    package var canBeginLog: Bool {
+        index == LogIndex(1) || kind == .membership && term == Term(1) && index > .zero && index <= .maxFirst
+    }
 }
 
 #if _endian(big)

@@ -72,10 +72,11 @@ struct PersistQueue: Sendable {
     }
 
     /// Creates a request for everything that changed since the last one. Returns nil if nothing has.
+    /// - Parameter baseIndex: The index before the cluster's first entry.
     mutating func submit(
-        _ state: HardState, lastIndex: LogIndex, commit: LogIndex, at now: MonotonicTime
+        _ state: HardState, baseIndex: LogIndex = .zero, lastIndex: LogIndex, commit: LogIndex, at now: MonotonicTime
     ) -> PersistRequest? {
-        let first = submittedIndex.next
+        let first = max(submittedIndex, baseIndex).next
         guard state != submittedState || pendingTruncation != nil || pendingReset != nil || lastIndex > submittedIndex
         else {
             return nil

@@ -10,6 +10,8 @@ public import LeaseholdBase
 ///
 ///     … compacted … compactedPosition | … released … releasedIndex | … in memory … lastIndex
 ///
+/// A cluster's first entry may have any index. The indices before it have term zero, and count as released.
+///
 /// Appending allocates nothing once the queue and the ring buffer have grown to their working size.
 public struct RaftLog: Sendable {
     struct Record: Sendable, BitwiseCopyable {
@@ -23,7 +25,9 @@ public struct RaftLog: Sendable {
     private var releasedLogTime = LogTime.zero
     /// The last compacted entry. Zero if none is compacted.
     public private(set) var compactedPosition = LogPosition.zero
-    /// The last entry that is no longer in memory. Zero if all are.
+    /// The index before the cluster's first entry. Zero if the log is empty or does not have that entry any more.
+    public private(set) var baseIndex = LogIndex.zero
+    /// The last entry that is no longer in memory. ``baseIndex`` if all are.
     public private(set) var releasedIndex = LogIndex.zero
     /// The size in bytes above which entries are released.
     public let memoryLimit: Int
@@ -53,6 +57,14 @@ public struct RaftLog: Sendable {
     /// compacted entries. Nil for any other index.
     public func term(at index: LogIndex) -> Term? {
         index > lastIndex || index < compactedPosition.index ? nil : terms.term(at: index)
+    }
+
+    /// The index of the entry that follows an index. After zero, that is the cluster's first entry.
+    public func index(after index: LogIndex) -> LogIndex { max(index, baseIndex).next }
+
+    /// Whether an entry has the right index to be appended.
+    func isNext(_ header: EntryHeader) -> Bool {
+        lastIndex == .zero ? header.canBeginLog : header.index == lastIndex.next
     }
 
     /// The last index up to the given one whose term is at most the given one, with its term. Zero if there is none.
@@ -89,7 +101,7 @@ public struct RaftLog: Sendable {
 
     /// The size of the entries after an index, in bytes. The index must not be before the released ones.
     func bytes(after index: LogIndex) -> Int {
-        guard let first = recordIndex(of: index.next) else { return 0 }
+        guard let first = recordIndex(of: self.index(after: index)) else { return 0 }
         return Int(ring.end - records[first].offset) + (records.count - first) * Self.entryOverheadBytes
     }
 
@@ -109,8 +121,9 @@ public struct RaftLog: Sendable {
 
     /// Appends an entry. Its index must follow the last one, and its term must not be lower.
     mutating func append(_ header: EntryHeader, payload: RawSpan) {
-        precondition(header.index == lastIndex.next && header.term >= lastTerm, "an entry must follow the last one")
+        precondition(isNext(header) && header.term >= lastTerm, "an entry must follow the last one")
         precondition(header.payloadCount == payload.byteCount, "a header must state the size of its payload")
+        if lastIndex == .zero { (baseIndex, releasedIndex) = (header.index.previous, header.index.previous) }
         var offset = ring.append(payload)
         while offset == nil {
             growRing(for: payload.byteCount)
@@ -143,6 +156,7 @@ public struct RaftLog: Sendable {
     mutating func compact(through index: LogIndex) {
         precondition(index >= compactedPosition.index && index <= lastIndex, "only entries in the log can be compacted")
         compactedPosition = LogPosition(index: index, term: terms.term(at: index))
+        baseIndex = .zero
         while releasedIndex < index { releaseFirst() }
         terms.compact(through: index)
     }
@@ -152,6 +166,7 @@ public struct RaftLog: Sendable {
         records.removeAll()
         ring.release(before: ring.end)
         terms.reset(to: position)
+        baseIndex = .zero
         (compactedPosition, releasedIndex, releasedLogTime) = (position, position.index, logTime)
         truncationCount &+= 1
         lastTruncationIndex = position.index

@@ -73,14 +73,14 @@ extension Membership {
         return bytes
     }
 
-    /// Decodes the payload of an entry. ``requester(inEntry:)`` returns the rest of it.
+    /// Decodes the payload of an entry. ``requester(inEntry:)`` or ``BootstrapEntry`` decode the rest of it.
     public init(payload: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(payload)
         let membership = try Membership(decoding: &reader)
         if reader.remaining > 0 {
             let length = Int(try reader.byte())
-            guard length > 0 else { throw .trailingBytes }
-            _ = try reader.slice(length)
+            guard length > 0 || reader.remaining == BootstrapEntry.originByteCount else { throw .trailingBytes }
+            _ = try reader.slice(length > 0 ? length : reader.remaining)
         }
         try reader.expectEnd()
         self = membership

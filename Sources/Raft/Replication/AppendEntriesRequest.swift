@@ -4,6 +4,7 @@ import LeaseholdBase
 struct AppendEntriesRequest {
     let sender: NodeID
     let term: Term
+    /// Zero before the cluster's first entry, whatever index that has.
     let previousIndex: LogIndex
     let previousTerm: Term
     /// The leader's commit index; in a heartbeat, no greater than what the leader knows this node to hold.
@@ -18,7 +19,8 @@ struct AppendEntriesRequest {
         guard !previousIndex.rawValue.addingReportingOverflow(UInt64(entries.count) + 1).overflow else { return false }
         var (lastIndex, lastTerm) = (previousIndex, previousTerm)
         for header in entries.headers {
-            guard header.index == lastIndex.next, header.term >= lastTerm, header.term <= term else { return false }
+            guard lastIndex == .zero ? header.canBeginLog : header.index == lastIndex.next else { return false }
+            guard header.term >= lastTerm, header.term <= term else { return false }
             guard header.term > .zero else { return false }
             (lastIndex, lastTerm) = (header.index, header.term)
         }

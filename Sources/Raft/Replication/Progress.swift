@@ -132,6 +132,9 @@ struct Progress: Sendable {
         changeState(to: .probe(sentThrough: nil))
     }
 
+    /// Skips the indices before the cluster's first entry, which have no entries.
+    mutating func skipIndices(through baseIndex: LogIndex) { nextIndex = max(nextIndex, baseIndex.next) }
+
     /// Stops sending entries, because the peer needs a snapshot.
     mutating func startSnapshot(at now: MonotonicTime) { changeState(to: .snapshot(progressedAt: now)) }
 

@@ -18,6 +18,7 @@ extension LeaderState {
         into effects: inout [RaftEffect]
     ) {
         for peer in peers.indices {
+            peers[peer].skipIndices(through: log.baseIndex)
             if isRound { peers[peer].isJournalReadPaused = false }
             if peers[peer].nextIndex <= log.compactedPosition.index {
                 requestSnapshotTransfer(
@@ -101,6 +102,8 @@ extension LeaderState {
     ) {
         let next = previous.next
         let count = last - previous
+        // An empty log matches at index zero. It learns the index of the first entry from that entry.
+        let previous = previous == log.baseIndex ? .zero : previous
         #if PLANTED_BUGS
         if planted(.heartbeatCommitsAll), count == 0 {
             let beat = RaftMessage.Body.appendEntries(

@@ -47,6 +47,7 @@ final class TestNode: Sendable {
         let peer = "127.0.0.1:1"
         let listed = [ListedNode(id: NodeID(1), peerAddress: peer, clientAddress: endpoint)]
         var configuration = ReplicaConfiguration(id: NodeID(1), listed: listed)
+        configuration.hasSmallTokens = true
         configuration.journalBytesMax = 4 << 20
         let nodeConfiguration = configuration
         _ = try SystemThread(name: "test-node") {

@@ -26,6 +26,10 @@ final class BootstrapCluster {
     var time: UInt64 = 1_000_000
     var random: RandomSource
     var loss: UInt64 = 0
+    /// What the wall clock of a node shows at time zero.
+    var wallSeconds: [NodeID: UInt64] = [:]
+    var expectedClusters: [NodeID: ClusterID] = [:]
+    var hasSmallTokens = false
     /// After how many effects a node crashes, possibly in the middle of a step.
     var effectsUntilCrash: [NodeID: Int] = [:]
 
@@ -35,7 +39,13 @@ final class BootstrapCluster {
         for id in ids { nodes[id] = Node(bootstrap: nil, incarnation: incarnation(id.rawValue)) }
     }
 
-    var now: TimeReading { TimeReading(monotonic: MonotonicTime(time), wall: WallTime(time)) }
+    var now: TimeReading { now(at: ids[0]) }
+
+    func now(at id: NodeID) -> TimeReading {
+        let wall = wallSeconds[id, default: 1_750_000_000] * 1_000_000_000 + time
+        return TimeReading(monotonic: MonotonicTime(time), wall: WallTime(wall))
+    }
+
     var clusters: Set<ClusterID> { Set(ids.compactMap { nodes[$0]?.stored?.membership.clusterID }) }
 
     func start(_ id: NodeID, listed: [UInt64]? = nil) {
@@ -43,7 +53,8 @@ final class BootstrapCluster {
         lives[id, default: 0] += 1
         if node.stored != nil { return }
         let configuration = BootstrapConfiguration(
-            id: id, incarnation: node.incarnation, listed: members(listed ?? ids.map(\.rawValue)))
+            id: id, incarnation: node.incarnation, listed: members(listed ?? ids.map(\.rawValue)),
+            hasSmallTokens: hasSmallTokens, expectedCluster: expectedClusters[id])
         nodes[id]?.bootstrap = Bootstrap(configuration: configuration, seed: random.next(), now: now)
     }
 
@@ -99,7 +110,7 @@ final class BootstrapCluster {
 
     private func step(_ id: NodeID, _ event: BootstrapEvent) {
         var effects: [BootstrapEffect] = []
-        nodes[id]?.bootstrap?.step(event, now: now, into: &effects)
+        nodes[id]?.bootstrap?.step(event, now: now(at: id), into: &effects)
         for effect in effects {
             if let left = effectsUntilCrash[id] {
                 effectsUntilCrash[id] = left - 1

@@ -14,13 +14,13 @@ struct BootstrapTests {
         #expect(entry.membership.members.map(\.incarnation) == [1, 2, 3].map { incarnation($0) })
         #expect(entry.membership.clusterID != .uninitialized)
         #expect(cluster.ids.allSatisfy { cluster.nodes[$0]?.stored == entry })
-        #expect(entry.header.index == LogIndex(1))
         #expect(entry.header.term == Term(1))
         #expect(entry.header.logTime == .zero)
     }
 
     @Test func singleNodeBootstrapsAtOnce() throws {
         let cluster = BootstrapCluster(1, seed: 1)
+        cluster.hasSmallTokens = true
         cluster.startAll()
         cluster.run(10)
         let entry = try #require(cluster.nodes[NodeID(1)]?.completed)

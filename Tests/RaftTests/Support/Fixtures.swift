@@ -6,7 +6,7 @@ import Testing
 /// Both clocks this many milliseconds after their zero.
 func at(milliseconds: Int64) -> TimeReading {
     let instant = UInt64(milliseconds) * 1_000_000
-    return TimeReading(monotonic: MonotonicTime(instant), wall: WallTime(1_000_000_000_000_000_000 + instant))
+    return TimeReading(monotonic: MonotonicTime(instant), wall: WallTime(1_750_000_000_000_000_000 + instant))
 }
 
 func incarnation(_ id: UInt64) -> Incarnation { Incarnation(id * 100 + 1) }

@@ -3,8 +3,9 @@ from scenarios import (
     all_killed, attacks, audit, backups, bad_input, commands, consul, consul_electors, data_directory, disk, distant,
     examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd, http_identities, http_mistakes,
     insiders, kills, kubernetes, kubernetes_electors, kubernetes_timing, live_page, lossy, members, monitoring, moving,
-    never_early, openapi, outages, python_client, queue, records, rights, rolling, schedule, security, security_guide,
-    slow_name, snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
+    never_early, openapi, outages, python_client, queue, records, reinstall, rights, rolling, schedule, security,
+    security_guide, slow_name, snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease,
+    watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -34,6 +35,7 @@ SCENARIOS = {
     "distant": distant.distant,
     "lossy": lossy.lossy,
     "backups": backups.backups,
+    "reinstall": reinstall.reinstall,
     "quarantine": schedule.quarantine,
     "disk": disk.disk,
     "data-directory": data_directory.data_directory,

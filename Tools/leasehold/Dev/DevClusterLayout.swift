@@ -48,14 +48,14 @@ package struct DevClusterLayout: Hashable, Sendable {
     /// The client endpoints of all nodes, separated by commas.
     package var endpoints: String { ids.map { clientEndpoint($0).description }.joined(separator: ",") }
 
-    /// The arguments of `leasehold serveArguments` for a node.
+    /// The arguments of `leasehold serve` for a node.
     package func serveArguments(_ id: Int) -> [String] {
         let cluster = ids.map { "\($0)=\(peerEndpoint($0))/\(clientEndpoint($0))" }.joined(separator: ",")
         return [
             "serve", "--id", "\(id)", "--data", dataDirectory(id), "--listen-client", clientEndpoint(id).description,
             "--listen-peer",
-            peerEndpoint(id).description, "--listen-http", httpEndpoint(id).description, "--http-direct",
-            "--cluster", cluster,
+            peerEndpoint(id).description, "--listen-http", httpEndpoint(id).description, "--cluster", cluster,
+            "--small-tokens", "--http-direct",
         ] + (certificates.map { ["--tls", "\($0)/node-\(id)"] } ?? [])
             + (hasAuditLogs ? ["--audit", "\(directory)/\(id).audit"] : [])
     }

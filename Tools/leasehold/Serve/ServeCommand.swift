@@ -17,6 +17,8 @@ extension Subcommand {
             .httpDirect,
             .value("cluster", "1=PEER/CLIENT,2=…", "all nodes of a new cluster, including this one"),
             .value("join", "ADDRESS", "instead of --cluster: join the cluster with this client address"),
+            .value("expect-cluster", "ID", "belong only to the cluster with this ID, and never bootstrap a new one"),
+            .boolean("small-tokens", "for tests: a new cluster counts from 1, and reuses the tokens of earlier ones"),
             .value("advertise-client", "ADDRESS", "with --join: the address to tell clients (default --listen-client)"),
             .value("advertise-peer", "ADDRESS", "with --join: the address to tell other nodes (default --listen-peer)"),
             .value("tls", "DIR", "the folder with the node's certificate (default LEASE_TLS; without one: no TLS)"),
@@ -35,6 +37,11 @@ extension Subcommand {
             then on the data directory knows the members, and --cluster only helps to find nodes that have moved. To add
             a node, append it to the list with a higher ID and start it with an empty directory: it joins as a learner.
             SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.
+
+            The first token of a new cluster comes from the wall clock of the node with the lowest ID, so that it is above
+            the tokens of earlier clusters. That node waits while its clock is before 2020 or after 2106. Once the cluster
+            runs, add --expect-cluster with the ID from leasehold status. If all volumes are lost, the nodes then refuse
+            to start, instead of granting leases that old holders still have.
 
             With --join and an empty directory, the node asks the cluster at that address to add it. Its ID must never
             have been used before. The node receives all data, but does not vote before leasehold member promote. The
@@ -78,7 +85,7 @@ extension Subcommand {
             configuration.knownPeers = knownPeers
             let joining = ClusterJoiner(
                 clientEndpoint: configuration.clientEndpoint, advertised: own.client, cluster: cluster,
-                knownPeers: knownPeers)
+                expectedCluster: configuration.replica.expectedCluster, knownPeers: knownPeers)
             try joining.start()
         }
         var httpThread: HTTPThread?
@@ -105,6 +112,14 @@ extension Subcommand {
         }
         var replica = ReplicaConfiguration(id: id, listed: try listed(arguments, id))
         replica.joinsExistingCluster = arguments.text("join") != nil
+        replica.hasSmallTokens = arguments.has("small-tokens")
+        if let text = arguments.text("expect-cluster") {
+            guard let cluster = ClusterID(parsing: text) else {
+                throw CommandError(
+                    .usage, "--expect-cluster takes the 32 hexadecimal digits that leasehold status shows, not '\(text)'")
+            }
+            replica.expectedCluster = cluster
+        }
         replica.processID = CurrentProcess.id
         replica.setElectionTiming(try timing(arguments))
         if let bytes = try arguments.integer("snapshot-log", in: 1 << 20...1 << 40) {

@@ -43,8 +43,7 @@ extension CommandError {
                 .usage,
                 "\(path) was not restored: it was saved at \(calendarTime(snapshot)) UTC, but this machine's clock says "
                     + "\(calendarTime(clock)) UTC; correct the clock first, because new tokens depend on it")
-        case .exhausted: self.init(.internal, "\(path) was not restored: \(error)")
-        case .tooManyBlocks: self.init(.usage, "\(path) was not restored: \(error)")
+        case .exhausted, .tooManyBlocks: self.init(.usage, "\(path) was not restored: \(error)")
         }
     }
 

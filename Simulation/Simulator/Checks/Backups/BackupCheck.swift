@@ -65,10 +65,16 @@ struct BackupCheck {
                 6, by: label, "created a backup of entry \(header.lastIndex) with digest \(digest)",
                 "another backup of that entry has digest \(known)")
         }
-        guard firstRestoration.firstIndex.rawValue > last.rawValue + 1 << 32 else {
+        guard firstRestoration.firstIndex > last else {
             return world.violate(
                 13, by: label, "a cluster restored from its backup starts at \(firstRestoration.firstIndex)",
                 "the old cluster has reached \(last)")
+        }
+        // A cluster that begins ahead of the clock is above one that is installed or restored after it.
+        if world.hasCorrectWallClocks, !clock.isUnset, firstRestoration.firstIndex > LogIndex(ticksAt: clock).next {
+            return world.violate(
+                13, by: label, "a cluster restored from its backup starts at \(firstRestoration.firstIndex)",
+                "the clock has only reached \(LogIndex(ticksAt: clock))")
         }
         checkQuarantineProposal(world)
         let later = WallTime(clock.rawValue + 1_000_000_000)
@@ -119,6 +125,8 @@ struct BackupCheck {
                 backup, as: Self.restoredNode, at: clock, quarantine: .seconds(86_400),
                 seed: world.choices.bits(.seed, Int(clock.rawValue % 997)))
         } catch {
+            // A wall clock may have jumped to the end of the indices.
+            if error == .exhausted, LogIndex(ticksAt: clock).next >= .maxFirst { return nil }
             world.violate(9, by: label, "cannot restore its backup: \(error)", "its clock is correct")
             return nil
         }

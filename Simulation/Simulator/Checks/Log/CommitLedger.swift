@@ -13,27 +13,37 @@ struct CommitLedger {
         var digest: UInt64 = 0
     }
 
-    /// Indexed by log index minus one.
+    /// The index before the first entry.
+    private(set) var baseIndex = LogIndex.zero
+    /// In the order of their indices, from the first entry on.
     private var entries: [Entry] = []
     /// The highest committed index known in each term. Both increase.
     private var committedByTerm: [(term: Term, index: LogIndex)] = []
 
     /// The highest index that any node knows to be committed.
-    var lastIndex: LogIndex { LogIndex(UInt64(entries.count)) }
+    var lastIndex: LogIndex { entries.isEmpty ? .zero : baseIndex + UInt64(entries.count) }
+
+    /// The position of a committed entry in ``entries``.
+    private func position(of index: LogIndex) -> Int? {
+        index > baseIndex && index <= lastIndex ? Int(index - baseIndex) - 1 : nil
+    }
+
+    /// A node's log begins after this index. The first log with a commit decides.
+    mutating func recordBase(_ index: LogIndex) { if entries.isEmpty { baseIndex = index } }
 
     /// Term of a committed entry; zero for index zero.
     func term(at index: LogIndex) -> Term? {
         if index == .zero { return .zero }
-        return index <= lastIndex ? entries[Int(index.rawValue) - 1].term : nil
+        return position(of: index).map { entries[$0].term }
     }
 
     /// Hash of the committed log up to an index.
-    func chainHash(at index: LogIndex) -> UInt64 { index == .zero ? 1 : entries[Int(index.rawValue) - 1].chainHash }
+    func chainHash(at index: LogIndex) -> UInt64 { position(of: index).map { entries[$0].chainHash } ?? 1 }
 
     /// Digest of the state after an entry, with its lowest bit set. Nil if unknown.
     func digest(at index: LogIndex) -> UInt64? {
-        guard index > .zero, index <= lastIndex else { return nil }
-        let digest = entries[Int(index.rawValue) - 1].digest
+        guard let position = position(of: index) else { return nil }
+        let digest = entries[position].digest
         return digest == 0 ? nil : digest
     }
 
@@ -49,7 +59,7 @@ struct CommitLedger {
             guard let mark = table.record(at: index, held), differs(mark.chainHash, chainHash(at: index)) else {
                 return
             }
-            let first = entries[Int(index.rawValue) - 1].term
+            let first = self.term(at: index) ?? .zero
             return findings.add(
                 10, by: label, "commits entry \(index) of term \(held ?? .zero)",
                 "entry \(index) of term \(first) was committed before, or a different entry below it")
@@ -65,8 +75,9 @@ struct CommitLedger {
             return
         }
         while lastIndex < index {
-            let next = lastIndex.next
-            guard let held = termAt(next) else { return }
+            let next = max(lastIndex, baseIndex).next
+            // A log that begins later is that of another cluster, which the log table reports.
+            guard let held = termAt(next), held > .zero else { return }
             entries.append(Entry(chainHash: table.record(at: next, held)?.chainHash ?? 0, term: held))
             onNewEntry(next, held)
         }
@@ -86,7 +97,7 @@ struct CommitLedger {
         let held = termAt(known.index)
         let mark = table.record(at: known.index, held)
         guard held == nil || mark.map({ differs($0.chainHash, chainHash(at: known.index)) }) ?? true else { return }
-        let entry = entries[Int(known.index.rawValue) - 1].term
+        let entry = self.term(at: known.index) ?? .zero
         findings.add(
             5, by: label,
             "leads term \(term) with \(held.map { "an entry of term \($0)" } ?? "no entry") at \(known.index)",
@@ -95,7 +106,7 @@ struct CommitLedger {
 
     /// Sets the digest that the reference state machine has after an entry.
     mutating func setExpectedDigest(_ digest: UInt64, at index: LogIndex) {
-        if index > .zero, index <= lastIndex { entries[Int(index.rawValue) - 1].digest = digest | 1 }
+        if let position = position(of: index) { entries[position].digest = digest | 1 }
     }
 
     /// Checks the log and state digest of a node that has applied up to an index.
@@ -103,8 +114,7 @@ struct CommitLedger {
         through index: LogIndex, _ digest: UInt64, by label: String, _ table: inout LogTable,
         termAt: (LogIndex) -> Term?, _ findings: inout Findings
     ) {
-        guard index > .zero, index <= lastIndex else { return }
-        let position = Int(index.rawValue) - 1
+        guard let position = position(of: index) else { return }
         let held = termAt(index)
         if let mark = table.record(at: index, held), differs(mark.chainHash, entries[position].chainHash) {
             let first = entries[position].term

@@ -82,6 +82,7 @@ struct LogTable {
         } else if log.truncationCount != known.cuts {
             first = log.truncationCount == known.cuts + 1 ? min(first, log.lastTruncationIndex.next) : commit.next
         }
+        first = max(first, log.index(after: .zero))
         if first < log.firstIndexInMemory {
             missedEntries += log.firstIndexInMemory.rawValue - first.rawValue
             first = log.firstIndexInMemory
@@ -105,7 +106,8 @@ struct LogTable {
         _ findings: inout Findings
     ) {
         entryCount += 1
-        let previous = record(at: header.index.previous, previousTerm)
+        let isFirst = previousTerm == .zero && header.canBeginLog
+        let previous = record(at: isFirst ? .zero : header.index.previous, previousTerm)
         let chain = previous.map { $0.chainHash == 0 ? 0 : Self.hash(header, payload, $0.chainHash) } ?? 0
         guard let row = entriesIndex(of: header.term) else {
             termIndices[header.term.rawValue] = termEntries.count

@@ -13,7 +13,9 @@ public struct CommittedLog: Sendable {
         fileprivate var start: Int
     }
 
-    /// The entry of index i + 1, or nil if no node still had it in memory when it was reported.
+    /// The index before the first entry.
+    public private(set) var baseIndex = LogIndex.zero
+    /// The entries after ``baseIndex``. Nil if no node still had it in memory when it was reported.
     public private(set) var entries: [Entry?] = []
     /// True time of the first application of each entry. Never decreases.
     private var appliedTimes: [UInt64] = []
@@ -23,11 +25,11 @@ public struct CommittedLog: Sendable {
     public init() {}
 
     /// The highest index that any node has applied.
-    public var lastIndex: LogIndex { LogIndex(UInt64(appliedTimes.count)) }
+    public var lastIndex: LogIndex { baseIndex + UInt64(appliedTimes.count) }
 
     /// Records that a node has applied the log up to `index`.
     public mutating func recordApplied(through index: LogIndex, at now: UInt64) {
-        while appliedTimes.count < Int(index.rawValue) {
+        while lastIndex < index {
             appliedTimes.append(now)
             entries.append(nil)
         }
@@ -35,9 +37,10 @@ public struct CommittedLog: Sendable {
 
     /// Records that a node has applied the log up to this entry.
     public mutating func record(_ header: EntryHeader, payload: RawSpan, at now: UInt64) {
-        guard header.index > .zero else { return }
+        if entries.isEmpty, header.canBeginLog { baseIndex = header.index.previous }
+        guard header.index > baseIndex else { return }
         recordApplied(through: header.index, at: now)
-        let position = Int(header.index.rawValue) - 1
+        let position = Int(header.index - baseIndex) - 1
         guard entries[position] == nil else { return }
         entries[position] = Entry(header: header, start: payloads.count)
         payloads.append(bytes: payload)
@@ -45,7 +48,7 @@ public struct CommittedLog: Sendable {
 
     /// True time at which a node first applied the entry, or nil. It was committed by then.
     public func appliedAt(_ index: LogIndex) -> UInt64? {
-        index > .zero && index <= lastIndex ? appliedTimes[Int(index.rawValue) - 1] : nil
+        index > baseIndex && index <= lastIndex ? appliedTimes[Int(index - baseIndex) - 1] : nil
     }
 
     /// The payload of an entry.
@@ -62,6 +65,6 @@ public struct CommittedLog: Sendable {
             let middle = (low + high) / 2
             if appliedTimes[middle] <= moment { low = middle + 1 } else { high = middle }
         }
-        return LogIndex(UInt64(low))
+        return low == 0 ? .zero : baseIndex + UInt64(low)
     }
 }

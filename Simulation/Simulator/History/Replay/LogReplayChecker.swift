@@ -145,7 +145,7 @@ public struct LogReplayChecker {
         checkQueries(&queries, model)
         for (position, entry) in log.entries.enumerated() {
             guard let entry else {
-                result.firstMissingEntry = LogIndex(UInt64(position) + 1)
+                result.firstMissingEntry = log.baseIndex + UInt64(position + 1)
                 return
             }
             let payload = log.payload(of: entry)

@@ -1,0 +1,30 @@
+import LeaseholdBase
+import Raft
+
+/// A cluster that is installed again after the run begins above every index of the old one (property 13, trap 45).
+enum ReinstallCheck {
+    /// Bootstraps a new cluster with the clock of the node that has bootstrapped the old one.
+    static func checkAtEnd(of world: World) {
+        guard !world.hasWallJumps, let node = world.nodes.first else { return }
+        let now = node.reading(at: world.now)
+        let member = Member(id: node.id, peerAddress: "new:7501", clientAddress: "new:7401", incarnation: .unknown)
+        var bootstrap = Bootstrap(
+            configuration: BootstrapConfiguration(id: node.id, incarnation: Incarnation(1), listed: [member]),
+            seed: world.plan.seed, now: now)
+        var effects: [BootstrapEffect] = []
+        for event in [BootstrapEvent.tick, .stored] { bootstrap?.step(event, now: now, into: &effects) }
+        let first = bootstrap?.entry?.header.index ?? .zero
+        guard first <= world.checks.committedIndex else { return }
+        world.violate(
+            13, by: "a reinstalled cluster", "starts at \(first)",
+            "the old cluster has reached \(world.checks.committedIndex)")
+    }
+}
+
+extension World {
+    /// Whether a fault of the plan moves a wall clock.
+    var hasWallJumps: Bool { plan.faults.contains { $0.kind == .wallJump } }
+
+    /// Whether the wall clocks of all nodes show true time during the whole run.
+    var hasCorrectWallClocks: Bool { !hasWallJumps && plan.clocks.wallError ?? 0 == 0 }
+}

@@ -1,0 +1,90 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdJournal
+import LeaseholdWire
+import Raft
+import Simulator
+import Testing
+
+@testable import LeaseholdReplica
+
+/// A cluster whose data is lost, and that is installed again.
+struct ReinstallTests {
+    private static let second: UInt64 = 1_000_000_000
+    private static let installedAt = 1_750_000_000 * second
+
+    private func install(at wall: UInt64, on disk: SimulatedDisk = SimulatedDisk()) throws -> SingleNode {
+        try SingleNode(on: disk, wallOffset: wall) { $0.hasSmallTokens = false }
+    }
+
+    private func token(of node: inout SingleNode, sequence: UInt64) throws -> UInt64 {
+        let response = try #require(try node.acquire("db/\(sequence)", sequence: sequence))
+        guard case .acquired(_, .holding(let token, _)) = try response.outcome().0 else { return 0 }
+        return token.rawValue
+    }
+
+    @Test func trap45_reinstalledClusterIssuesHigherTokens() throws {
+        var old = try install(at: Self.installedAt)
+        let before = try (1...5).map { try token(of: &old, sequence: $0) }
+        var new = try install(at: Self.installedAt + Self.second)
+        let after = try token(of: &new, sequence: 1)
+        #expect(before.allSatisfy { $0 > 0 && $0 < after })
+    }
+
+    @Test func restartKeepsTheFirstIndexWhateverTheClockSays() throws {
+        var node = try install(at: Self.installedAt)
+        let before = try token(of: &node, sequence: 1)
+        var restarted = try install(at: 0, on: node.disk)
+        #expect((before + 1..<before + 9).contains(try token(of: &restarted, sequence: 2)))
+        #expect(restarted.replica.bootstrap.payload == node.replica.bootstrap.payload)
+    }
+
+    /// Without the wall time, a restore would add the time since 1970 to an index that already contains it.
+    @Test func backupOfTheBootstrapEntryIsRestoredAtTheClock() throws {
+        let node = try install(at: Self.installedAt)
+        let header = try #require(node.replica.raft.header(at: node.replica.raft.log.index(after: .zero)))
+        var (machine, output) = (StateMachine(), ApplyOutput())
+        machine.applyEmpty(
+            at: EntryStamp(index: header.index, logTime: header.logTime, wallTime: header.wallTime), into: &output)
+        let later = WallTime(Self.installedAt + 86_400 * Self.second)
+        let base = try machine.restore(at: later, quarantine: .zero)
+        #expect(base == LogIndex(ticksAt: later))
+    }
+
+    @Test func restoreRefusesAFirstIndexAbove2To52() throws {
+        var (last, late) = (StateMachine(), StateMachine())
+        let end = (1 << 32) * Self.second
+        let base = try last.restore(at: WallTime(end - 1), quarantine: .zero)
+        #expect(base.next == LogIndex(1 << 52))
+        #expect(throws: RestoreError.exhausted) { try late.restore(at: WallTime(end), quarantine: .zero) }
+    }
+
+    @Test func unsetClockIsLoggedAndCreatesNoCluster() throws {
+        let node = try install(at: 0)
+        #expect(!node.replica.isInitialized)
+        #expect(node.logged.contains { $0.event == "bootstrap_refused" && $0.message.contains("1970-01-01") })
+    }
+
+    @Test func expectedClusterRefusesOtherAndEmptyDirectories() throws {
+        let node = try install(at: Self.installedAt)
+        let cluster = node.replica.cluster
+        let restarted = try SingleNode(on: node.disk) { $0.expectedCluster = cluster }
+        #expect(restarted.replica.isLeader)
+        for (disk, expected) in [(node.disk, ClusterID(high: 1, low: 1)), (SimulatedDisk(), cluster)] {
+            let error = #expect(throws: JournalError.self) {
+                try SingleNode(on: disk) { $0.expectedCluster = expected }
+            }
+            #expect(error?.code == "wrong_identity")
+        }
+    }
+
+    @Test func watchPositionOfAnEarlierClusterNeedsAResync() throws {
+        let node = try install(at: Self.installedAt)
+        let first = node.replica.raft.log.index(after: .zero)
+        for log in [node.replica.watches.log, try install(at: 0, on: node.disk).replica.watches.log] {
+            #expect(log.resyncPosition(after: .end(of: LogIndex(2_182))) == .end(of: first))
+            #expect(log.resyncPosition(after: .end(of: first)) == nil)
+            #expect(log.resyncPosition(after: .end(of: LogIndex(1))) == nil)
+        }
+    }
+}

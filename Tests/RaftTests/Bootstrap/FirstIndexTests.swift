@@ -1,0 +1,127 @@
+import LeaseholdBase
+import Testing
+
+@testable import Raft
+
+/// A new cluster takes its first index from the wall clock.
+struct FirstIndexTests {
+    private static let first: UInt64 = 1_750_000_000 << 20
+    private let entry = BootstrapEntry(
+        membership([1, 2, 3]), index: LogIndex(Self.first), wallTime: WallTime(1_750_000_000_000_000_000))
+
+    // MARK: The bootstrap
+
+    @Test func clockOfTheLowestIDDecidesForAllNodes() throws {
+        let cluster = BootstrapCluster(3, seed: 1)
+        cluster.wallSeconds = [NodeID(2): 0, NodeID(3): 5_000_000_000]
+        cluster.loss = 30
+        cluster.startAll()
+        cluster.run(5_000)
+        let stored = try #require(cluster.nodes[NodeID(1)]?.stored)
+        #expect(cluster.ids.allSatisfy { cluster.nodes[$0]?.stored == stored })
+        #expect(stored.header.index == LogIndex(ticksAt: stored.header.wallTime))
+        #expect((Self.first..<Self.first + 5 << 20).contains(stored.header.index.rawValue))
+    }
+
+    @Test func nodeThatMissedTheBootstrapGetsTheSameEntryLater() throws {
+        let cluster = BootstrapCluster(3, seed: 2)
+        cluster.startAll()
+        for _ in 0..<1_000 where cluster.nodes[NodeID(1)]?.storing == nil { cluster.run(1) }
+        cluster.crash(NodeID(3))
+        cluster.run(60_000)
+        try #require(cluster.nodes[NodeID(3)]?.stored == nil)
+        cluster.crash(NodeID(1))
+        cluster.startAll()
+        cluster.run(1_000)
+        let stored = try #require(cluster.nodes[NodeID(3)]?.stored)
+        #expect(stored == cluster.nodes[NodeID(1)]?.stored)
+    }
+
+    @Test(arguments: [(UInt64(0), BootstrapClockError.unset), (1_262_304_000, .unset), (1 << 32 + 1, .tooFarAhead)])
+    func bootstrapWaitsForAPlausibleClock(seconds: UInt64, error: BootstrapClockError) {
+        let cluster = BootstrapCluster(3, seed: 1)
+        cluster.wallSeconds[NodeID(1)] = seconds
+        cluster.startAll()
+        cluster.run(3_000)
+        #expect(cluster.clusters.isEmpty)
+        #expect(cluster.nodes[NodeID(1)]?.bootstrap?.clockError(at: cluster.now.wall) == error)
+        cluster.wallSeconds = [:]
+        cluster.run(1_000)
+        #expect(cluster.ids.allSatisfy { cluster.nodes[$0]?.completed != nil })
+    }
+
+    @Test(arguments: [1, 2, 3] as [UInt64]) func oneNodeThatExpectsAClusterPreventsTheBootstrap(id: UInt64) {
+        let cluster = BootstrapCluster(3, seed: 1)
+        cluster.expectedClusters[NodeID(id)] = ClusterID(high: 1, low: 1)
+        cluster.startAll()
+        cluster.run(3_000)
+        #expect(cluster.clusters.isEmpty)
+        #expect(cluster.nodes[NodeID(id)]?.bootstrap?.areAllDirectoriesEmpty == true)
+    }
+
+    @Test(arguments: [true, false]) func nodeAcceptsOnlyTheEntryOfTheExpectedCluster(isExpected: Bool) throws {
+        let configuration = BootstrapConfiguration(
+            id: NodeID(2), incarnation: incarnation(2), listed: members([1, 2, 3]),
+            expectedCluster: isExpected ? entry.membership.clusterID : ClusterID(high: 9, low: 9))
+        var bootstrap = try #require(Bootstrap(configuration: configuration, seed: 1, now: at(milliseconds: 0)))
+        var effects: [BootstrapEffect] = []
+        bootstrap.step(
+            .received(from: NodeID(1), .initialized(payload: entry.payload)), now: at(milliseconds: 1), into: &effects)
+        #expect(effects == (isExpected ? [.store(entry)] : []))
+    }
+
+    @Test(arguments: [0, 1 << 52 + 1, .max] as [UInt64])
+    func entryWithAnImpossibleIndexIsRefused(index: UInt64) {
+        let payload = BootstrapEntry(entry.membership, index: LogIndex(index)).payload
+        #expect(throws: ByteDecodingError.invalid) { try BootstrapEntry(payload: payload.span.bytes) }
+    }
+
+    // MARK: Replication
+
+    private func founder(_ id: UInt64) throws -> ScriptedNode {
+        var recovery = RaftRecovery(logMemoryBytes: 1 << 20)
+        try recovery.recordBootstrap(entry)
+        return ScriptedNode(id, recovery)
+    }
+
+    private func sendFirstEntry(at index: UInt64, term: UInt64 = 1, commit: UInt64, to node: inout ScriptedNode) {
+        node.receive(
+            .appendEntries(previousIndex: .zero, previousTerm: .zero, commit: LogIndex(commit), round: 1, entryCount: 1),
+            term: 2, from: 1, entries: EntryBatch(entry.membership, at: index, term: term))
+    }
+
+    @Test func leaderSendsTheFirstEntryToAnEmptyLog() throws {
+        var leader = try founder(1)
+        leader.elect(by: [2])
+        leader.forgetEffects()
+        let rejection = AppendEntriesResponse.rejected(
+            previousIndex: LogIndex(Self.first), hintIndex: .zero, hintTerm: .zero)
+        leader.receive(.appendEntriesResponse(rejection, round: 0), term: 2, from: 3)
+        guard case .send(_, let message, let from, .log)? = leader.effects.last,
+            case .appendEntries(.zero, .zero, _, _, entryCount: 2) = message.body
+        else {
+            Issue.record("\(leader.effects)")
+            return
+        }
+        #expect(from == LogIndex(Self.first))
+    }
+
+    @Test func emptyLogBeginsAtTheLeadersFirstEntry() {
+        var node = ScriptedNode(2, RaftRecovery(logMemoryBytes: 1 << 20))
+        sendFirstEntry(at: Self.first, commit: 7, to: &node)
+        #expect(node.persists.map(\.entries) == [LogIndex(Self.first)..<LogIndex(Self.first + 1)])
+        #expect(node.committed == nil, "there is no entry 7")
+        node.persistAll()
+        #expect(node.sent(to: 1).last == .appendEntriesResponse(.accepted(match: LogIndex(Self.first)), round: 1))
+        sendFirstEntry(at: Self.first, commit: Self.first, to: &node)
+        #expect(node.committed == LogIndex(Self.first))
+    }
+
+    @Test(arguments: [(1, 1), (first - 1, 1), (first + 1, 1), (first + 9, 1), (first, 2)] as [(UInt64, UInt64)])
+    func anotherFirstEntryIsDropped(index: UInt64, term: UInt64) throws {
+        var node = try founder(2)
+        sendFirstEntry(at: index, term: term, commit: index, to: &node)
+        #expect(node.raft.droppedMessages == 1)
+        #expect(node.raft.lastIndex == LogIndex(Self.first) && node.committed == nil)
+    }
+}

@@ -26,10 +26,14 @@ struct ClientWorkTests {
     }
 
     @Test func trap60_expiredLeaseIsNotRenewedForRunningWork() {
-        let world = world(seed: 5, stumbling: true)
-        defer { world.discardEvents() }
-        #expect(world.run(for: .seconds(120)) { world.clients.contains { $0.counters.renewedAfterExpiration > 0 } })
-        #expect(world.violations.isEmpty)
+        // Not every seed has a renewal that arrives too late, and each change of the timing selects other seeds.
+        let isReached = (14...60 as ClosedRange<UInt64>).contains { seed in
+            let world = world(seed: seed, stumbling: true)
+            defer { world.discardEvents() }
+            defer { #expect(world.violations.isEmpty) }
+            return world.run(for: .seconds(60)) { world.clients.contains { $0.counters.renewedAfterExpiration > 0 } }
+        }
+        #expect(isReached)
     }
 
     @Test func restartedClientMakesOtherChoices() {

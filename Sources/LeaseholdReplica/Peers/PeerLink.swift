@@ -255,6 +255,9 @@ struct PeerLink: Sendable {
     /// Records that something was sent. The other node has to show that it is alive.
     mutating func recordSending() { hasSent = true }
 
+    /// Makes the next probe due at once.
+    mutating func requestProbe(now: MonotonicTime) { nextProbe = min(nextProbe, now) }
+
     /// Records that a probe was sent.
     mutating func recordProbe(_ correlation: CorrelationID, now: MonotonicTime) {
         hasSent = false

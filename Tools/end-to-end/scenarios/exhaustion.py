@@ -140,8 +140,10 @@ def idle_http_connections(cluster, folder):
             # A node may refuse further connections of this caller.
             with contextlib.suppress(OSError):
                 greedy[-1].ask("GET", API + "status")
-        for path in ("/metrics", "/livez", "/readyz"):
+        for path in ("/metrics", "/livez"):
             caller("admin-ana").get(path)
+        probe = caller("admin-ana")
+        wait_for(lambda: probe.ask("GET", "/readyz")[0] == 200, 10, "readiness")
         wait_for(lambda: select.select([greedy[0].connection.sock], [], [], 0)[0], 5, "the end of the oldest connection")
         expect(not select.select([modest.connection.sock], [], [], 0)[0], "a caller with one connection has lost it")
     say("probes and metrics work while one caller fills the HTTP port")

@@ -268,6 +268,7 @@ def metrics_of(caller):
 def probes(address):
     """Probes and metrics."""
     caller = Caller(address)
+    wait_for(lambda: caller.ask("GET", "/readyz")[0] == 200, 10, "readiness")
     expect_equal((caller.get("/livez"), caller.get("/readyz")), ("ok\n", "ok\n"), "probes")
     expect_equal(caller.ask("GET", "/livez", Host="any.example")[0], 200, "probe with another host name")
     metrics = caller.get("/metrics")

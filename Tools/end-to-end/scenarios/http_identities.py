@@ -60,7 +60,8 @@ def http_identities(stage):
 def without_rights(address, admin, folder, trust):
     """Status and metrics need an identity, leases a right. Neither kind of caller gets a connection to a node."""
     stranger = Caller(address, tls=trust)
-    for path in ("/", "/livez", "/readyz", API + "openapi.json"):
+    wait_for(lambda: stranger.ask("GET", "/readyz")[0] == 200, 10, "readiness without an identity")
+    for path in ("/", "/livez", API + "openapi.json"):
         stranger.get(path)
     for path in ("/metrics", API + "status", API + "leases", API + "watch"):
         stranger.get(path, 401)

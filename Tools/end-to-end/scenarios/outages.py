@@ -6,13 +6,14 @@ import processes
 from cluster import Cluster
 from command_line import CommandLine
 from proof import boot_time, expect, expect_equal, say, wait_for
+from scenarios.http import Caller
 
 HEALTH = ["node", "ready", "reason", "role", "leader", "staleness_ms"]
 
 
 def outages(stage):
     """Nodes log lost peers, leader and quorum. Probes answer within a second. Signals work as documented."""
-    cluster = Cluster(stage, "outages")
+    cluster = Cluster(stage, "outages", http=True)
     leader = cluster.start()
     line = CommandLine(cluster.binary, cluster.endpoints)
     survivor, *others = [leader, *(node for node in cluster.nodes.values() if node is not leader)]
@@ -54,11 +55,16 @@ def timed(limit, what, call):
     return result
 
 
+def readyz(node):
+    return Caller(node.http_address).ask("GET", "/readyz")[0]
+
+
 def ready(cluster, line, node):
     health = wait_for(
         lambda: line.run("health", node.client_address, "--ready")[0] == 0 and
         line.value(HEALTH, "health", node.client_address, "--ready"), 10, "readiness of the leader")
     expect_equal((health["node"], health["ready"], health["reason"]), (node.id, True, None), "health of the leader")
+    wait_for(lambda: all(readyz(other) == 200 for other in cluster.running), 10, "readiness of all nodes")
     status = line.value(None, "status", "--check")
     expect_equal((status["quorum"], status["leader"]), (True, node.id), "quorum and leader in the status")
     expect_equal(len(status["nodes"]), len(cluster.nodes), "number of nodes in the status")
@@ -81,6 +87,7 @@ def without_quorum(line, node):
     """A node without a quorum is alive but not ready."""
     timed(1.0, "the liveness probe", lambda: expect_equal(
         line.run("health", node.client_address)[0], 0, "exit status of the liveness probe"))
+    wait_for(lambda: readyz(node) == 503, 10, "the end of readiness")
     line.failure(69, "not_ready", "health", node.client_address, "--ready")
     line.failure(69, "no_quorum", "status", "--check")
 

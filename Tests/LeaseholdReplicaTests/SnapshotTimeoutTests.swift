@@ -6,7 +6,7 @@ import Testing
 
 @testable import LeaseholdReplica
 
-/// A snapshot for a node that is gone. It must time out, because it postpones other snapshots.
+/// A snapshot for a node that is gone. It must time out, because it may postpone other snapshots.
 struct SnapshotTimeoutTests {
     private let second = Member(
         id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
@@ -26,6 +26,7 @@ struct SnapshotTimeoutTests {
             node.runTurn()
         }
         #expect(node.replica.outgoingSnapshotCount == 1)
+        #expect(!node.replica.snapshots.isSending(now: node.now.monotonic), "a node without any piece postpones nothing")
         for _ in 0..<20 {
             node.time += 100_000_000
             node.runTurn()

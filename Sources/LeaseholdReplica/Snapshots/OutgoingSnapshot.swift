@@ -24,6 +24,8 @@ struct OutgoingSnapshot: Sendable {
     private(set) var stage = Stage.waiting
     /// When the next piece is due, or when the last one is sent again without a response.
     private(set) var nextSend: MonotonicTime
+    /// Whether there was a connection to the peer when the last piece was due.
+    var isConnected = true
     private var sentAt = MonotonicTime.zero
     private var sentBytes = 0
     /// When the peer last confirmed more than before, or when the transfer began.
@@ -102,6 +104,8 @@ struct OutgoingSnapshots: Sendable {
     var count: Int { transfers.count }
     /// Whether no snapshot is being sent.
     var isEmpty: Bool { transfers.isEmpty }
+    /// Whether a newer snapshot would set a transfer back. That is not so for a peer that has nothing and is gone.
+    var isActive: Bool { transfers.contains { $0.isConnected || $0.offset > 0 } }
     /// When a piece is due.
     var deadline: MonotonicTime {
         var deadline = MonotonicTime.never

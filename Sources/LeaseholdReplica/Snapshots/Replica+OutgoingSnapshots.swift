@@ -40,7 +40,9 @@ extension Replica {
     // MARK: Pieces
 
     private mutating func readSnapshotPiece(for node: NodeID, now: TimeReading) {
-        guard let id = journal.snapshot?.id, peers.connection(to: node) != nil else {
+        let isConnected = peers.connection(to: node) != nil
+        snapshots.outgoing[node]?.isConnected = isConnected
+        guard let id = journal.snapshot?.id, isConnected else {
             return pauseSending(to: node, for: configuration.heartbeat, now: now)
         }
         snapshots.outgoing[node]?.restart(with: id, now: now.monotonic)

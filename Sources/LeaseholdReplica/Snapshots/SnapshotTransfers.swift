@@ -15,7 +15,7 @@ struct SnapshotTransfers: Sendable {
     init(startedAt now: MonotonicTime) { creation = SnapshotCreation(startedAt: now) }
 
     /// Whether a snapshot is being sent to a peer or a client. Then the next one of this node waits.
-    func isSending(now: MonotonicTime) -> Bool { !outgoing.isEmpty || downloads.isActive(now: now) }
+    func isSending(now: MonotonicTime) -> Bool { outgoing.isActive || downloads.isActive(now: now) }
 
     /// How many bytes per second each receiver gets, if all receivers together get `total`.
     func bytesPerSecondEach(ofTotal total: Int, now: MonotonicTime) -> Int {

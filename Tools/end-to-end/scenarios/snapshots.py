@@ -28,10 +28,11 @@ def wait_until_small(nodes):
     """Waits until the nodes have finished their snapshots, and removed the log before them.
 
     How much log arrives while a snapshot is written depends on the machine. What remains afterwards does not: the log
-    since the snapshot, five partly used or retained segments of a quarter of that each, and a state of less than `LOG`.
+    since the snapshot, five partly used or retained segments of a quarter of that each, a spare segment, and two
+    snapshot files of less than `LOG` each.
     """
     for node in nodes:
-        wait_for(lambda: size(node.data, "**/*.seg") <= 2.25 * LOG and size(node.data) <= 3.5 * LOG, 20,
+        wait_for(lambda: size(node.data, "**/*.seg") <= 2.25 * LOG and size(node.data) <= 4.5 * LOG, 20,
                  f"a small data directory of node {node.id}")
 
 

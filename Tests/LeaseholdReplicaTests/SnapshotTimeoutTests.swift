@@ -26,7 +26,8 @@ struct SnapshotTimeoutTests {
             node.runTurn()
         }
         #expect(node.replica.outgoingSnapshotCount == 1)
-        #expect(!node.replica.snapshots.isSending(now: node.now.monotonic), "a node without any piece postpones nothing")
+        #expect(
+            !node.replica.snapshots.isSending(now: node.now.monotonic), "a node without any piece postpones nothing")
         for _ in 0..<20 {
             node.time += 100_000_000
             node.runTurn()

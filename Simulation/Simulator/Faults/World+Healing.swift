@@ -121,7 +121,7 @@ extension World {
         }
     }
 
-    private func blockOneWay(_ senders: [Int], _ receivers: [Int]) {
+    func blockOneWay(_ senders: [Int], _ receivers: [Int]) {
         for from in senders {
             for to in receivers where from != to { manualBlocks.append(Route(from: from, to: to)) }
         }

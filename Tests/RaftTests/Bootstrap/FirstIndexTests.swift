@@ -86,7 +86,8 @@ struct FirstIndexTests {
 
     private func sendFirstEntry(at index: UInt64, term: UInt64 = 1, commit: UInt64, to node: inout ScriptedNode) {
         node.receive(
-            .appendEntries(previousIndex: .zero, previousTerm: .zero, commit: LogIndex(commit), round: 1, entryCount: 1),
+            .appendEntries(
+                previousIndex: .zero, previousTerm: .zero, commit: LogIndex(commit), round: 1, entryCount: 1),
             term: 2, from: 1, entries: EntryBatch(entry.membership, at: index, term: term))
     }
 

@@ -116,7 +116,8 @@ extension Subcommand {
         if let text = arguments.text("expect-cluster") {
             guard let cluster = ClusterID(parsing: text) else {
                 throw CommandError(
-                    .usage, "--expect-cluster takes the 32 hexadecimal digits that leasehold status shows, not '\(text)'")
+                    .usage,
+                    "--expect-cluster takes the 32 hexadecimal digits that leasehold status shows, not '\(text)'")
             }
             replica.expectedCluster = cluster
         }

@@ -150,22 +150,32 @@ final class LibraryClient: HTTPProgram {
         }
     }
 
-    /// Reads the record, and writes the next number. No acknowledged write may be undone (property 35).
+    /// Reads the record, which no late write may have set back (property 35), and continues to count.
     private func count(under claim: String) {
-        let (saved, path) = (savedValue, "records?name=\(Self.name)")
-        let next = { [unowned self] in
-            after(random.duration(in: .milliseconds(100)...(.seconds(2)))) { [unowned self] in count(under: claim) }
-        }
-        attempt("GET \(path)") { [unowned self] response, _ in
-            guard let response, response.status == 200 || response.status == 404 else { return next() }
+        let saved = savedValue
+        attempt("GET records?name=\(Self.name)") { [unowned self] response, _ in
+            guard let response, response.status == 200 || response.status == 404 else {
+                return after(.seconds(1)) { [unowned self] in count(under: claim) }
+            }
             let value = Int(response.text) ?? 0
             if value < saved { world.violate(35, by: label, "reads \(value)", "a write of \(saved) was acknowledged") }
-            let condition = response.field("ETag").map { "If-Match: \($0)" } ?? "If-None-Match: *"
+            save(value + 1, replacing: response.field("ETag"), under: claim)
+        }
+    }
+
+    /// Works for a while, then writes a number.
+    private func save(_ value: Int, replacing version: String?, under claim: String) {
+        after(random.duration(in: .milliseconds(100)...(.milliseconds(1_500)))) { [unowned self] in
+            let condition = version.map { "If-Match: \($0)" } ?? "If-None-Match: *"
             let fields = ["Leasehold-Claim: \(claim)"] + (omitsVersion ? [] : [condition])
-            attempt("PUT \(path)", "\(value + 1)", fields: fields) { [unowned self] response, _ in
+            attempt("PUT records?name=\(Self.name)", "\(value)", fields: fields) { [unowned self] response, _ in
                 if response?.status == 428 { omitsVersion = false }
-                if response?.status == 200 { savedValue = value + 1 }
-                next()
+                guard let response, response.status == 200 else { return count(under: claim) }
+                savedValue = value
+                guard random.chance(1, in: 2) else {
+                    return after(.milliseconds(700)) { [unowned self] in count(under: claim) }
+                }
+                save(value + 1, replacing: response.field("ETag"), under: claim)
             }
         }
     }

@@ -78,3 +78,15 @@ final class PollingScript: HTTPProgram {
         }
     }
 }
+
+/// A script that follows events and ignores them. Its watch shares the gateway's connection with those of other callers.
+final class WatchingScript: HTTPProcess {
+    private let address: String
+
+    init(address: String, beside host: SimulatedProcess, in world: World) {
+        self.address = address
+        super.init("a watching script", beside: host, in: world)
+    }
+
+    override func run() { send("GET /leasehold/v1/watch?prefix=script", to: address, timeout: nil) { _ in } }
+}

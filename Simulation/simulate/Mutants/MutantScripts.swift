@@ -20,12 +20,54 @@ extension PlantedBug {
             Self.changingRights(plan)
         case .newBearerTokenRefused, .forwardedBearerTokenTrusted, .revokedBearerTokenStays:
             Self.changingBearerTokens(plan)
+        case .recordWrittenWithoutVersion: Self.lateWrites(plan)
+        case .watchConfirmedByOthers: Self.fewWatches(plan)
+        case .foreignRenewalsNotUrgent: Self.noRoomForReads(plan)
+        case .deletionKeepsOwnLease, .followedClaimNotAnnounced, .sessionChecksIgnored: Self.directAndCalm(plan)
         default: nil
         }
     }
 
     /// Whether the bug needs such a plan.
     var hasScript: Bool { script(Plan(profile: .swarm, seed: 1)) != nil }
+
+    /// Each node in turn is paused, while a proxy keeps the requests that their callers have given up.
+    private static func lateWrites(_ plan: Plan) -> Plan {
+        var plan = plan
+        plan.http?.hasProxies = true
+        plan.http?.triesUnsafeRequests = true
+        plan.http?.checksProgress = false
+        plan.faults = []
+        for number in 0..<8 {
+            let node = Fault.Target.processIndices([number % plan.nodes])
+            plan.faults.append(fault(plan, .pause, at: 5_000 + number * 7_000, lasts: 6_000, node))
+        }
+        return plan
+    }
+
+    /// Nothing fails and no proxy is in between, so every lease must be handed over at once.
+    private static func directAndCalm(_ plan: Plan) -> Plan {
+        var (plan, http) = (plan, HTTPPlan())
+        (http.checksProgress, http.triesUnsafeRequests, http.electors) = (true, true, .deleting)
+        (plan.http, plan.faults, plan.changes) = (http, [], [])
+        (plan.network, plan.disk, plan.process) = (NetworkPlan(), DiskPlan(), ProcessPlan())
+        return plan
+    }
+
+    /// A node has room for the first watch of a gateway, and rarely for another one.
+    private static func fewWatches(_ plan: Plan) -> Plan {
+        var plan = plan
+        plan.http?.watches = 1
+        plan.watching?.watches = 0
+        return plan
+    }
+
+    /// Other reads have used up all room that is not reserved.
+    private static func noRoomForReads(_ plan: Plan) -> Plan {
+        var plan = plan
+        plan.http?.pendingReads = 0
+        return plan
+    }
 
     /// No random plan wipes a quorum, because no cluster promises to survive that. Here one node is down while all
     /// others are wiped. They must not form a second cluster.

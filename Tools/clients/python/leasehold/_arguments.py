@@ -1,0 +1,67 @@
+"""Checks the arguments of the public functions, on the caller's thread and before any request."""
+from __future__ import annotations
+
+import contextlib
+import functools
+import inspect
+import numbers
+from typing import Any, TypeVar
+
+Value = TypeVar("Value")
+
+#: The longest duration in seconds, about 100 years.
+_MAX_SECONDS = 3e9
+#: What `contextmanager` and `asynccontextmanager` return.
+_GENERATOR_CONTEXTS = tuple(
+    type(decorator(lambda: None)()) for decorator in (contextlib.contextmanager, contextlib.asynccontextmanager))  # type: ignore
+
+
+def check_text(text: Any, what: str) -> str:
+    """Returns text that can be sent as UTF-8."""
+    if not isinstance(text, str):
+        raise TypeError(f"{what} must be str, not {type(text).__name__}")
+    try:
+        text.encode()
+    except UnicodeEncodeError:
+        raise ValueError(f"{what} is not valid Unicode: {text!r}") from None
+    return text
+
+
+def check_seconds(seconds: Any, what: str, may_be_zero: bool = False) -> float:
+    """Returns a finite duration."""
+    if isinstance(seconds, bool) or not isinstance(seconds, numbers.Real):
+        raise TypeError(f"{what} must be a number of seconds, not {type(seconds).__name__}")
+    value = float(seconds)
+    if not 0 <= value <= _MAX_SECONDS or (value == 0 and not may_be_zero):
+        raise ValueError(f"{what} must be a finite number of seconds{', or 0' if may_be_zero else ' above 0'}, not {seconds}")
+    return value
+
+
+def check_plain_function(function: Any, what: str) -> None:
+    """Refuses a function whose call returns before its body has run."""
+    if not callable(function):
+        raise TypeError(f"{what} must be a function, not {type(function).__name__}")
+    while isinstance(function, functools.partial):
+        function = function.func
+    for candidate in (function, type(function).__call__):
+        if inspect.iscoroutinefunction(candidate):
+            raise _deferred_error(what, "a coroutine")
+        if inspect.isgeneratorfunction(candidate) or inspect.isasyncgenfunction(candidate):
+            raise _deferred_error(what, "a generator")
+
+
+def refuse_deferred_result(result: Value, what: str) -> Value:
+    """Refuses a result that does its work later. A lambda or another decorator can hide the kind of a function."""
+    if inspect.iscoroutine(result):
+        result.close()
+    if inspect.isawaitable(result):
+        raise _deferred_error(what, "a coroutine")
+    if inspect.isgenerator(result) or inspect.isasyncgen(result) or isinstance(result, _GENERATOR_CONTEXTS):
+        raise _deferred_error(what, "a generator")
+    return result
+
+
+def _deferred_error(what: str, kind: str) -> TypeError:
+    return TypeError(
+        f"{what} returns {kind}, whose code would not run during the call; "
+        "use a plain function that does all the work, for example with asyncio.run()")

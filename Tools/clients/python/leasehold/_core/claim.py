@@ -1,0 +1,149 @@
+"""The state of one use of a lease, and the answers of the cluster about it."""
+from __future__ import annotations
+
+import base64
+import collections
+import enum
+import math
+from dataclasses import dataclass, field
+from typing import Any, Callable, NamedTuple
+
+from .errors import LeaseholdError, error_from_json
+from .requests import MAX_SILENCE, Request
+from .tenure import Tenure
+
+#: The longest time in seconds for which a node holds the renewal of a waiter. A silent node is noticed only afterwards.
+MAX_HOLD = 3.0
+
+
+class Options(NamedTuple):
+    """What a caller asks for. Times are in seconds."""
+
+    name: str
+    holder: str
+    ttl: float
+    #: Infinite for no limit.
+    wait: float
+    timeout: float
+    value: str | None = None
+    capacity: int = 1
+    lock_delay: float = 0.0
+    #: Whether the caller also waits through errors that can pass, as a standby does.
+    is_standby: bool = False
+    #: Whether the process must have ended when the validity ends.
+    exits_process: bool = False
+
+
+class Phase(enum.Enum):
+    """Where a claim stands."""
+
+    NEW = enum.auto()
+    #: An acquire is in flight, or the pause before the next one.
+    ACQUIRING = enum.auto()
+    #: The claim is in the queue, or its grant needs a renewal before it can be used.
+    WAITING = enum.auto()
+    #: The lease is held, and the caller gets it when its record has been read.
+    READING = enum.auto()
+    HELD = enum.auto()
+    LOST = enum.auto()
+    CLOSED = enum.auto()
+
+
+@dataclass(eq=False)
+class Claim:
+    """One use of a lease, from its acquire to its release. It gets a new claim ID whenever it queues again."""
+
+    options: Options
+    #: Identifies the calling thread or task.
+    owner: Any = None
+    #: The driver's own object.
+    context: Any = None
+
+    phase: Phase = Phase.NEW
+    #: The caller that waits for the grant.
+    ticket: Any = None
+    id: str | None = None
+    cluster: str | None = None
+    tenure: Tenure | None = None
+    #: The acquire, the renewal of a waiter, or the read of the record that is in flight.
+    request: Request | None = None
+    #: When the next acquire or renewal is due. Infinite while one is in flight.
+    due_at: float = math.inf
+    wait_until: float = math.inf
+    give_up_at: float = math.inf
+    #: Why the last request failed, unless the cluster has answered since.
+    last_error: LeaseholdError | None = None
+    failures: int = 0
+    #: Whether the cluster has ever accepted an acquire of this use.
+    was_accepted: bool = False
+    #: Whether the cluster has refused a renewal that named this claim and others.
+    renews_alone: bool = False
+    #: Saves and reads of the record. The first one is in flight.
+    record_operations: collections.deque[Callable[[float], None]] = field(default_factory=collections.deque)
+    #: The callers that wait for the release or cancel in flight.
+    close_tickets: list[Any] = field(default_factory=list)
+    cleanup: Request | None = None
+
+    @property
+    def silence(self) -> float:
+        """After how many seconds without a response the next node is tried. Leaves time for six attempts to renew."""
+        return min(MAX_SILENCE, self.options.ttl / 10)
+
+    @property
+    def hold(self) -> float:
+        """For how many seconds a node may hold the renewal of this waiter."""
+        return min(MAX_HOLD, self.options.ttl / 3)
+
+    @property
+    def exit_margin(self) -> float:
+        """How many seconds before the end of its validity the lease counts as lost, so that the process can end."""
+        return min(0.2, self.options.ttl / 20) if self.options.exits_process else 0.0
+
+
+class Record(NamedTuple):
+    """The record of a lease. Both parts are None if there is none."""
+
+    content: bytes | None = None
+    version: str | None = None
+
+
+class Status(NamedTuple):
+    """The state of a claim, from an acquire or a renewal. It waits if it has neither a token nor an error."""
+
+    claim_id: str | None = None
+    token: int | None = None
+    #: In seconds, from the start of the attempt.
+    valid_for: float = 0.0
+    #: None if the response does not include it.
+    record: Record | None = None
+    error: LeaseholdError | None = None
+
+
+def parse_status(answer: dict[str, Any], name: str, claim_id: str | None = None) -> Status:
+    """Reads the state of a claim. Raises `ValueError` if the answer is about another one."""
+    if "error" in answer:
+        return Status(error=error_from_json(answer))
+    if answer["name"] != name or claim_id not in (None, answer["claim"]):
+        raise ValueError("another claim")
+    if "position" in answer:
+        return Status(str(answer["claim"]))
+    record = _parse_record(answer["record"]) if "record" in answer else None
+    return Status(str(answer["claim"]), int(answer["token"]), int(answer["valid_ms_from_request"]) / 1000, record)
+
+
+def _parse_record(record: dict[str, Any] | None) -> Record:
+    if record is None:
+        return Record()
+    text = record["content"]
+    return Record(base64.b64decode(record["content_base64"]) if text is None else text.encode(), str(record["version"]))
+
+
+def end_reason(error: LeaseholdError) -> str | None:
+    """Returns why a claim has ended, or None if the error says nothing about that."""
+    return str(error.details.get("reason", error.code)) if error.code in ("ended", "claim_unknown") else None
+
+
+def grace_end(error: LeaseholdError, started_at: float) -> float | None:
+    """Returns until when an ended claim still keeps others from the lease."""
+    remaining = error.details.get("remaining_ms")
+    return started_at + remaining / 1000 if isinstance(remaining, int) else None

@@ -1,0 +1,61 @@
+"""Which cluster a client belongs to."""
+from __future__ import annotations
+
+import math
+
+#: For how many seconds the endpoints must report another cluster before the client moves there.
+CHANGE_DELAY = 10.0
+#: The age in seconds at which the log time is read again. The cluster refuses one that is older than its retention.
+_LOG_TIME_LIFETIME = 30.0
+
+
+class ClusterView:
+    """The ID and the log time of the client's cluster, and another cluster that may have replaced it.
+
+    A client stays with the first cluster that it reaches. A restored or reinstalled cluster has a new ID, usually at
+    the same addresses. It counts as the replacement when a majority of the endpoints has reported it for
+    `CHANGE_DELAY`, and all others have failed. So one wrong address among several never attracts the client.
+    """
+
+    def __init__(self, endpoint_count: int) -> None:
+        self.id: str | None = None
+        #: The newest log time that a node of this cluster has reported.
+        self.log_time = 0
+        self._log_time_seen_at = -math.inf
+        self._endpoint_count = endpoint_count
+        self._other: str | None = None
+        self._other_since = self._other_seen_at = -math.inf
+        #: For each endpoint that was tried since then: when it last reported the other cluster.
+        self._reports: dict[int, float] = {}
+
+    def has_fresh_log_time(self, now: float) -> bool:
+        """Whether a new request can use `log_time`."""
+        return now - self._log_time_seen_at < _LOG_TIME_LIFETIME
+
+    def record_response(self, endpoint: int, cluster: str, log_time: int | None, now: float) -> bool:
+        """Records the cluster that a node reports. Returns whether it is the client's own."""
+        self.id = self.id or cluster
+        if cluster == self.id:
+            self._other = None
+            if log_time is not None:
+                self.log_time, self._log_time_seen_at = max(self.log_time, log_time), now
+            return True
+        if cluster != self._other or now - self._other_seen_at >= CHANGE_DELAY:
+            self._other, self._other_since, self._reports = cluster, now, {}
+        self._other_seen_at = self._reports[endpoint] = now
+        return False
+
+    def record_failure(self, endpoint: int) -> None:
+        """Records that an attempt at an endpoint has failed."""
+        self._reports.setdefault(endpoint, -math.inf)
+
+    def is_replaced(self, now: float) -> bool:
+        """Whether another cluster has replaced the client's own."""
+        if self._other is None or now - self._other_since < CHANGE_DELAY or len(self._reports) < self._endpoint_count:
+            return False
+        return 2 * sum(now - at < CHANGE_DELAY for at in self._reports.values()) > self._endpoint_count
+
+    def move(self) -> None:
+        """Adopts the replacement. The log time of the old cluster does not apply there."""
+        self.id, self._other = self._other, None
+        self.log_time, self._log_time_seen_at = 0, -math.inf

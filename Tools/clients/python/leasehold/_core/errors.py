@@ -1,0 +1,70 @@
+"""The errors of the client. All can be pickled, so that they pass from a process pool to its caller."""
+from __future__ import annotations
+
+from typing import Any
+
+_LOSS_REASONS = {
+    "expired_locally": "no renewal was confirmed before the TTL had passed",
+    "released": "it was released",
+    "cancelled": "its acquire was cancelled",
+    "expired": "the cluster received no renewal before the TTL had passed",
+    "revoked": "an administrator has revoked it",
+    "broken": "an administrator has ended it",
+    "transferred": "it was transferred to another client",
+    "restored": "the cluster was restored from a backup",
+    "claim_unknown": "the cluster does not know the claim",
+    "unauthorized": "this client may no longer hold it",
+    "forked": "it belongs to the parent process, and a forked process cannot use it",
+    "dropped": "the result of client.lease() was discarded before its block ended",
+    "internal": "the client has failed; see its log",
+}
+
+
+class LeaseholdError(Exception):
+    """A request failed. It changed nothing, unless the code is `outcome_unknown` or `internal`."""
+
+    __module__ = "leasehold"
+
+    def __init__(self, code: str, message: str, details: dict[str, Any] | None = None) -> None:
+        super().__init__(message)
+        #: The stable code, such as `unreachable` or `denied`.
+        self.code = code
+        #: What happened and what to do, for people.
+        self.message = message
+        #: Further keys of the response, such as `remaining_ms`.
+        self.details = details or {}
+
+    def __str__(self) -> str:
+        return f"{self.message} ({self.code})"
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.code, self.message, self.details), self.__dict__
+
+
+class HeldError(LeaseholdError):
+    """Another client holds the lease, and did not release it in time. `details` has its `holder`, or None after a wait."""
+
+    __module__ = "leasehold"
+
+
+class LeaseLostError(LeaseholdError):
+    """The lease was lost while it was in use."""
+
+    __module__ = "leasehold"
+
+    def __init__(self, name: str, reason: str) -> None:
+        super().__init__("lost", f"the lease {name} was lost: {_LOSS_REASONS.get(reason, reason)}")
+        #: The lease.
+        self.name = name
+        #: Why it was lost, such as `expired_locally`, `revoked` or `broken`.
+        self.reason = reason
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self.name, self.reason), self.__dict__
+
+
+def error_from_json(answer: dict[str, Any]) -> LeaseholdError:
+    """Converts the error object of a node."""
+    code = str(answer["error"])
+    details = {key: value for key, value in answer.items() if key not in ("error", "message")}
+    return (HeldError if code == "held" else LeaseholdError)(code, str(answer["message"]), details)

@@ -1,0 +1,120 @@
+"""Reads and writes the record of a lease."""
+from __future__ import annotations
+
+import urllib.parse
+from typing import Any, Callable
+
+from .claim import Claim, Record, end_reason, grace_end
+from .errors import LeaseholdError, LeaseLostError
+from .messages import Completed, Effect, Response, encode_json
+from .requests import Request, RequestTable, Result
+from .tenure import Tenure
+
+#: How often the only holder of a lease writes its record if the version has changed.
+_SAVE_ATTEMPTS = 3
+
+
+def path_with_name(route: str, name: str) -> str:
+    """Puts a name into the query. In a path, proxies merge slashes and resolve dots."""
+    return f"{route}?name={urllib.parse.quote(name, safe='')}"
+
+
+def read_record(requests: RequestTable, claim: Claim, now: float, on_result: Callable[[Result, float], None]) -> Request:
+    """Reads the record of a claim's lease. The value of the result is a `Record`."""
+    def parse(response: Response) -> Record:
+        # A proxy that compresses responses marks their tags as weak.
+        return Record(response.body, str(int(response.fields["etag"].removeprefix("W/").strip('"'))))
+
+    def handle_result(result: Result, now: float) -> None:
+        is_missing = result.error is not None and result.error.code == "not_found"
+        on_result(Result(Record(), None, result.started_at) if is_missing else result, now)
+
+    return requests.submit(Request(
+        "GET", path_with_name("records", claim.options.name), None, now + claim.options.timeout, handle_result, parse,
+        cluster=claim.cluster, silence=claim.silence))
+
+
+class HolderOperations:
+    """What a holder does under its claim. Saves and reads take turns, because each save names the version before it."""
+
+    def __init__(
+        self, requests: RequestTable, lose: Callable[[Claim, str, float, float | None], None], effects: list[Effect]
+    ) -> None:
+        self._requests = requests
+        self._lose = lose
+        self._effects = effects
+
+    def update(self, claim: Claim, tenure: Tenure, value: str, ticket: Any, now: float) -> None:
+        """Changes the value of the lease."""
+        def handle_result(result: Result, now: float) -> None:
+            self._effects.append(Completed(ticket, error=self._error(claim, tenure, result, now)))
+
+        body = encode_json({"name": tenure.name, "claim": tenure.claim_id, "value": value})
+        self._requests.submit(Request(
+            "POST", "update", body, now + claim.options.timeout, handle_result,
+            is_change=True, cluster=claim.cluster, silence=claim.silence))
+
+    def save(self, claim: Claim, tenure: Tenure, content: bytes, ticket: Any, now: float) -> None:
+        """Writes the record."""
+        self._enqueue(claim, lambda now: self._write(claim, tenure, content, ticket, _SAVE_ATTEMPTS, now), now)
+
+    def reload(self, claim: Claim, tenure: Tenure, ticket: Any, now: float) -> None:
+        """Reads the record. The ticket is completed with its content."""
+        self._enqueue(claim, lambda now: self._read(
+            claim, tenure, ticket, lambda now: self._finish(claim, Completed(ticket, tenure.record), now), now), now)
+
+    @staticmethod
+    def _enqueue(claim: Claim, operation: Callable[[float], None], now: float) -> None:
+        claim.record_operations.append(operation)
+        if len(claim.record_operations) == 1:
+            operation(now)
+
+    def _finish(self, claim: Claim, completed: Completed, now: float) -> None:
+        self._effects.append(completed)
+        claim.record_operations.popleft()
+        if claim.record_operations:
+            claim.record_operations[0](now)
+
+    def _read(self, claim: Claim, tenure: Tenure, ticket: Any, then: Callable[[float], None], now: float) -> None:
+        def handle_result(result: Result, now: float) -> None:
+            if result.error is not None:
+                return self._finish(claim, Completed(ticket, error=result.error), now)
+            tenure.record, tenure.record_version = result.value
+            then(now)
+
+        read_record(self._requests, claim, now, handle_result)
+
+    def _write(self, claim: Claim, tenure: Tenure, content: bytes, ticket: Any, attempts_left: int, now: float) -> None:
+        def handle_result(result: Result, now: float) -> None:
+            error = result.error
+            if error is None:
+                tenure.record, tenure.record_version = content, result.value
+            elif error.code == "version_mismatch" and claim.options.capacity == 1 and attempts_left > 1:
+                # The only holder conflicts with its own earlier write, whose outcome was unknown.
+                return self._read(
+                    claim, tenure, ticket, lambda now: self._write(claim, tenure, content, ticket, attempts_left - 1, now), now)
+            elif error.code == "version_mismatch":
+                message = f"the record of {tenure.name} has changed; call reload(), and save again"
+                result = result._replace(error=LeaseholdError(error.code, message, error.details))
+            elif tenure.ending(now) and error.code == "unreachable":
+                result = result._replace(error=LeaseLostError(tenure.name, tenure.finish(now).reason))
+            self._finish(claim, Completed(ticket, error=self._error(claim, tenure, result, now)), now)
+
+        # The version keeps a delayed attempt from overwriting a later write.
+        version = tenure.record_version
+        fields = {"If-Match": f'"{version}"'} if version else {"If-None-Match": "*"}
+        fields.update({"Leasehold-Claim": tenure.claim_id, "Content-Type": "application/octet-stream"})
+        # A save whose turn comes after the end of the tenure is never sent.
+        deadline = now if tenure.ending(now) else now + claim.options.timeout
+        self._requests.submit(Request(
+            "PUT", path_with_name("records", tenure.name), content, deadline, handle_result,
+            lambda response: str(int(response.json()["version"])), fields,
+            is_change=True, cluster=claim.cluster, silence=claim.silence))
+
+    def _error(self, claim: Claim, tenure: Tenure, result: Result, now: float) -> LeaseholdError | None:
+        reason = result.error and end_reason(result.error)
+        if result.error is None or not reason:
+            return result.error
+        grace_until = grace_end(result.error, result.started_at)
+        self._lose(claim, reason, now, grace_until)
+        return LeaseLostError(tenure.name, tenure.lose(reason, now, grace_until).reason)

@@ -1,0 +1,343 @@
+"""Requests: their IDs, their attempts at several nodes, and what is known about their outcome."""
+from __future__ import annotations
+
+import math
+import random
+from dataclasses import dataclass, field
+from typing import Any, Callable, NamedTuple, Sequence
+
+from .cluster import CHANGE_DELAY, ClusterView
+from .errors import LeaseholdError, error_from_json
+from .messages import Abort, Attempt, Effect, Notice, Response
+
+#: The most attempts of one request that are in flight together.
+MAX_ATTEMPTS_IN_FLIGHT = 3
+#: The longest silence of a node in seconds, after which the next attempt starts.
+MAX_SILENCE = 1.0
+
+#: Errors that pass. Another node may succeed, or the same one a moment later.
+TRANSIENT_CODES = frozenset({
+    "unreachable", "not_ready", "overloaded", "too_many_connections", "request_timeout", "outcome_unknown"})
+#: Errors of one endpoint that do not pass, apart from those with a status of 500 or more.
+_ENDPOINT_CODES = frozenset({
+    "host_unknown", "tls_required", "tls_not_spoken", "untrusted_node", "certificate_invalid", "wrong_cluster"})
+#: Errors with a status of 500 or more that every node reports.
+_CLUSTER_CODES = frozenset({"disk_low", "quarantined"})
+#: Errors that hold for all attempts of a request: the cluster stores them under its ID, or its content is invalid.
+#: Any other error says nothing about an earlier attempt.
+_CONCLUSIVE_CODES = frozenset({
+    "held", "ended", "claim_unknown", "version_mismatch", "capacity_mismatch", "budget_exceeded", "not_waiting",
+    "usage", "name_invalid", "holder_invalid", "value_too_long", "record_too_long", "version_required", "name_reserved"})
+#: What the parser of a response raises if a key is missing or has the wrong type.
+_PARSE_ERRORS = (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError)
+
+
+class Result(NamedTuple):
+    """How a request has ended."""
+
+    value: Any
+    error: LeaseholdError | None
+    #: When the answered attempt was started.
+    started_at: float
+
+
+@dataclass(eq=False)
+class Request:
+    """A request with all its attempts."""
+
+    method: str
+    path: str
+    body: bytes | None
+    deadline: float
+    on_result: Callable[[Result, float], None]
+    #: Converts a successful response. If it raises, the attempt counts as failed.
+    parse: Callable[[Response], Any] = Response.json
+    fields: dict[str, str] = field(default_factory=dict)
+    #: Whether the request must take effect at most once. It then gets a request ID.
+    is_change: bool = False
+    #: Whether a second execution does no harm, so that the request can always get a new ID.
+    is_repeatable: bool = False
+    #: Whether the ID stays unanswered after an unknown outcome, until `release_number` is called.
+    is_cancellable: bool = False
+    #: The only cluster for which the request has a meaning.
+    cluster: str | None = None
+    #: After how many seconds without a response the next attempt starts.
+    silence: float = MAX_SILENCE
+    #: For how many seconds the node may hold the first attempt.
+    hold: float = 0.0
+    #: The body of later attempts, if it differs.
+    retry_body: bytes | None = None
+
+    sequence: int | None = None
+    log_time: int = 0
+    attempts: list[Attempt] = field(default_factory=list)
+    #: Whether an attempt that has ended may have taken effect, or may still do so.
+    has_unresolved_attempt: bool = False
+    is_renumbered: bool = False
+    next_attempt_at: float = -math.inf
+    last_endpoint: int | None = None
+    failures: int = 0
+    #: The latest failure. One that can pass takes precedence.
+    last_error: LeaseholdError | None = None
+    unusable_endpoints: set[int] = field(default_factory=set)
+
+    @property
+    def is_probing(self) -> bool:
+        """Whether the attempts only read the cluster ID and the log time, which the request ID needs."""
+        return self.is_change and self.sequence is None
+
+    @property
+    def may_take_effect(self) -> bool:
+        """Whether an attempt may have changed something without the client's knowledge."""
+        return self.sequence is not None and (
+            self.has_unresolved_attempt or any(attempt.is_sent for attempt in self.attempts))
+
+
+class RequestTable:
+    """Sends each request until it is answered or its deadline has passed.
+
+    A silent node does not end an attempt: the next one starts beside it at another node, and the first answer counts.
+    """
+
+    def __init__(self, endpoints: Sequence[str], instance: int, effects: list[Effect]) -> None:
+        self.cluster = ClusterView(len(endpoints))
+        self.random = random.Random(instance)
+        self._endpoints = endpoints
+        self._instance = instance
+        self._effects = effects
+        self._requests: dict[Request, None] = {}
+        self._request_by_attempt: dict[Attempt, Request] = {}
+        self._last_sequence = 0
+        #: In ascending order.
+        self._unanswered: dict[int, None] = {}
+        self._preferred_endpoint = 0
+        self._search: Request | None = None
+
+    @property
+    def next_timer(self) -> float:
+        """When `handle_timers` is due."""
+        return min((min(request.deadline, request.next_attempt_at) for request in self._requests), default=math.inf)
+
+    def request_id(self, request: Request) -> str:
+        """The ID of a request that has a sequence number."""
+        return f"{self._instance:016x}-{request.sequence}"
+
+    def submit(self, request: Request) -> Request:
+        """Adds a request. The next `handle_timers` starts its first attempt."""
+        self._requests[request] = None
+        return request
+
+    def withdraw(self, request: Request) -> None:
+        """Ends a request without a result. Afterwards, `may_take_effect` is final."""
+        self._abort_attempts(request)
+        self._requests.pop(request, None)
+        if not (request.is_cancellable and request.may_take_effect):
+            self.release_number(request)
+
+    def release_number(self, request: Request) -> None:
+        """Lets the cluster forget a request. It then refuses delayed attempts."""
+        if request.sequence is not None:
+            self._unanswered.pop(request.sequence, None)
+
+    def fail_all(self, error: LeaseholdError, now: float) -> None:
+        """Ends all requests."""
+        for request in list(self._requests):
+            if request in self._requests:
+                self._give_up(request, LeaseholdError(error.code, error.message), now)
+
+    # Attempts
+
+    def handle_timers(self, now: float) -> None:
+        """Starts the attempts that are due, and ends the requests whose time has passed."""
+        for request in list(self._requests):
+            if request not in self._requests:
+                continue
+            if request.cluster not in (None, self.cluster.id):
+                self._give_up(request, LeaseholdError("wrong_cluster", "another cluster has replaced that of the lease"), now)
+            elif now >= request.deadline:
+                self._give_up(request, request.last_error or self._silence_error(request), now)
+            elif now >= request.next_attempt_at:
+                self._start_attempt(request, now)
+
+    def _silence_error(self, request: Request) -> LeaseholdError:
+        index = self._preferred_endpoint if request.last_endpoint is None else request.last_endpoint
+        return LeaseholdError("unreachable", f"{self._endpoints[index]} did not answer in time")
+
+    def _start_attempt(self, request: Request, now: float) -> None:
+        if request.attempts and request.attempts[-1].endpoint == request.last_endpoint:
+            request.last_error = self._silence_error(request)
+            self._avoid(request.attempts[-1].endpoint)
+        if len(request.attempts) == MAX_ATTEMPTS_IN_FLIGHT:
+            # The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
+            self._abort(request, request.attempts[1])
+        if request.is_probing and self.cluster.has_fresh_log_time(now):
+            self._assign_number(request)
+        is_first = request.last_endpoint is None
+        request.last_endpoint = endpoint = self._choose_endpoint(request)
+        fields = {"Leasehold-Cluster": self.cluster.id} if self.cluster.id else {}
+        if request.is_probing:
+            attempt = Attempt(endpoint, "GET", "cluster", fields, None, now)
+        else:
+            if request.body is not None:
+                fields["Content-Type"] = "application/json"
+            fields.update(request.fields)
+            if request.is_change:
+                fields["Leasehold-Request"] = self.request_id(request)
+                fields["Leasehold-Lowest-Unanswered"] = str(next(iter(self._unanswered)))
+                fields["Leasehold-Log-Time"] = str(request.log_time)
+            body = request.body if is_first else request.retry_body or request.body
+            attempt = Attempt(endpoint, request.method, request.path, fields, body, now)
+        request.attempts.append(attempt)
+        request.next_attempt_at = now + request.silence + (request.hold if is_first else 0.0)
+        self._request_by_attempt[attempt] = request
+        self._effects.append(attempt)
+
+    def _assign_number(self, request: Request) -> None:
+        self._abort_attempts(request)
+        self._last_sequence += 1
+        self._unanswered[self._last_sequence] = None
+        request.sequence, request.log_time, request.cluster = self._last_sequence, self.cluster.log_time, self.cluster.id
+        request.last_endpoint = None
+
+    def _choose_endpoint(self, request: Request) -> int:
+        count = len(self._endpoints)
+        first = self._preferred_endpoint if request.last_endpoint is None else request.last_endpoint + 1
+        busy = [attempt.endpoint for attempt in request.attempts]
+        return min(((first + offset) % count for offset in range(count)), key=busy.count)
+
+    def _avoid(self, endpoint: int) -> None:
+        self.cluster.record_failure(endpoint)
+        if self._preferred_endpoint == endpoint:
+            self._preferred_endpoint = (endpoint + 1) % len(self._endpoints)
+
+    def _abort_attempts(self, request: Request) -> None:
+        for attempt in list(request.attempts):
+            self._abort(request, attempt)
+
+    def _abort(self, request: Request, attempt: Attempt) -> None:
+        self._end_attempt(request, attempt, is_resolved=not attempt.is_sent)
+        attempt.is_aborted = True
+        self._effects.append(Abort(attempt))
+
+    def _end_attempt(self, request: Request, attempt: Attempt, is_resolved: bool) -> None:
+        request.attempts.remove(attempt)
+        del self._request_by_attempt[attempt]
+        if not is_resolved and request.sequence is not None:
+            request.has_unresolved_attempt = True
+
+    # Responses
+
+    def handle_failure(self, attempt: Attempt, error: LeaseholdError, now: float) -> None:
+        """Handles an attempt that has ended without a response."""
+        request = self._request_by_attempt.get(attempt)
+        if request is None:
+            return
+        self._end_attempt(request, attempt, is_resolved=not attempt.is_sent)
+        self._retry(request, attempt, error, now)
+
+    def handle_response(self, attempt: Attempt, response: Response, now: float) -> None:
+        """Handles the response to an attempt."""
+        request = self._request_by_attempt.get(attempt)
+        if request is None:
+            return
+        endpoint = self._endpoints[attempt.endpoint]
+        if response.fields.get("leasehold-api") != "1":
+            message = f"the response of {endpoint} (status {response.status}) comes from a proxy or another program, not from a node"
+            return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
+        value, error = None, None
+        try:
+            is_own_cluster = self._record_cluster(attempt, response, now)
+            if response.status not in (200, 202):
+                error = error_from_json(response.json())
+            elif request.is_probing:
+                answer = response.json()
+                is_own_cluster = self.cluster.record_response(
+                    attempt.endpoint, answer["cluster"], int(answer["log_time"]), now)
+            else:
+                value = request.parse(response)
+        except _PARSE_ERRORS:
+            message = f"the response of {endpoint} (status {response.status}) is damaged, or of an unknown version"
+            return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
+        is_resolved = error is not None and error.code not in ("outcome_unknown", "internal")
+        if not is_own_cluster or (error and error.code == "wrong_cluster"):
+            self._end_attempt(request, attempt, is_resolved)
+            self._start_search(now)
+            message = f"{endpoint} belongs to another cluster than {self.cluster.id}; check the endpoints"
+            return self._retry(request, attempt, LeaseholdError("wrong_cluster", message), now)
+        self._end_attempt(request, attempt, is_resolved or error is None)
+        if error is not None:
+            return self._handle_error(request, attempt, error, response.status, now)
+        self._preferred_endpoint = attempt.endpoint
+        if request.is_probing:
+            self._assign_number(request)
+            request.next_attempt_at = now
+        else:
+            self._complete(request, Result(value, None, attempt.started_at), now)
+
+    def _record_cluster(self, attempt: Attempt, response: Response, now: float) -> bool:
+        cluster, log_time = response.fields.get("leasehold-cluster"), response.fields.get("leasehold-log-time")
+        return not cluster or self.cluster.record_response(
+            attempt.endpoint, cluster, None if log_time is None else int(log_time), now)
+
+    def _handle_error(self, request: Request, attempt: Attempt, error: LeaseholdError, status: int, now: float) -> None:
+        if error.code in ("unreachable", "outcome_unknown"):
+            # The advice of the node is for callers that retry by hand.
+            error = LeaseholdError("unreachable", f"{self._endpoints[attempt.endpoint]} has no answer from a leader")
+        if error.code in _CONCLUSIVE_CODES:
+            self._preferred_endpoint = attempt.endpoint
+            self._complete(request, Result(None, error, attempt.started_at), now)
+        elif error.code == "request_expired" and not request.is_renumbered and (
+                request.is_repeatable or not request.may_take_effect):
+            self._abort_attempts(request)
+            self.release_number(request)
+            self._assign_number(request)
+            request.is_renumbered, request.next_attempt_at = True, now
+        elif error.code in TRANSIENT_CODES | _ENDPOINT_CODES or (status >= 500 and error.code not in _CLUSTER_CODES):
+            self._retry(request, attempt, error, now)
+        else:
+            if error.code == "request_expired":
+                error = LeaseholdError(error.code, "the cluster no longer remembers requests of that age")
+            if error.code != "not_found":
+                self._avoid(attempt.endpoint)
+            self._give_up(request, error, now)
+
+    def _retry(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
+        self._avoid(attempt.endpoint)
+        if error.code in TRANSIENT_CODES:
+            request.unusable_endpoints.discard(attempt.endpoint)
+            request.last_error = error
+        else:
+            is_news = attempt.endpoint not in request.unusable_endpoints
+            request.unusable_endpoints.add(attempt.endpoint)
+            if request.last_error is None or request.last_error.code not in TRANSIENT_CODES:
+                request.last_error = error
+            if request is not self._search:
+                if len(request.unusable_endpoints) == len(self._endpoints):
+                    return self._give_up(request, error, now)
+                if is_news:
+                    self._effects.append(Notice(f"{self._endpoints[attempt.endpoint]} cannot be used: {error}"))
+        request.failures += 1
+        # The first round tries all endpoints at once. Later rounds give a new leader time.
+        rounds = request.failures // len(self._endpoints)
+        pause = self.random.uniform(0.5, 1.0) * min(request.silence, 0.05 * rounds)
+        if attempt.endpoint == request.last_endpoint:
+            request.next_attempt_at = min(request.next_attempt_at, now + pause)
+
+    def _give_up(self, request: Request, error: LeaseholdError, now: float) -> None:
+        self.withdraw(request)
+        if request.may_take_effect:
+            operation = request.path.partition("?")[0]
+            advice = "the client cancels it" if request.is_cancellable else "check before you repeat it"
+            message = f"the request '{operation}' may have taken effect, or may still do so: {error.message}; {advice}"
+            error = LeaseholdError("outcome_unknown", message, {"cause": error.code})
+        request.on_result(Result(None, error, now), now)
+
+    def _complete(self, request: Request, result: Result, now: float) -> None:
+        self.withdraw(request)
+        self.release_number(request)
+        request.on_result(result, now)
+
+    def _start_search(self, now: float) -> None:
+        """Asks all endpoints for their cluster until one reports the client's own, even if no caller needs them."""
+        if self._search not in self._requests:
+            self._search = self.submit(Request("GET", "cluster", None, now + 2 * CHANGE_DELAY, lambda *_: None))

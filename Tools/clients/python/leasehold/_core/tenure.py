@@ -1,0 +1,58 @@
+"""Whether a lease is held."""
+from __future__ import annotations
+
+from typing import NamedTuple
+
+
+class Ending(NamedTuple):
+    """Why a tenure has ended."""
+
+    reason: str
+    #: False if its block has ended while the lease was held.
+    is_loss: bool
+
+
+class Tenure:
+    """One holding of a lease. Once it was seen as ended, it stays ended: the work may have stopped halfway.
+
+    Any thread and any signal handler can call its methods. They take no lock: `dict.setdefault` is atomic, and lets
+    the first ending win.
+    """
+
+    def __init__(self, name: str, claim_id: str, token: int, valid_until: float) -> None:
+        self.name = name
+        self.claim_id = claim_id
+        self.token = token
+        #: Only the core changes this and the record.
+        self.valid_until = valid_until
+        self.record: bytes | None = None
+        self.record_version: str | None = None
+        self._ending: dict[None, Ending] = {}
+
+    def ending(self, now: float) -> Ending | None:
+        """Returns why the tenure has ended, or None if the lease is held."""
+        if now >= self.valid_until:
+            return self._ending.setdefault(None, Ending("expired_locally", True))
+        return self._ending.get(None)
+
+    def finish(self, now: float) -> Ending:
+        """Ends the tenure because its block ends. Returns the first ending."""
+        return self.ending(now) or self._ending.setdefault(None, Ending("released", False))
+
+    def lose(self, reason: str, now: float, grace_until: float | None = None) -> Ending:
+        """Ends the tenure. Nobody else gets the lease before `grace_until`. Returns the first ending."""
+        loss = Ending(reason, True)
+        ending = self.ending(now) or self._ending.setdefault(None, loss)
+        if ending is loss:
+            self.valid_until = now if grace_until is None else grace_until
+        return ending
+
+    def extend(self, valid_until: float, now: float) -> None:
+        """Records a renewal, unless it comes too late."""
+        if self.ending(now) is None:
+            self.valid_until = max(self.valid_until, valid_until)
+
+    def time_left(self, now: float) -> float:
+        """For how many seconds no other client gets the lease."""
+        ending = self.ending(now)
+        return 0.0 if ending and not ending.is_loss else max(0.0, self.valid_until - now)

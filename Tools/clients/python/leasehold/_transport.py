@@ -1,0 +1,360 @@
+"""Sends attempts over non-blocking connections. Only the thread of the runtime calls it."""
+from __future__ import annotations
+
+import collections
+import errno
+import functools
+import math
+import os
+import re
+import select
+import socket
+import ssl
+from typing import Any, Callable, NamedTuple
+
+from . import _system
+from ._core.errors import LeaseholdError
+from ._core.http import Endpoint, ResponseParser
+from ._core.messages import Attempt, Response
+
+#: The most idle connections to one address.
+_MAX_IDLE_CONNECTIONS = 16
+#: For how many seconds a connection gets new requests. The next one reads the certificates and the DNS record again.
+_CONNECTION_LIFETIME = 30.0
+#: The most reads from one connection before the others and the timers have their turn.
+_READS_PER_TURN = 16
+
+_SOCKET_FAILURES = {
+    errno.ECONNREFUSED: "refuses connections; check that the node runs with --listen-http",
+    errno.EHOSTUNREACH: "cannot be reached through the network",
+    errno.ENETUNREACH: "cannot be reached through the network",
+    errno.ETIMEDOUT: "did not answer in time",
+    errno.EMFILE: "was not tried, because this process has too many open files",
+    errno.ENFILE: "was not tried, because this machine has too many open files",
+    errno.EADDRNOTAVAIL: "was not tried, because this machine has no free port or address for it",
+}
+
+
+class Credentials(NamedTuple):
+    """The files that identify a client."""
+
+    tls_folder: str | None
+    bearer_token_file: str | None
+
+
+class _Exchange:
+    """An attempt on its way."""
+
+    def __init__(
+        self, attempt: Attempt, endpoint: Endpoint, credentials: Credentials,
+        on_end: Callable[[Attempt, Response | LeaseholdError], None]
+    ) -> None:
+        self.attempt, self.endpoint, self.credentials, self.on_end = attempt, endpoint, credentials, on_end
+        #: Exchanges with the same key can use the same connections.
+        self.key = (endpoint.host, endpoint.port, endpoint.is_encrypted, credentials.tls_folder)
+        self.output = b""
+        self.parser = ResponseParser()
+        self.addresses: list[Any] = []
+        self.context: ssl.SSLContext | None = None
+        self.connection: _Connection | None = None
+
+
+class _Connection:
+    def __init__(self, stream: socket.socket, exchange: _Exchange) -> None:
+        self.stream, self.key = stream, exchange.key
+        self.exchange: _Exchange | None = exchange
+        self.expires_at = _system.now() + _CONNECTION_LIFETIME
+        self.is_connected = self.is_established = False
+        self.wants_write = True
+
+
+class Transport:
+    """The connections of a process. Name lookups and reads of files can block, and run on other threads."""
+
+    def __init__(self, wake: Callable[[], None]) -> None:
+        self._wake = wake
+        self._exchanges: dict[Attempt, _Exchange] = {}
+        self._connections: dict[_Connection, None] = {}
+        self._idle: dict[Any, list[_Connection]] = {}
+        #: The exchanges that wait for each lookup. A lookup that hangs therefore costs one thread.
+        self._lookups: dict[Any, dict[_Exchange, Callable[[_Exchange, Any], None]]] = {}
+        self._finished_lookups: collections.deque[tuple[Any, Any]] = collections.deque()
+        #: Counts the failures of each host, so that the next connection begins with another of its addresses.
+        self._failures: collections.Counter[Any] = collections.Counter()
+        self._default_context: ssl.SSLContext | None = None
+
+    @property
+    def next_timer(self) -> float:
+        """When `handle_events` must close an idle connection."""
+        return min((connection.expires_at for idle in self._idle.values() for connection in idle), default=math.inf)
+
+    def send(
+        self, attempt: Attempt, endpoint: Endpoint, credentials: Credentials,
+        on_end: Callable[[Attempt, Response | LeaseholdError], None]
+    ) -> None:
+        """Begins an attempt. Calls `on_end` once, unless the attempt is aborted."""
+        exchange = self._exchanges[attempt] = _Exchange(attempt, endpoint, credentials, on_end)
+        path = credentials.bearer_token_file
+        if path is None:
+            self._find_connection(exchange, None)
+        elif endpoint.is_private:
+            self._look_up(path, functools.partial(_read_bearer_token, path), exchange, self._find_connection)
+        else:
+            self._end(exchange, LeaseholdError(
+                "tls_required", f"the bearer token was not sent to {endpoint}, because others could read it: use https"))
+
+    def abort(self, attempt: Attempt) -> None:
+        """Ends an attempt without a result."""
+        exchange = self._exchanges.pop(attempt, None)
+        if exchange is None:
+            return
+        for waiting in self._lookups.values():
+            waiting.pop(exchange, None)
+        if exchange.connection:
+            self._failures[exchange.key] += 1
+            self._close(exchange.connection)
+
+    def close(self) -> None:
+        """Closes all connections. The transport cannot be used afterwards."""
+        for connection in self._connections:
+            connection.stream.close()
+
+    def wait(self, wake_stream: socket.socket, seconds: float | None) -> set[int]:
+        """Waits until a connection or the stream is ready. Returns the ready descriptors."""
+        wanted = {connection.stream.fileno(): connection.wants_write for connection in self._connections}
+        wanted[wake_stream.fileno()] = False
+        if not hasattr(select, "poll"):
+            writers = [number for number, wants_write in wanted.items() if wants_write]
+            readers = [number for number, wants_write in wanted.items() if not wants_write]
+            return {number for ready in select.select(readers, writers, writers, seconds) for number in ready}
+        # Unlike epoll, poll keeps no state in the kernel that a forked process would share.
+        poll = select.poll()
+        for number, wants_write in wanted.items():
+            poll.register(number, select.POLLOUT if wants_write else select.POLLIN)
+        return {number for number, _ in poll.poll(None if seconds is None else math.ceil(seconds * 1000))}
+
+    def handle_events(self, ready: set[int]) -> None:
+        """Continues the ready connections, and the attempts whose lookup has finished."""
+        now = _system.now()
+        for connection in list(self._connections):
+            is_ready = connection.stream.fileno() in ready
+            if connection.exchange is None:
+                # An idle connection is ready when its peer has closed it.
+                if is_ready or now >= connection.expires_at:
+                    self._close(connection)
+            elif is_ready:
+                self._advance(connection, connection.exchange)
+        while self._finished_lookups:
+            key, value = self._finished_lookups.popleft()
+            for exchange, then in self._lookups.pop(key).items():
+                if isinstance(value, LeaseholdError):
+                    self._end(exchange, LeaseholdError(value.code, value.message))
+                else:
+                    then(exchange, value)
+
+    # Connecting
+
+    def _look_up(
+        self, key: Any, function: Callable[[], Any], exchange: _Exchange, then: Callable[[_Exchange, Any], None]
+    ) -> None:
+        def run() -> None:
+            value: Any = LeaseholdError("unreachable", f"the connection to {exchange.endpoint} could not be prepared")
+            try:
+                value = function()
+            except LeaseholdError as error:
+                value = error
+            finally:
+                self._finished_lookups.append((key, value))
+                self._wake()
+
+        is_running = key in self._lookups
+        self._lookups.setdefault(key, {})[exchange] = then
+        if not is_running and not _system.start_thread(run):
+            run()
+
+    def _find_connection(self, exchange: _Exchange, bearer_token: str | None) -> None:
+        exchange.output = exchange.endpoint.encode(exchange.attempt, bearer_token)
+        endpoint, idle = exchange.endpoint, self._idle.get(exchange.key)
+        if idle:
+            exchange.connection = connection = idle.pop()
+            connection.exchange = exchange
+            self._advance(connection, exchange)
+        elif endpoint.is_numeric and not endpoint.is_encrypted:
+            family = socket.AF_INET6 if ":" in endpoint.host else socket.AF_INET
+            self._handle_addresses(exchange, ([(family, (endpoint.host, endpoint.port))], None))
+        else:
+            prepare = functools.partial(self._prepare, endpoint, exchange.credentials.tls_folder)
+            self._look_up(exchange.key, prepare, exchange, self._handle_addresses)
+
+    def _prepare(self, endpoint: Endpoint, folder: str | None) -> tuple[list[Any], ssl.SSLContext | None]:
+        context = None
+        if endpoint.is_encrypted and folder is None:
+            context = self._default_context = self._default_context or ssl.create_default_context()
+        elif endpoint.is_encrypted and folder is not None:
+            context = _load_context(folder)
+        try:
+            found = socket.getaddrinfo(endpoint.host, endpoint.port, type=socket.SOCK_STREAM)
+        except OSError:
+            raise LeaseholdError("unreachable", f"the host name of {endpoint} cannot be resolved") from None
+        return [(family, address) for family, _, _, _, address in found], context
+
+    def _handle_addresses(self, exchange: _Exchange, prepared: tuple[list[Any], ssl.SSLContext | None]) -> None:
+        addresses, exchange.context = prepared
+        first = self._failures[exchange.key] % len(addresses)
+        exchange.addresses = addresses[first:] + addresses[:first]
+        self._connect(exchange)
+
+    def _connect(self, exchange: _Exchange) -> None:
+        family, address = exchange.addresses.pop(0)
+        try:
+            stream = socket.socket(family, socket.SOCK_STREAM)
+            exchange.connection = _Connection(stream, exchange)
+            self._connections[exchange.connection] = None
+            stream.setblocking(False)
+            stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            code = stream.connect_ex(address)
+            if code not in (0, errno.EINPROGRESS, errno.EWOULDBLOCK):
+                raise OSError(code, "connect")
+        except OSError as failure:
+            self._handle_failure(exchange, failure)
+
+    # Sending and receiving
+
+    def _advance(self, connection: _Connection, exchange: _Exchange) -> None:
+        try:
+            if not connection.is_established:
+                self._establish(connection, exchange)
+            if exchange.output:
+                return self._write(connection, exchange)
+            connection.wants_write = False
+            for _ in range(_READS_PER_TURN):
+                # One read takes a whole TLS record, so nothing stays in a buffer that `poll` cannot see.
+                data = connection.stream.recv(1 << 16)
+                try:
+                    response = exchange.parser.feed(data)
+                except ValueError:
+                    what = "does not answer with HTTP; check the port and the scheme" if data else "closed the connection"
+                    return self._end(exchange, LeaseholdError("unreachable", f"{exchange.endpoint} {what}"))
+                if response is not None:
+                    return self._end(exchange, response)
+        except ssl.SSLWantReadError:
+            connection.wants_write = False
+        except ssl.SSLWantWriteError:
+            connection.wants_write = True
+        except BlockingIOError:
+            pass
+        except OSError as failure:
+            self._handle_failure(exchange, failure)
+
+    @staticmethod
+    def _establish(connection: _Connection, exchange: _Exchange) -> None:
+        if not connection.is_connected:
+            code = connection.stream.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
+            if code:
+                raise OSError(code, "connect")
+            connection.is_connected = True
+            if exchange.context:
+                connection.stream = exchange.context.wrap_socket(
+                    connection.stream, server_hostname=exchange.endpoint.host, do_handshake_on_connect=False)
+        if exchange.context:
+            connection.stream.do_handshake()  # type: ignore[attr-defined]
+        connection.is_established = True
+
+    def _write(self, connection: _Connection, exchange: _Exchange) -> None:
+        if exchange.attempt.is_aborted:
+            return self.abort(exchange.attempt)
+        exchange.attempt.is_sent = connection.wants_write = True
+        # A program may have restored the default action of SIGPIPE. TLS sockets take no flags.
+        flags = 0 if exchange.endpoint.is_encrypted else getattr(socket, "MSG_NOSIGNAL", 0)
+        exchange.output = exchange.output[connection.stream.send(exchange.output, flags):]
+        connection.wants_write = bool(exchange.output)
+
+    def _handle_failure(self, exchange: _Exchange, failure: OSError) -> None:
+        connection = exchange.connection
+        if exchange.addresses and not (connection and connection.is_connected):
+            if connection:
+                self._close(connection)
+            exchange.connection = None
+            return self._connect(exchange)
+        self._end(exchange, _describe(failure, exchange.endpoint))
+
+    def _end(self, exchange: _Exchange, outcome: Response | LeaseholdError) -> None:
+        del self._exchanges[exchange.attempt]
+        connection = exchange.connection
+        # After an error of the node or its proxy, a new connection may reach a better one, or have a newer certificate.
+        is_healthy = isinstance(outcome, Response) and outcome.status < 500 and outcome.status != 401
+        if connection:
+            idle = self._idle.setdefault(connection.key, [])
+            if is_healthy and exchange.parser.is_reusable and len(idle) < _MAX_IDLE_CONNECTIONS and (
+                    _system.now() < connection.expires_at):
+                connection.exchange, connection.wants_write = None, False
+                idle.append(connection)
+            else:
+                self._failures[exchange.key] += not is_healthy
+                self._close(connection)
+        exchange.on_end(exchange.attempt, outcome)
+
+    def _close(self, connection: _Connection) -> None:
+        del self._connections[connection]
+        if connection.exchange is None:
+            self._idle[connection.key].remove(connection)
+        connection.exchange = None
+        try:
+            # A forked process has a copy of the descriptor, which would keep the connection open.
+            connection.stream.shutdown(socket.SHUT_RDWR)
+        except OSError:
+            pass
+        connection.stream.close()
+
+
+def _describe(failure: OSError, endpoint: Endpoint) -> LeaseholdError:
+    """Converts an error of the system or of OpenSSL."""
+    if isinstance(failure, ssl.SSLCertVerificationError):
+        return LeaseholdError(
+            "untrusted_node", f"the certificate of {endpoint} is not trusted: {failure.verify_message}; check `tls`")
+    if isinstance(failure, ssl.SSLError):
+        reason = str(getattr(failure, "reason", ""))
+        if reason in ("WRONG_VERSION_NUMBER", "UNKNOWN_PROTOCOL", "RECORD_LAYER_FAILURE"):
+            return LeaseholdError("tls_not_spoken", f"{endpoint} does not use TLS; use http://, or start the node with --tls")
+        if "ALERT" in reason and ("CERTIFICATE" in reason or "UNKNOWN_CA" in reason):
+            return LeaseholdError("unauthenticated", f"{endpoint} refuses the certificate of this client; check `tls`")
+        return LeaseholdError("unreachable", f"the TLS connection to {endpoint} has failed")
+    return LeaseholdError("unreachable", f"{endpoint} {_SOCKET_FAILURES.get(failure.errno or 0, 'closed the connection')}")
+
+
+def _file_error(path: str, failure: Exception | None, expected: str) -> LeaseholdError:
+    if isinstance(failure, OSError) and failure.errno in (errno.EMFILE, errno.ENFILE) and not isinstance(failure, ssl.SSLError):
+        return LeaseholdError("unreachable", f"{path} was not read, because too many files are open")
+    if isinstance(failure, FileNotFoundError):
+        problem = "does not exist"
+    elif isinstance(failure, PermissionError):
+        problem = "is not readable for this user"
+    else:
+        problem = f"does not contain {expected}"
+    return LeaseholdError("certificate_invalid", f"{path} {problem}")
+
+
+def _read_bearer_token(path: str) -> str:
+    try:
+        with open(path, "rb") as file:
+            token = file.read(4096).strip()
+    except OSError as failure:
+        raise _file_error(path, failure, "a bearer token") from None
+    if not re.fullmatch(rb"[!-~]+", token):
+        raise _file_error(path, None, "a bearer token")
+    return token.decode()
+
+
+def _load_context(folder: str) -> ssl.SSLContext:
+    authority, certificate, key = (os.path.join(folder, name) for name in ("ca.crt", "tls.crt", "tls.key"))
+    try:
+        context = ssl.create_default_context(cafile=authority)
+    except OSError as failure:
+        raise _file_error(authority, failure, "a certificate") from None
+    try:
+        if os.path.exists(certificate):
+            # Without a password, OpenSSL would ask for one at the terminal.
+            context.load_cert_chain(certificate, key, password="")
+    except OSError as failure:
+        raise _file_error(key, failure, f"the unencrypted key of {certificate}") from None
+    return context

@@ -12,8 +12,9 @@ Value = TypeVar("Value")
 #: The longest duration in seconds, about 100 years.
 _MAX_SECONDS = 3e9
 #: What `contextmanager` and `asynccontextmanager` return.
-_GENERATOR_CONTEXTS = tuple(
-    type(decorator(lambda: None)()) for decorator in (contextlib.contextmanager, contextlib.asynccontextmanager))  # type: ignore
+_GENERATOR_CONTEXTS = (
+    type(contextlib.contextmanager(lambda: None)()),  # type: ignore
+    type(contextlib.asynccontextmanager(lambda: None)()))  # type: ignore
 
 
 def check_text(text: Any, what: str) -> str:
@@ -33,7 +34,8 @@ def check_seconds(seconds: Any, what: str, may_be_zero: bool = False) -> float:
         raise TypeError(f"{what} must be a number of seconds, not {type(seconds).__name__}")
     value = float(seconds)
     if not 0 <= value <= _MAX_SECONDS or (value == 0 and not may_be_zero):
-        raise ValueError(f"{what} must be a finite number of seconds{', or 0' if may_be_zero else ' above 0'}, not {seconds}")
+        lowest = "at least 0" if may_be_zero else "above 0"
+        raise ValueError(f"{what} must be a finite number of seconds, {lowest}, not {seconds}")
     return value
 
 

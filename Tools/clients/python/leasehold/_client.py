@@ -4,7 +4,7 @@ from __future__ import annotations
 import logging
 import math
 import os
-import re
+import pathlib
 import socket
 from typing import Any, Callable, Sequence, TypeVar
 
@@ -49,9 +49,8 @@ class Client:
         self.timeout = check_seconds(timeout, "timeout")
         self._holder = holder and check_text(holder, "holder")
         # The files are read again later, possibly after a change of the working directory.
-        self._credentials = Credentials(*(
-            None if path is None else os.path.join(os.getcwd(), path) if not os.path.isabs(path) else os.fspath(path)
-            for path in (tls, bearer_token_file)))
+        self._credentials = Credentials(
+            *(None if path is None else str(pathlib.Path(path).absolute()) for path in (tls, bearer_token_file)))
         self._sessions: dict[Runtime, Session] = {}
 
     def __getstate__(self) -> dict[str, Any]:
@@ -127,7 +126,7 @@ class Client:
         acquired this way.
         """
         method = check_text(method, "method").upper()
-        if not re.fullmatch("GET|POST|PUT|DELETE", method):
+        if method not in ("GET", "POST", "PUT", "DELETE"):
             raise ValueError(f"method must be GET, POST, PUT or DELETE, not {method!r}")
         if body is not None and not isinstance(body, dict):
             raise TypeError(f"body must be a dict, not {type(body).__name__}")

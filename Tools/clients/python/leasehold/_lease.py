@@ -11,7 +11,7 @@ from . import _system
 from ._arguments import check_plain_function, check_text, refuse_deferred_result
 from ._core.claim import Claim, Options
 from ._core.core import Core
-from ._core.errors import HeldError, LeaseholdError, LeaseLostError
+from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.tenure import Ending, Tenure
 from ._runtime import BlockReference, Session
 
@@ -124,7 +124,8 @@ class Lease:
         """Changes the text that others can read, at most 4 KiB. Raises `LeaseLostError` if the lease is lost."""
         check_text(value, "value")
         self.check()
-        self._session.perform(lambda core, ticket, now: core.holder.update(self._claim, self._tenure, value, ticket, now))
+        self._session.perform(
+            lambda core, ticket, now: core.holder.update(self._claim, self._tenure, value, ticket, now))
 
     def save(self, content: str | bytes) -> None:
         """Saves the record for the next holder, at most 16 KiB. The cluster refuses it if the lease is no longer held.
@@ -195,7 +196,7 @@ class LeaseBlock:
             return self._lease
         except BaseException as error:
             # After a failure of the cluster, the caller has waited long enough.
-            has_failed = isinstance(error, LeaseholdError) and not isinstance(error, HeldError) and error.code != "deadlock"
+            has_failed = isinstance(error, LeaseholdError) and error.code not in ("held", "deadlock")
             session.close(claim, 0.0 if has_failed else min(options.timeout, _LEAVE_SECONDS))
             raise
 

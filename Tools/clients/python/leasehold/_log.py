@@ -4,6 +4,7 @@ from __future__ import annotations
 import _thread
 import collections
 import logging
+from typing import Any
 
 from . import _system
 
@@ -17,19 +18,20 @@ class BackgroundLog:
     """The messages of one process."""
 
     def __init__(self) -> None:
-        self._messages: collections.deque[tuple[int, str, BaseException | None]] = collections.deque(maxlen=_MAX_MESSAGES)
+        self._messages: collections.deque[tuple[int, str, Any]] = collections.deque(maxlen=_MAX_MESSAGES)
         self._writing = _thread.allocate_lock()
-
-    @property
-    def is_idle(self) -> bool:
-        """Whether all messages have been written."""
-        return not self._messages and not self._writing.locked()
 
     def add(self, level: int, text: str, error: BaseException | None = None) -> None:
         """Logs a message soon. Never blocks."""
         self._messages.append((level, text, error))
         if not self._writing.locked():
             _system.start_thread(self._write)
+
+    def flush(self, deadline: float) -> None:
+        """Waits until all messages are written, the deadline has passed, or no thread can write them."""
+        while _system.now() < deadline and (
+                self._writing.locked() or (self._messages and _system.start_thread(self._write))):
+            _system.Wakeup().sleep(0.005)
 
     def _write(self) -> None:
         while self._messages and self._writing.acquire(False):

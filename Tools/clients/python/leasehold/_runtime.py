@@ -90,7 +90,7 @@ class Session:
             except LeaseholdError:
                 break
             ticket.sleep(end - _system.now())
-        return ticket.value
+        return None if ticket.value is None else str(ticket.value)
 
 
 class BlockReference(weakref.ref):  # type: ignore[type-arg]
@@ -113,7 +113,7 @@ class Runtime:
         self.claims_by_owner: ClaimsByOwner = {}
         self.log = BackgroundLog()
         self.outcomes: collections.deque[tuple[Session, Attempt, Response | LeaseholdError]] = collections.deque()
-        #: Its `append` is the callback of the references. It runs no Python code, which would swallow a KeyboardInterrupt.
+        #: Its `append` is the callback of the references. A callback in Python would swallow a KeyboardInterrupt.
         self.dropped_blocks: collections.deque[BlockReference] = collections.deque()
         self.is_inherited = False
         self._pid = os.getpid()
@@ -143,19 +143,19 @@ class Runtime:
     def owner(self) -> Any:
         """Identifies the calling thread or greenlet. A thread ID would be reused after the end of its thread."""
         greenlet = _system.current_greenlet()
-        return self._local.__dict__.setdefault("owner", object()) if greenlet is None else weakref.ref(greenlet)
+        return (self._local if greenlet is None else greenlet).__dict__.setdefault("leasehold_owner", object())
 
     def ensure_can_wait(self) -> None:
         """Starts the thread if it does not run. Raises if it could never answer the caller."""
         if not self.is_current:
-            raise LeaseholdError("forked", "the request belongs to the parent process, and a forked process cannot wait for it")
+            raise LeaseholdError("forked", "the request belongs to the parent process, not to this forked one")
         if sys.is_finalizing():
             raise LeaseholdError("stopped", "the client has stopped, because the interpreter is shutting down")
         if _thread.get_ident() == self._thread_id:
             raise LeaseholdError("deadlock", "a finalizer or handler has called the client on the client's own thread")
         if not self._running.locked() and not _system.start_thread(self._run):
             raise LeaseholdError(
-                "client_limit_reached", "the client cannot start its thread: the process has too many threads, or is ending")
+                "client_limit_reached", "the client cannot start its thread: the process has too many, or is ending")
 
     def submit(self, session: Session | None, command: Any, ticket: Ticket | None) -> None:
         """Queues a command. Each caller waits for its own, which limits the queue."""
@@ -180,8 +180,7 @@ class Runtime:
             self.submit(None, None, ticket)
             while not ticket.is_set and _system.now() < end:
                 ticket.sleep(end - _system.now())
-        while not self.log.is_idle and _system.now() < end:
-            Ticket().sleep(0.005)
+        self.log.flush(end)
 
     # The thread
 
@@ -277,7 +276,8 @@ class Runtime:
     def _perform(self, session: Session, effect: Effect) -> None:
         if isinstance(effect, Attempt):
             if self.is_current and not effect.is_aborted:
-                self._transport.send(effect, session.endpoints[effect.endpoint], session.credentials, session.handle_end)
+                endpoint = session.endpoints[effect.endpoint]
+                self._transport.send(effect, endpoint, session.credentials, session.handle_end)
         elif isinstance(effect, Abort):
             self._transport.abort(effect.attempt)
         elif isinstance(effect, Completed):
@@ -299,8 +299,10 @@ class Runtime:
             try:
                 if on_lost is not None:
                     refuse_deferred_result(on_lost(error), "on_lost")
-            except BaseException as failure:
-                # Also SystemExit: it ends only this thread, which the program must learn.
+            except SystemExit:
+                # It would end only this thread, and the work would go on.
+                _exit.exit_process(error)
+            except Exception as failure:
                 self.log.add(logging.ERROR, f"on_lost of {error.name} has failed, and the work may go on", failure)
 
         if on_lost is not None and not _system.start_thread(call_handler):
@@ -325,7 +327,7 @@ class Runtime:
                     ticket.error = LeaseholdError("internal", "the client has failed; its log has the cause")
                     ticket.wake()
         # A lasting cause must not keep a processor busy.
-        Ticket().sleep(0.05)
+        _system.Wakeup().sleep(0.05)
 
 
 #: The runtime of this process, and those of its ancestors. They are kept, because their descriptors may have been

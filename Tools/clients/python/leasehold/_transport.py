@@ -81,6 +81,8 @@ class Transport:
         self._finished_lookups: collections.deque[tuple[Any, Any]] = collections.deque()
         #: Counts the failures of each host, so that the next connection begins with another of its addresses.
         self._failures: collections.Counter[Any] = collections.Counter()
+        #: The last addresses of each host. With them, a lease outlives a failure of the name server.
+        self._known_addresses: dict[Any, list[Any]] = {}
         self._default_context: ssl.SSLContext | None = None
 
     @property
@@ -98,10 +100,10 @@ class Transport:
         if path is None:
             self._find_connection(exchange, None)
         elif endpoint.is_private:
-            self._look_up(path, functools.partial(_read_bearer_token, path), exchange, self._find_connection)
+            self._look_up(("token", path), functools.partial(_read_bearer_token, path), exchange, self._find_connection)
         else:
             self._end(exchange, LeaseholdError(
-                "tls_required", f"the bearer token was not sent to {endpoint}, because others could read it: use https"))
+                "tls_required", f"the bearer token was not sent to {endpoint}, where others could read it: use https"))
 
     def abort(self, attempt: Attempt) -> None:
         """Ends an attempt without a result."""
@@ -179,27 +181,39 @@ class Transport:
             exchange.connection = connection = idle.pop()
             connection.exchange = exchange
             self._advance(connection, exchange)
-        elif endpoint.is_numeric and not endpoint.is_encrypted:
-            family = socket.AF_INET6 if ":" in endpoint.host else socket.AF_INET
-            self._handle_addresses(exchange, ([(family, (endpoint.host, endpoint.port))], None))
+        elif endpoint.is_encrypted:
+            folder = exchange.credentials.tls_folder
+            load = self._load_default_context if folder is None else functools.partial(_load_context, folder)
+            self._look_up(("tls", folder), load, exchange, self._find_addresses)
         else:
-            prepare = functools.partial(self._prepare, endpoint, exchange.credentials.tls_folder)
-            self._look_up(exchange.key, prepare, exchange, self._handle_addresses)
+            self._find_addresses(exchange, None)
 
-    def _prepare(self, endpoint: Endpoint, folder: str | None) -> tuple[list[Any], ssl.SSLContext | None]:
-        context = None
-        if endpoint.is_encrypted and folder is None:
-            context = self._default_context = self._default_context or ssl.create_default_context()
-        elif endpoint.is_encrypted and folder is not None:
-            context = _load_context(folder)
+    def _load_default_context(self) -> ssl.SSLContext:
+        self._default_context = self._default_context or ssl.create_default_context()
+        return self._default_context
+
+    def _find_addresses(self, exchange: _Exchange, context: ssl.SSLContext | None) -> None:
+        exchange.context, endpoint = context, exchange.endpoint
+        key = ("host", endpoint.host, endpoint.port)
+        if endpoint.is_numeric:
+            family = socket.AF_INET6 if ":" in endpoint.host else socket.AF_INET
+            self._handle_addresses(exchange, [(family, (endpoint.host, endpoint.port))])
+        elif key in self._lookups and key in self._known_addresses:
+            # The lookup for an earlier attempt may hang.
+            self._handle_addresses(exchange, self._known_addresses[key])
+        else:
+            self._look_up(key, functools.partial(self._resolve, endpoint, key), exchange, self._handle_addresses)
+
+    def _resolve(self, endpoint: Endpoint, key: Any) -> list[Any]:
         try:
             found = socket.getaddrinfo(endpoint.host, endpoint.port, type=socket.SOCK_STREAM)
+            self._known_addresses[key] = [(family, address) for family, _, _, _, address in found]
         except OSError:
-            raise LeaseholdError("unreachable", f"the host name of {endpoint} cannot be resolved") from None
-        return [(family, address) for family, _, _, _, address in found], context
+            if key not in self._known_addresses:
+                raise LeaseholdError("unreachable", f"the host name of {endpoint} cannot be resolved") from None
+        return self._known_addresses[key]
 
-    def _handle_addresses(self, exchange: _Exchange, prepared: tuple[list[Any], ssl.SSLContext | None]) -> None:
-        addresses, exchange.context = prepared
+    def _handle_addresses(self, exchange: _Exchange, addresses: list[Any]) -> None:
         first = self._failures[exchange.key] % len(addresses)
         exchange.addresses = addresses[first:] + addresses[:first]
         self._connect(exchange)
@@ -233,7 +247,7 @@ class Transport:
                 try:
                     response = exchange.parser.feed(data)
                 except ValueError:
-                    what = "does not answer with HTTP; check the port and the scheme" if data else "closed the connection"
+                    what = "does not answer with HTTP; check the port" if data else "closed the connection"
                     return self._end(exchange, LeaseholdError("unreachable", f"{exchange.endpoint} {what}"))
                 if response is not None:
                     return self._end(exchange, response)
@@ -315,15 +329,16 @@ def _describe(failure: OSError, endpoint: Endpoint) -> LeaseholdError:
     if isinstance(failure, ssl.SSLError):
         reason = str(getattr(failure, "reason", ""))
         if reason in ("WRONG_VERSION_NUMBER", "UNKNOWN_PROTOCOL", "RECORD_LAYER_FAILURE"):
-            return LeaseholdError("tls_not_spoken", f"{endpoint} does not use TLS; use http://, or start the node with --tls")
+            return LeaseholdError("tls_not_spoken", f"{endpoint} does not use TLS; use http://, or enable TLS there")
         if "ALERT" in reason and ("CERTIFICATE" in reason or "UNKNOWN_CA" in reason):
             return LeaseholdError("unauthenticated", f"{endpoint} refuses the certificate of this client; check `tls`")
         return LeaseholdError("unreachable", f"the TLS connection to {endpoint} has failed")
-    return LeaseholdError("unreachable", f"{endpoint} {_SOCKET_FAILURES.get(failure.errno or 0, 'closed the connection')}")
+    what = _SOCKET_FAILURES.get(failure.errno or 0, "closed the connection")
+    return LeaseholdError("unreachable", f"{endpoint} {what}")
 
 
 def _file_error(path: str, failure: Exception | None, expected: str) -> LeaseholdError:
-    if isinstance(failure, OSError) and failure.errno in (errno.EMFILE, errno.ENFILE) and not isinstance(failure, ssl.SSLError):
+    if type(failure) is OSError and failure.errno in (errno.EMFILE, errno.ENFILE):
         return LeaseholdError("unreachable", f"{path} was not read, because too many files are open")
     if isinstance(failure, FileNotFoundError):
         problem = "does not exist"

@@ -83,6 +83,8 @@ class Claim:
     #: The callers that wait for the release or cancel in flight.
     close_tickets: list[Any] = field(default_factory=list)
     cleanup: Request | None = None
+    #: The reason of a loss that only the release has revealed.
+    revealed_loss: str | None = None
 
     @property
     def silence(self) -> float:

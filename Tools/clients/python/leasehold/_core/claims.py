@@ -18,6 +18,8 @@ _RENEWAL_BYTES = 60_000
 _RENEWAL_TIMEOUT = 10.0
 #: The longest pause in seconds before a waiter queues again.
 _MAX_PAUSE = 2.0
+#: How often a waiter tries again when its credentials stop working.
+_CREDENTIAL_RETRIES = 5
 #: The range of seconds for which a release or cancel is retried. Its claim expires without it.
 _CLEANUP_SECONDS = (10.0, 60.0)
 #: Errors that do not end the wait of a standby, or of a caller that has been in the queue.
@@ -81,7 +83,7 @@ class ClaimTable:
         if ticket is not None and claim.cleanup:
             claim.close_tickets.append(ticket)
         elif ticket is not None:
-            self._effects.append(Completed(ticket))
+            self._effects.append(Completed(ticket, claim.revealed_loss))
 
     def lose(self, claim: Claim, reason: str, now: float, grace_until: float | None = None) -> None:
         """Ends the tenure of a claim, and reports the loss unless its block has ended first."""
@@ -90,7 +92,7 @@ class ClaimTable:
         ending = claim.tenure.lose(reason, now, grace_until)
         if claim.phase is Phase.READING:
             self._release(claim, now)
-            self._queue_again(claim, LeaseholdError("unreachable", f"{claim.options.name} was lost before its use"), now)
+            self._queue_again(claim, LeaseholdError("unreachable", f"{claim.options.name} ended unused"), now)
         elif claim.phase is Phase.HELD and ending.is_loss:
             claim.phase = Phase.LOST
             self._effects.append(Lost(claim.context, LeaseLostError(claim.options.name, ending.reason)))
@@ -102,7 +104,7 @@ class ClaimTable:
                 self._fail(claim, error, now)
 
     def abandon(self, reason: str, now: float) -> list[Claim]:
-        """Closes all claims without a request or an effect, before the core is discarded. Returns those that are lost."""
+        """Closes all claims without a request or an effect, to discard the core. Returns the lost ones."""
         lost = []
         for claim in self._claims:
             if claim.tenure and claim.tenure.lose(reason, now).is_loss and claim.phase in (Phase.HELD, Phase.LOST):
@@ -125,16 +127,21 @@ class ClaimTable:
         held = []
         for claim in list(self._claims):
             if claim.phase in (Phase.HELD, Phase.READING) and claim.tenure:
-                if claim.tenure.ending(now) is None:
+                ending = claim.tenure.ending(now)
+                if ending is None:
                     held.append(claim)
+                elif ending.is_loss:
+                    self.lose(claim, ending.reason, now)
                 else:
-                    self.lose(claim, "expired_locally", now)
+                    # The block has ended, and an exception may keep its caller from closing the claim.
+                    self._remove(claim, now)
             elif self._can_time_out(claim) and now >= claim.give_up_at:
                 self._fail(claim, self._timeout_error(claim), now)
             elif claim.phase is Phase.WAITING and now >= claim.due_at:
                 self._send_poll(claim, now)
             elif claim.phase is Phase.ACQUIRING and now >= claim.due_at:
-                self._send_acquire(claim, min(now + claim.options.timeout, max(claim.give_up_at, now + MAX_SILENCE)), now)
+                seconds = min(claim.options.timeout, max(claim.give_up_at - now, MAX_SILENCE))
+                self._send_acquire(claim, now + seconds, now)
         if any(now >= claim.due_at for claim in held):
             # Leases that are due soon join in, so that many leases share few requests.
             self._renew([claim for claim in held if now >= claim.due_at - claim.options.ttl / 25], now)
@@ -147,10 +154,7 @@ class ClaimTable:
 
     def _timer_of(self, claim: Claim, now: float) -> float:
         if claim.phase in (Phase.HELD, Phase.READING) and claim.tenure:
-            ending = claim.tenure.ending(now)
-            if ending:
-                return now if ending.is_loss else math.inf
-            return min(claim.due_at, claim.tenure.valid_until)
+            return now if claim.tenure.ending(now) else min(claim.due_at, claim.tenure.valid_until)
         return min(claim.due_at, claim.give_up_at) if self._can_time_out(claim) else math.inf
 
     def _schedule(self, claim: Claim, at: float, now: float) -> None:
@@ -174,7 +178,8 @@ class ClaimTable:
             claim.request, claim.cluster = None, request.cluster
             if result.error is None:
                 claim.id, claim.was_accepted = result.value.claim_id, True
-            elif result.error.code == "outcome_unknown" or grace_end(result.error, now) and end_reason(result.error):
+            elif result.error.code == "outcome_unknown" or (end_reason(result.error) and grace_end(result.error, now)):
+                # The second case is a grant that an administrator is ending. It blocks the lease until it is given up.
                 self.cancel(request, options.name, options.ttl, now, claim)
             self._handle_status(claim, result.value or Status(error=result.error), result.started_at, now)
 
@@ -213,10 +218,11 @@ class ClaimTable:
             message = f"this thread already holds {options.name}, and would wait for itself; pass the lease on instead"
             return self._fail(claim, LeaseholdError("deadlock", message, {"name": options.name}), now)
         if status.token is not None and valid_until - now >= options.ttl / 3:
-            return self._handle_grant(claim, Tenure(options.name, str(claim.id), status.token, valid_until), status.record, now)
+            tenure = Tenure(options.name, str(claim.id), status.token, valid_until)
+            return self._handle_grant(claim, tenure, status.record, now)
         if status.token is not None:
             # The response was delayed, or an earlier attempt got the grant. A renewal gives a whole TTL.
-            claim.last_error = LeaseholdError("unreachable", f"the cluster answers too slowly for the TTL of {options.name}")
+            claim.last_error = LeaseholdError("unreachable", f"the cluster is too slow for a TTL of {options.ttl:g} s")
             claim.give_up_at = claim.wait_until + options.timeout
         if not is_new:
             claim.failures = 0
@@ -225,8 +231,10 @@ class ClaimTable:
 
     def _waits_for_itself(self, claim: Claim) -> bool:
         claims = self._by_owner[claim.owner, claim.options.name]
-        earlier = [other for other in claims[:claims.index(claim)] if other.phase is not Phase.LOST]
-        return sum(other.id is not None and other.cluster == claim.cluster for other in earlier) >= claim.options.capacity
+        # An earlier claim that still waits counts too: a signal handler has interrupted its caller.
+        return claim.options.capacity <= sum(
+            other.id is not None and other.cluster == claim.cluster and other.phase is not Phase.LOST
+            for other in claims[:claims.index(claim)])
 
     def _handle_wait_error(self, claim: Claim, error: LeaseholdError, now: float) -> None:
         options, reason = claim.options, end_reason(error)
@@ -236,7 +244,10 @@ class ClaimTable:
             claim.last_error = None
             self._fail(claim, self._timeout_error(claim), now)
         elif reason in ("expired", "claim_unknown", "restored"):
-            self._queue_again(claim, LeaseholdError("unreachable", f"the claim on {options.name} expired in an outage"), now)
+            self._queue_again(claim, LeaseholdError("unreachable", "the place in the queue was lost in an outage"), now)
+        elif error.details.get("cause") == "request_expired":
+            # The log time came from a node that has been cut off for long. The cluster has now reported a fresh one.
+            self._queue_again(claim, error, now)
         elif reason is not None and options.is_standby:
             self._release(claim, now)
             self._queue_again(claim, error, now)
@@ -249,10 +260,10 @@ class ClaimTable:
 
     @staticmethod
     def _can_pass(claim: Claim, error: LeaseholdError) -> bool:
-        if claim.was_accepted:
-            # The files of the credentials were valid, so they are being replaced.
-            return error.code in _PASSING_CODES or error.code in ("certificate_invalid", "internal")
-        return claim.options.is_standby and error.code in _PASSING_CODES
+        if claim.was_accepted and error.code in ("unauthenticated", "certificate_invalid"):
+            # The credentials were valid, and their files may have new ones in a moment.
+            return claim.failures < _CREDENTIAL_RETRIES
+        return (claim.was_accepted or claim.options.is_standby) and error.code in _PASSING_CODES
 
     def _record_failure(self, claim: Claim, error: LeaseholdError) -> float:
         """Returns the pause before the next request of a waiter."""
@@ -421,8 +432,9 @@ class ClaimTable:
                 self._effects.append(Notice(
                     f"the claim on {body['name']} may stay until its TTL has passed: {result.error}"))
             if claim is not None and claim.cleanup is request:
-                reason = self._revealed_loss(claim, request, result, now)
-                self._effects.extend(Completed(ticket, reason) for ticket in claim.close_tickets)
+                if claim.phase is Phase.CLOSED:
+                    claim.revealed_loss = self._revealed_loss(claim, request, result, now)
+                self._effects.extend(Completed(ticket, claim.revealed_loss) for ticket in claim.close_tickets)
                 claim.cleanup, claim.close_tickets = None, []
 
         shortest, longest = _CLEANUP_SECONDS

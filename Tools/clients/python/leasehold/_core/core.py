@@ -70,7 +70,7 @@ class Core:
         def send(body: bytes | None, cluster: str | None) -> None:
             def handle_result(result: Result, now: float) -> None:
                 if request.is_cancellable and result.error and result.error.code == "outcome_unknown":
-                    self.claims.cancel(request, name, _DEFAULT_TTL, now)
+                    self.claims.cancel(request, str(name), _DEFAULT_TTL, now)
                 if result.error is None and result.value is None:
                     result = result._replace(error=LeaseholdError("usage", f"the response to {path} is no JSON object"))
                 self._effects.append(Completed(ticket, result.value, result.error))
@@ -87,15 +87,18 @@ class Core:
         else:
             send(body, None)
 
-    def _find_only_holder(self, name: str, deadline: float, silence: float, ticket: Any, then: Callable[[str], None]) -> None:
+    def _find_only_holder(
+        self, name: str, deadline: float, silence: float, ticket: Any, then: Callable[[str], None]
+    ) -> None:
         def handle_result(result: Result, now: float) -> None:
             error = result.error
             if error is None and len(result.value) == 1:
                 return then(result.value[0])
             if error is None and result.value:
                 error = LeaseholdError("usage", f"several claims hold {name}: choose one with 'claim'")
-            self._effects.append(Completed(
-                ticket, error=error or LeaseholdError("claim_unknown", f"nobody holds {name}, so there is nothing to end")))
+            elif error is None:
+                error = LeaseholdError("claim_unknown", f"nobody holds {name}, so there is nothing to end")
+            self._effects.append(Completed(ticket, error=error))
 
         self.requests.submit(Request(
             "GET", path_with_name("leases", name), None, deadline, handle_result,

@@ -42,7 +42,7 @@ class LeaseholdError(Exception):
 
 
 class HeldError(LeaseholdError):
-    """Another client holds the lease, and did not release it in time. `details` has its `holder`, or None after a wait."""
+    """Another client holds the lease. `details` has its `holder`, which is None after a wait."""
 
     __module__ = "leasehold"
 

@@ -1,6 +1,7 @@
 """Reads and writes the record of a lease."""
 from __future__ import annotations
 
+import functools
 import urllib.parse
 from typing import Any, Callable
 
@@ -19,7 +20,9 @@ def path_with_name(route: str, name: str) -> str:
     return f"{route}?name={urllib.parse.quote(name, safe='')}"
 
 
-def read_record(requests: RequestTable, claim: Claim, now: float, on_result: Callable[[Result, float], None]) -> Request:
+def read_record(
+    requests: RequestTable, claim: Claim, now: float, on_result: Callable[[Result, float], None]
+) -> Request:
     """Reads the record of a claim's lease. The value of the result is a `Record`."""
     def parse(response: Response) -> Record:
         # A proxy that compresses responses marks their tags as weak.
@@ -56,7 +59,7 @@ class HolderOperations:
 
     def save(self, claim: Claim, tenure: Tenure, content: bytes, ticket: Any, now: float) -> None:
         """Writes the record."""
-        self._enqueue(claim, lambda now: self._write(claim, tenure, content, ticket, _SAVE_ATTEMPTS, now), now)
+        self._enqueue(claim, functools.partial(self._write, claim, tenure, content, ticket, _SAVE_ATTEMPTS), now)
 
     def reload(self, claim: Claim, tenure: Tenure, ticket: Any, now: float) -> None:
         """Reads the record. The ticket is completed with its content."""
@@ -91,8 +94,8 @@ class HolderOperations:
                 tenure.record, tenure.record_version = content, result.value
             elif error.code == "version_mismatch" and claim.options.capacity == 1 and attempts_left > 1:
                 # The only holder conflicts with its own earlier write, whose outcome was unknown.
-                return self._read(
-                    claim, tenure, ticket, lambda now: self._write(claim, tenure, content, ticket, attempts_left - 1, now), now)
+                write_again = functools.partial(self._write, claim, tenure, content, ticket, attempts_left - 1)
+                return self._read(claim, tenure, ticket, write_again, now)
             elif error.code == "version_mismatch":
                 message = f"the record of {tenure.name} has changed; call reload(), and save again"
                 result = result._replace(error=LeaseholdError(error.code, message, error.details))

@@ -12,8 +12,8 @@ from .messages import Abort, Attempt, Effect, Notice, Response
 
 #: The most attempts of one request that are in flight together.
 MAX_ATTEMPTS_IN_FLIGHT = 3
-#: The longest silence of a node in seconds, after which the next attempt starts.
-MAX_SILENCE = 1.0
+#: The range of seconds for which a node can be silent before the next attempt starts.
+MIN_SILENCE, MAX_SILENCE = 0.05, 1.0
 
 #: Errors that pass. Another node may succeed, or the same one a moment later.
 TRANSIENT_CODES = frozenset({
@@ -27,7 +27,8 @@ _CLUSTER_CODES = frozenset({"disk_low", "quarantined"})
 #: Any other error says nothing about an earlier attempt.
 _CONCLUSIVE_CODES = frozenset({
     "held", "ended", "claim_unknown", "version_mismatch", "capacity_mismatch", "budget_exceeded", "not_waiting",
-    "usage", "name_invalid", "holder_invalid", "value_too_long", "record_too_long", "version_required", "name_reserved"})
+    "usage", "name_invalid", "holder_invalid", "value_too_long", "record_too_long", "version_required",
+    "name_reserved"})
 #: What the parser of a response raises if a key is missing or has the wrong type.
 _PARSE_ERRORS = (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError)
 
@@ -153,7 +154,7 @@ class RequestTable:
             if request not in self._requests:
                 continue
             if request.cluster not in (None, self.cluster.id):
-                self._give_up(request, LeaseholdError("wrong_cluster", "another cluster has replaced that of the lease"), now)
+                self._give_up(request, LeaseholdError("wrong_cluster", "the cluster of the lease was replaced"), now)
             elif now >= request.deadline:
                 self._give_up(request, request.last_error or self._silence_error(request), now)
             elif now >= request.next_attempt_at:
@@ -173,7 +174,11 @@ class RequestTable:
         if request.is_probing and self.cluster.has_fresh_log_time(now):
             self._assign_number(request)
         is_first = request.last_endpoint is None
-        request.last_endpoint = endpoint = self._choose_endpoint(request)
+        # An endpoint with a silent attempt gets its turn too: only that connection may be dead.
+        endpoint = self._preferred_endpoint
+        if request.last_endpoint is not None:
+            endpoint = (request.last_endpoint + 1) % len(self._endpoints)
+        request.last_endpoint = endpoint
         fields = {"Leasehold-Cluster": self.cluster.id} if self.cluster.id else {}
         if request.is_probing:
             attempt = Attempt(endpoint, "GET", "cluster", fields, None, now)
@@ -188,7 +193,7 @@ class RequestTable:
             body = request.body if is_first else request.retry_body or request.body
             attempt = Attempt(endpoint, request.method, request.path, fields, body, now)
         request.attempts.append(attempt)
-        request.next_attempt_at = now + request.silence + (request.hold if is_first else 0.0)
+        request.next_attempt_at = now + max(MIN_SILENCE, request.silence) + (request.hold if is_first else 0.0)
         self._request_by_attempt[attempt] = request
         self._effects.append(attempt)
 
@@ -196,14 +201,8 @@ class RequestTable:
         self._abort_attempts(request)
         self._last_sequence += 1
         self._unanswered[self._last_sequence] = None
-        request.sequence, request.log_time, request.cluster = self._last_sequence, self.cluster.log_time, self.cluster.id
-        request.last_endpoint = None
-
-    def _choose_endpoint(self, request: Request) -> int:
-        count = len(self._endpoints)
-        first = self._preferred_endpoint if request.last_endpoint is None else request.last_endpoint + 1
-        busy = [attempt.endpoint for attempt in request.attempts]
-        return min(((first + offset) % count for offset in range(count)), key=busy.count)
+        request.sequence, request.last_endpoint = self._last_sequence, None
+        request.cluster, request.log_time = self.cluster.id, self.cluster.log_time
 
     def _avoid(self, endpoint: int) -> None:
         self.cluster.record_failure(endpoint)
@@ -242,7 +241,7 @@ class RequestTable:
             return
         endpoint = self._endpoints[attempt.endpoint]
         if response.fields.get("leasehold-api") != "1":
-            message = f"the response of {endpoint} (status {response.status}) comes from a proxy or another program, not from a node"
+            message = f"a proxy or another program answers at {endpoint} (status {response.status}), not a node"
             return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
         value, error = None, None
         try:

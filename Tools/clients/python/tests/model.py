@@ -1,0 +1,311 @@
+"""A cluster in memory, and a network with virtual time for cores."""
+import heapq
+import itertools
+import json
+import math
+import pathlib
+import sys
+import types
+import unittest
+import urllib.parse
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
+
+from leasehold._core.claim import Claim, Options  # noqa: E402
+from leasehold._core.core import Core  # noqa: E402
+from leasehold._core.errors import LeaseholdError  # noqa: E402
+from leasehold._core.messages import Attempt, Completed, Lost, Response  # noqa: E402
+
+RETENTION = 600
+
+
+def error(status, code, **details):
+    return status, {"error": code, "message": f"the node says {code}", **details}
+
+
+def seconds(text):
+    return math.inf if text == "forever" else int(text.removesuffix("ms")) / 1000
+
+
+class Cluster:
+    """The rules of the JSON API that the client relies on."""
+
+    def __init__(self, name="one"):
+        self.id = name
+        self.now = 1000.0
+        self.claims = {}
+        self.records = {}
+        #: The paths of the changes that were executed.
+        self.executed = []
+        self.includes_records = True
+        self._numbers = itertools.count(1)
+        self._answers = {}
+        self._lowest = {}
+
+    def live(self, name=None):
+        return [claim for claim in self.claims.values() if not claim.reason and name in (None, claim.name)]
+
+    def advance(self, now):
+        self.now = now
+        for claim in self.live():
+            if now >= claim.deadline:
+                claim.reason = "expired"
+            elif not claim.token and now >= claim.wait_until:
+                claim.reason = "cancelled"
+        for claim in self.live():
+            if not claim.token and sum(bool(other.token) for other in self.live(claim.name)) < claim.capacity:
+                claim.token = next(self._numbers)
+
+    def response(self, status, answer):
+        fields = {"leasehold-api": "1", "leasehold-cluster": self.id, "leasehold-log-time": str(int(self.now))}
+        if isinstance(answer, tuple):
+            return Response(status, {**fields, "etag": f'W/"{answer[1]}"'}, answer[0])
+        return Response(status, {**fields, "content-type": "application/json"}, json.dumps(answer).encode())
+
+    def handle(self, method, target, fields, body):
+        """Returns a status and a body."""
+        assert len(body or b"") <= 64 << 10
+        if fields.get("Leasehold-Cluster", self.id) != self.id:
+            return error(409, "wrong_cluster")
+        route, _, query = target.partition("?")
+        arguments = json.loads(body) if method == "POST" else dict(urllib.parse.parse_qsl(query))
+        if route == "records" and method == "GET":
+            return self.read(**arguments)
+        if method == "GET" or route == "renew":
+            return getattr(self, route)(**arguments)
+        request = fields["Leasehold-Request"]
+        instance, sequence = request.split("-")
+        if int(fields["Leasehold-Log-Time"]) < self.now - RETENTION or int(sequence) < self._lowest.get(instance, 0):
+            return error(410, "request_expired")
+        self._lowest[instance] = max(self._lowest.get(instance, 0), int(fields["Leasehold-Lowest-Unanswered"]))
+        if request not in self._answers:
+            self.executed.append(route)
+            is_write = method == "PUT"
+            self._answers[request] = self.write(fields, body, **arguments) if is_write else getattr(self, route)(**arguments)
+            self.advance(self.now)
+        answer = self._answers[request]
+        return answer if isinstance(answer, tuple) else self.status_of(answer, has_record=True)
+
+    def status_of(self, claim, has_record):
+        if claim.reason:
+            return error(410, "ended", reason=claim.reason, **claim.details)
+        answer = {"name": claim.name, "claim": claim.id}
+        if not claim.token:
+            return 202, {**answer, "position": 1}
+        answer.update(token=str(claim.token), valid_ms_from_request=int((claim.deadline - self.now) * 980))
+        if has_record and self.includes_records:
+            record = self.records.get(claim.name)
+            answer["record"] = record and {"content": record[0].decode(), "version": record[1]}
+        return 200, answer
+
+    def cluster(self):
+        return 200, {"cluster": self.id, "log_time": str(int(self.now))}
+
+    def leases(self, name):
+        return 200, {"name": name, "holders": [{"claim": claim.id} for claim in self.live(name) if claim.token]}
+
+    def acquire(self, name, ttl="15000ms", wait="0ms", capacity=1, holder="", **_):
+        if not seconds(wait) and len(self.live(name)) >= capacity:
+            return error(409, "held", holder=self.live(name)[0].holder)
+        claim = types.SimpleNamespace(
+            id=str(next(self._numbers)), name=name, holder=holder, ttl=seconds(ttl), capacity=capacity, token=None,
+            deadline=self.now + seconds(ttl), wait_until=self.now + (seconds(wait) or math.inf), reason=None, details={})
+        self.claims[claim.id] = claim
+        return claim
+
+    def renew(self, name=None, claim=None, claims=None, wait=None):
+        if claims:
+            assert len(claims) <= 1000
+            return 200, {"claims": [self.renew(**one)[1] for one in claims]}
+        if claim not in self.claims:
+            return error(404, "claim_unknown")
+        found = self.claims[claim]
+        found.deadline = self.now + found.ttl
+        return self.status_of(found, has_record=wait is not None)
+
+    def release(self, name, claim):
+        reason = self.claims[claim].reason
+        self.claims[claim].reason = reason or "released"
+        return 200, {"released": reason is None, "reason": reason}
+
+    def revoke(self, name, claim):
+        self.claims[claim].reason = "revoked"
+        return 200, {"claim": claim}
+
+    def cancel(self, name, request):
+        answer = self._answers.setdefault(request, error(410, "ended", reason="cancelled"))
+        if not isinstance(answer, tuple):
+            answer.reason = answer.reason or "cancelled"
+        return 200, {}
+
+    def update(self, name, claim, value):
+        found = self.claims[claim]
+        return self.status_of(found, has_record=False) if found.reason else (200, {})
+
+    def write(self, fields, content, name):
+        claim = self.claims[fields["Leasehold-Claim"]]
+        if claim.reason:
+            return self.status_of(claim, has_record=False)
+        record = self.records.get(name)
+        if fields.get("If-Match", fields.get("If-None-Match")) != (f'"{record[1]}"' if record else "*"):
+            return error(412, "version_mismatch")
+        self.records[name] = (content, str(next(self._numbers)))
+        return 200, {"version": self.records[name][1]}
+
+    def read(self, name):
+        return (200, self.records[name]) if name in self.records else error(404, "not_found")
+
+
+class Ticket:
+    """The result of a call, and when it came."""
+
+    value = error = time = None
+
+
+class World:
+    """Cores, endpoints and a cluster. An endpoint is a function that takes an attempt and a function for its end."""
+
+    def __init__(self, endpoints=3):
+        self.now = 1000.0
+        self.cluster = Cluster()
+        self.nodes = [self.healthy] * endpoints
+        self.latency = 0.005
+        self.attempts = []
+        self.losses = []
+        self.cores = []
+        self._by_owner = {}
+        self._events = []
+        self._order = itertools.count()
+        self.core = self.add_core()
+
+    def add_core(self):
+        names = [f"http://node{index}" for index in range(len(self.nodes))]
+        self.cores.append(Core(names, len(self.cores) + 1, self._by_owner))
+        return self.cores[-1]
+
+    def later(self, delay, action):
+        heapq.heappush(self._events, (self.now + delay, next(self._order), action))
+
+    def run(self, duration, until=lambda: False):
+        """Lets time pass. Returns the condition."""
+        end = self.now + duration
+        for _ in range(1_000_000):
+            for core in self.cores:
+                core.handle_timers(self.now)
+                for effect in core.take_effects():
+                    self._perform(core, effect)
+            if until() or self.now >= end:
+                return until()
+            next_event = self._events[0][0] if self._events else math.inf
+            self.now = max(self.now, min(end, next_event, *(core.next_timer for core in self.cores)))
+            if next_event <= self.now:
+                heapq.heappop(self._events)[2]()
+        raise AssertionError("a core is busy without end")
+
+    def _perform(self, core, effect):
+        if isinstance(effect, Attempt) and not effect.is_aborted:
+            def end(outcome):
+                is_response = isinstance(outcome, Response)
+                handle = core.requests.handle_response if is_response else core.requests.handle_failure
+                self.later(self.latency, lambda: handle(effect, outcome, self.now))
+
+            self.attempts.append(effect)
+            node = self.nodes[effect.endpoint]
+            effect.is_sent = node != self.refusing
+            self.later(self.latency, lambda: node(effect, end))
+        elif isinstance(effect, Completed):
+            assert effect.ticket.time is None, "a ticket was completed twice"
+            effect.ticket.value, effect.ticket.error, effect.ticket.time = effect.value, effect.error, self.now
+        elif isinstance(effect, Lost):
+            self.losses.append((effect.error.name, effect.error.reason))
+
+    # Kinds of endpoints
+
+    def healthy(self, attempt, end, cluster=None):
+        cluster = cluster or self.cluster
+        cluster.advance(self.now)
+        status, answer = cluster.handle(attempt.method, attempt.path, attempt.fields, attempt.body)
+        if status != 202 or attempt.path != "renew":
+            return end(cluster.response(status, answer))
+        began, node, claim = self.now, self.nodes[attempt.endpoint], cluster.claims[answer["claim"]]
+        wait = seconds(json.loads(attempt.body)["wait"])
+
+        def check():
+            if self.nodes[attempt.endpoint] != node:
+                return None
+            cluster.advance(self.now)
+            if not claim.token and not claim.reason and self.now < began + wait:
+                return self.later(min(0.05, wait), check)
+            status, answer = cluster.renew(claim.name, claim.id, wait="1ms") if claim.token else cluster.status_of(claim, False)
+            if status == 200:
+                answer["valid_ms_from_request"] += int((self.now - began) * 980)
+            return end(cluster.response(status, answer))
+
+        return check()
+
+    def silent(self, attempt, end):
+        """Takes requests, and does nothing."""
+
+    def refusing(self, attempt, end):
+        end(LeaseholdError("unreachable", "refuses connections"))
+
+    def deaf(self, attempt, end):
+        """Executes requests, and loses the responses."""
+        self.healthy(attempt, lambda _: None)
+
+    def failing(self, status, code):
+        return lambda attempt, end: end(self.cluster.response(*error(status, code)))
+
+    def proxy(self, status, body):
+        """Passes requests on, and replaces the responses with its own."""
+        return lambda attempt, end: self.healthy(attempt, lambda _: end(Response(status, {}, body)))
+
+    def of_cluster(self, cluster):
+        return lambda attempt, end: self.healthy(attempt, end, cluster)
+
+    def set_all(self, node):
+        self.nodes = [node] * len(self.nodes)
+
+
+class WorldTest(unittest.TestCase):
+    """A test with a world of three endpoints."""
+
+    def setUp(self):
+        self.world = World()
+
+    def start(self, name="a", core=None, owner=None, **options):
+        """Begins an acquire. The ticket also has the claim."""
+        ticket = Ticket()
+        options = Options(name, "me", **{"ttl": 15.0, "wait": 0.0, "timeout": 10.0, **options})
+        ticket.claim, ticket.core = Claim(options, owner or object()), core or self.world.core
+        ticket.core.claims.acquire(ticket.claim, ticket, self.world.now)
+        return ticket
+
+    def finish(self, ticket, within=60):
+        self.assertTrue(self.world.run(within, lambda: ticket.time is not None), f"no result within {within} s")
+        return ticket
+
+    def hold(self, name="a", **options):
+        ticket = self.finish(self.start(name, **options))
+        self.assertIsNone(ticket.error)
+        return ticket
+
+    def close(self, held):
+        ticket = Ticket()
+        held.core.claims.close(held.claim, ticket, self.world.now)
+        return self.finish(ticket, 61)
+
+    def call(self, method, path, body=None, timeout=10.0):
+        ticket = Ticket()
+        self.world.core.call(method, path, body and json.dumps(body).encode(), timeout, ticket, self.world.now)
+        return self.finish(ticket)
+
+    def sent(self, path):
+        return [attempt for attempt in self.world.attempts if attempt.path.partition("?")[0] == path]
+
+    def assert_held(self, held):
+        self.assertIsNone(held.value.ending(self.world.now))
+
+    def assert_no_claims(self):
+        self.world.cluster.advance(self.world.now)
+        self.assertEqual(self.world.cluster.live(), [])

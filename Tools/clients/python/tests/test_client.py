@@ -1,0 +1,294 @@
+"""The public API with its threads and sockets: `python3 -m unittest discover Tools/clients/python/tests`.
+
+The client's clock stands still unless a test moves it. Real timeouts only end a test that would hang.
+"""
+import asyncio
+import contextlib
+import copy
+import functools
+import http.server
+import logging
+import pathlib
+import pickle
+import queue
+import signal
+import socket
+import socketserver
+import sys
+import tempfile
+import threading
+import unittest
+from unittest import mock
+
+from model import Cluster
+
+import leasehold
+from leasehold import Client, HeldError, LeaseholdError, LeaseLostError, _runtime, _system
+
+HANG = 30
+logging.getLogger("leasehold").addHandler(logging.NullHandler())
+
+
+class Node(http.server.BaseHTTPRequestHandler):
+    """Serves the cluster of the test."""
+
+    protocol_version = "HTTP/1.1"
+    wbufsize = -1
+
+    def do_GET(self):
+        test = self.server.test
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        path = self.path.partition("/leasehold/v1/")[2]
+        with test.lock:
+            test.cluster.advance(test.now)
+            response = test.cluster.response(*test.cluster.handle(self.command, path, self.headers, body))
+            test.requests.append(self)
+            test.lock.notify_all()
+        self.send_response(response.status)
+        for name, value in {**response.fields, "Content-Length": len(response.body)}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(response.body)
+
+    do_POST = do_PUT = do_GET
+
+    def log_message(self, *_):
+        pass
+
+
+class ClientTest(unittest.TestCase):
+    def setUp(self):
+        self.cluster, self.requests, self.lock, self.now = Cluster(), [], threading.Condition(), 1000.0
+        server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), Node)
+        server.daemon_threads, server.test = True, self
+        server.handle_error = lambda *_: None
+        threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.005}, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        self.patch(_system, "now", lambda: self.now)
+        self.endpoint = f"http://127.0.0.1:{server.server_address[1]}"
+        self.client = Client(self.endpoint)
+        # With a clock that stands still, the client has no timeout.
+        signal.signal(signal.SIGALRM, lambda *_: self.fail("the test hangs"))
+        signal.alarm(2 * HANG)
+        self.addCleanup(signal.alarm, 0)
+
+    def patch(self, owner, name, value):
+        patcher = mock.patch.object(owner, name, value)
+        patcher.start()
+        self.addCleanup(patcher.stop)
+
+    def advance(self, seconds):
+        self.now += seconds
+        _runtime.current_runtime()._wake()
+
+    def wait_for_claims(self, count):
+        with self.lock:
+            self.assertTrue(self.lock.wait_for(lambda: len(self.cluster.live()) == count, HANG))
+
+
+class BlockTests(ClientTest):
+    def test_block_holds_the_lease_and_all_requests_share_a_connection(self):
+        with self.client.lease("a//b") as lease:
+            lease.check()
+            lease.save("é")
+            lease.update("here")
+            self.assertEqual(self.client.get("a//b")["holders"], [{"claim": lease.claim}])
+            self.assertEqual((lease.reload(), lease.lost.wait(0), lease.time_left > 14), ("é".encode(), False, True))
+        self.assertEqual((lease.reason, lease.time_left, lease.lost.wait(), self.cluster.live()), ("released", 0, True, []))
+        self.assertEqual(len({request.client_address for request in self.requests}), 1)
+
+    def test_loss_wakes_sleepers_and_calls_each_handler_although_a_log_and_a_handler_block(self):
+        gate, losses, logger = threading.Event(), queue.Queue(), logging.getLogger("leasehold")
+        self.addCleanup(gate.set)
+        self.patch(logger, "filters", [lambda _: gate.wait()])
+        with self.assertRaises(LeaseLostError), self.client.lease("a", on_lost=lambda _: gate.wait()):
+            with self.client.lease("b", on_lost=losses.put) as lease:
+                self.advance(15)
+                self.assertTrue(lease.lost.wait())
+                self.assertEqual(losses.get(timeout=HANG).reason, "expired_locally")
+        with self.client.lease("c"):
+            self.assertTrue(losses.empty())
+
+    def test_exit_in_a_handler_ends_the_process_not_its_thread(self):
+        exits = queue.Queue()
+        self.patch(leasehold._exit, "exit_process", exits.put)
+        with self.assertRaises(LeaseLostError), self.client.lease("a", on_lost=lambda _: sys.exit(1)):
+            self.advance(15)
+            self.assertEqual(exits.get(timeout=HANG).name, "a")
+
+    def test_error_of_the_block_continues_with_a_note(self):
+        with self.assertRaises(ZeroDivisionError) as caught, self.client.lease("a"):
+            self.advance(15)
+            _ = 1 / 0
+        if sys.version_info >= (3, 11):
+            self.assertIn("the lease a was lost", caught.exception.__notes__[0])
+
+    def test_interrupted_waiter_has_left_the_queue_when_the_exception_arrives(self):
+        def interrupt(*_):
+            self.wait_for_claims(2)
+            raise KeyboardInterrupt
+
+        self.cluster.acquire("a")
+        self.client.get("a")
+        sleep = _system.Wakeup.sleep
+        sleeps = iter([interrupt])
+        self.patch(_runtime.Ticket, "sleep", lambda *arguments: next(sleeps, sleep)(*arguments))
+        with self.assertRaises(KeyboardInterrupt):
+            self.client.lead("a", self.fail)
+        self.assertEqual(len(self.cluster.live()), 1)
+
+    def test_lease_ends_if_its_block_is_discarded(self):
+        lease = self.client.lease("a").__enter__()
+        self.advance(0)
+        self.wait_for_claims(0)
+        self.assertEqual(lease.reason, "dropped")
+
+    def test_failed_start_leaves_no_lease(self):
+        self.patch(leasehold._lease, "Lease", mock.Mock(side_effect=MemoryError))
+        with self.assertRaises(MemoryError), self.client.lease("a"):
+            self.fail("the block must not run")
+        self.assertEqual((self.cluster.executed, self.cluster.live()), (["acquire", "release"], []))
+
+    def test_exit_process_is_refused_without_its_timers(self):
+        self.patch(leasehold._exit, "HAS_KERNEL_TIMERS", True)
+        self.patch(leasehold._exit, "ctypes", None)
+        with self.assertRaisesRegex(LeaseholdError, "not_supported"):
+            self.client.lead("a", self.fail, on_lost=leasehold.exit_process)
+        self.assertEqual(self.cluster.executed, [])
+
+    def test_leases_work_when_no_further_thread_can_start(self):
+        self.client.get("a")
+        self.patch(_system, "start_thread", lambda _: False)
+        losses = []
+        with self.assertRaises(LeaseLostError):
+            with Client(self.endpoint.replace("127.0.0.1", "localhost")).lease("a", on_lost=losses.append):
+                self.advance(15)
+        self.assertEqual(len(losses), 1)
+
+    def test_fault_in_the_client_loses_its_leases_and_fails_its_callers(self):
+        with self.assertRaisesRegex(LeaseLostError, "the client has failed"), self.client.lease("a"):
+            with mock.patch("leasehold._core.core.Core.call", side_effect=MemoryError):
+                self.assertRaisesRegex(LeaseholdError, "internal", self.client.get, "a")
+        with self.client.lease("b") as lease:
+            lease.check()
+
+    def test_thread_cannot_wait_for_itself(self):
+        with self.client.lease("a"):
+            self.assertRaisesRegex(LeaseholdError, "deadlock", Client(self.endpoint).lead, "a", self.fail)
+            self.assertEqual(len(self.cluster.live()), 1)
+
+    def test_lead_continues_after_a_loss_and_ends_with_the_result(self):
+        def body(lease):
+            tokens.append(lease.token)
+            if len(tokens) < 3:
+                self.advance(20)
+            if len(tokens) == 1:
+                raise ValueError("a consequence of the loss")
+            return len(tokens)
+
+        tokens = []
+        self.assertEqual(self.client.lead("a", body), 3)
+
+    def test_lead_passes_on_errors_of_the_work_even_the_loss_of_another_lease(self):
+        with self.assertRaises(LeaseLostError):
+            self.client.lead("a", mock.Mock(side_effect=[LeaseLostError("b", "revoked"), None]))
+        self.assertEqual(self.cluster.live(), [])
+
+    def test_new_process_id_means_lost_leases_and_a_new_instance(self):
+        with self.client.lease("a") as lease:
+            with mock.patch("os.getpid", return_value=-1):
+                self.assertEqual((lease.reason, lease.lost.wait(), lease.time_left), ("forked", True, 0))
+                self.assertRaises(LeaseLostError, lease.save, "child")
+                with self.client.lease("b"):
+                    self.assertTrue(self.cluster.live("b")[0].holder.endswith(":-1"))
+            # This fork is only pretended, so the thread of the parent may have seen it too.
+            _runtime.current_runtime().ensure_can_wait()
+            lease.check()
+        instances = {request.headers.get("Leasehold-Request", "")[:16] for request in self.requests}
+        self.assertEqual(len(instances - {""}), 2)
+
+
+class DeferredWorkTests(ClientTest):
+    def deferred_functions(self):
+        async def coroutine(*_):
+            self.fail("it must not run")
+
+        def generator(*_):
+            yield
+
+        async def asynchronous_generator(*_):
+            yield
+
+        class Callable:
+            __call__ = coroutine
+
+        return [coroutine, generator, asynchronous_generator, functools.partial(coroutine, 1), Callable()]
+
+    def test_deferred_functions_are_refused_before_any_request(self):
+        for function in self.deferred_functions():
+            with self.subTest(function):
+                self.assertRaises(TypeError, self.client.lease("a"), function)
+                self.assertRaises(TypeError, self.client.lead, "a", function)
+                self.assertRaises(TypeError, self.client.lease, "a", on_lost=function)
+        self.assertEqual(self.requests, [])
+
+    def test_hidden_deferred_functions_are_refused_at_the_call(self):
+        functions = self.deferred_functions()
+        for function in [*functions, contextlib.contextmanager(functions[1])]:
+            with self.subTest(function):
+                self.assertRaises(TypeError, self.client.lease("a")(lambda: function()))
+                self.assertRaises(TypeError, self.client.lead, "a", lambda _: function())
+        self.assertEqual(self.cluster.live(), [])
+
+    def test_decorator_holds_the_lease_during_each_call(self):
+        async def count():
+            return len(self.cluster.live())
+
+        job = self.client.lease("a")(functools.wraps(count)(lambda: asyncio.run(count())))
+        self.assertEqual((job(), job(), self.cluster.live()), (1, 1, []))
+
+
+class ErrorTests(ClientTest):
+    def test_errors_and_clients_can_be_pickled_but_leases_cannot(self):
+        for error in (LeaseholdError("a", "b", {"c": 1}), HeldError("held", "b"), LeaseLostError("a", "revoked")):
+            error.__notes__ = ["note"]
+            twin = pickle.loads(pickle.dumps(error))
+            self.assertEqual((type(twin), str(twin), vars(twin)), (type(error), str(error), vars(error)))
+        with self.client.lease("a") as lease:
+            self.assertEqual(len(pickle.loads(pickle.dumps(self.client)).get("a")["holders"]), 1)
+            self.assertRaisesRegex(TypeError, "lease.token", copy.copy, lease)
+
+    def test_wrong_arguments_are_named(self):
+        for options in ({"ttl": 0}, {"ttl": "15s"}, {"wait": -1}, {"wait": float("nan")}, {"wait": True},
+                        {"value": b"bytes"}, {"value": "\ud800"}, {"capacity": 1.5}, {"on_lost": "exit"}):
+            with self.subTest(ascii(options)), self.assertRaisesRegex((TypeError, ValueError), f"^{next(iter(options))} "):
+                self.client.lease("a", **options)
+
+    def test_unusable_credentials_are_named(self):
+        with tempfile.TemporaryDirectory() as folder:
+            token = pathlib.Path(folder, "token")
+            token.write_text("two\nlines")
+            for client, message in (
+                (Client(self.endpoint, bearer_token_file=f"{token}s"), "tokens does not exist"),
+                (Client(self.endpoint, bearer_token_file=token), "token does not contain a bearer token"),
+                (Client("https://127.0.0.1:1", tls=folder), "ca.crt does not exist"),
+                (Client("http://127.example.com", bearer_token_file=token), "was not sent.*tls_required"),
+            ):
+                self.assertRaisesRegex(LeaseholdError, message, client.get, "a")
+
+    def test_bearer_token_is_read_for_each_request(self):
+        with tempfile.NamedTemporaryFile() as file:
+            client = Client(self.endpoint, bearer_token_file=file.name)
+            for secret in ("first", "second"):
+                pathlib.Path(file.name).write_text(secret + "\n")
+                client.get("a")
+                self.assertEqual(self.requests[-1].headers["Authorization"], f"Bearer {secret}")
+
+    def test_next_address_of_a_name_is_tried_and_known_addresses_outlast_the_name_server(self):
+        port = int(self.endpoint.rpartition(":")[2])
+        found = [(socket.AF_INET, 0, 0, "", ("127.0.0.1", number)) for number in (1, port)]
+        self.patch(socket, "getaddrinfo", mock.Mock(side_effect=[found, socket.gaierror()]))
+        self.patch(leasehold._transport, "_MAX_IDLE_CONNECTIONS", 0)
+        client = Client(f"http://node.test:{port}")
+        self.assertEqual((client.get("a")["name"], client.get("b")["name"]), ("a", "b"))

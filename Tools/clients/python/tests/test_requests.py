@@ -1,0 +1,211 @@
+"""Request IDs, retries, unknown outcomes and other clusters, in virtual time."""
+import json
+import math
+
+from model import Cluster, Response, World, WorldTest
+
+ID_FIELDS = ("Leasehold-Request", "Leasehold-Cluster", "Leasehold-Log-Time")
+
+
+class RequestIDTests(WorldTest):
+    def test_all_attempts_have_the_same_id_and_take_effect_once(self):
+        self.call("GET", "cluster")
+        self.world.nodes[:2] = [self.world.deaf] * 2
+        self.hold(wait=30)
+        attempts = self.sent("acquire")
+        self.assertEqual([attempt.endpoint for attempt in attempts], [0, 1, 2])
+        self.assertEqual(len({(attempt.body, *map(attempt.fields.get, ID_FIELDS)) for attempt in attempts}), 1)
+        self.assertEqual(self.world.cluster.executed, ["acquire"])
+
+    def test_answered_requests_can_be_forgotten(self):
+        for _ in range(3):
+            self.close(self.hold())
+        fields = self.world.attempts[-1].fields
+        self.assertEqual((fields["Leasehold-Request"], fields["Leasehold-Lowest-Unanswered"]), ("0000000000000001-6", "6"))
+        self.assertEqual(len(self.sent("cluster")), 1)
+
+    def test_log_time_is_read_again_after_a_pause(self):
+        self.close(self.hold())
+        self.world.run(3600)
+        self.hold()
+        self.assertEqual((len(self.sent("cluster")), len(self.sent("acquire"))), (2, 2))
+
+    def cut_off_first_node(self, then):
+        """The first node reports a log time that the cluster no longer accepts."""
+        old = self.world.cluster.response(*self.world.cluster.cluster())
+        self.world.run(3600)
+        self.world.nodes[0] = lambda attempt, end: end(old) if attempt.path == "cluster" else then(attempt, end)
+
+    def test_expired_request_gets_a_new_id_if_nothing_is_unresolved(self):
+        self.cut_off_first_node(self.world.failing(503, "unreachable"))
+        self.assertIsNone(self.call("POST", "acquire", {"name": "a"}).error)
+        self.assertEqual([attempt.fields["Leasehold-Request"][-1] for attempt in self.sent("acquire")], ["1", "1", "2"])
+
+    def test_expired_request_is_unknown_after_an_unresolved_attempt(self):
+        self.cut_off_first_node(self.world.silent)
+        self.assertEqual(self.call("POST", "revoke", {"name": "a", "claim": "1"}).error.code, "outcome_unknown")
+
+    def test_node_that_was_cut_off_long_ago_does_not_fail_an_acquire(self):
+        self.cut_off_first_node(self.world.silent)
+        self.hold()
+        self.assertEqual(sorted(self.world.cluster.executed), ["acquire", "cancel"])
+
+    def test_revoke_names_the_claim_so_that_a_retry_spares_the_next_holder(self):
+        held = self.hold()
+        self.assertIsNone(self.call("POST", "revoke", {"name": "a"}).error)
+        self.assertEqual(json.loads(self.sent("revoke")[0].body)["claim"], held.value.claim_id)
+        self.assertEqual(self.call("POST", "revoke", {"name": "a"}).error.code, "claim_unknown")
+
+
+class OutcomeTests(WorldTest):
+    def acquire_at(self, *nodes):
+        """Returns the error of an acquire at these endpoints."""
+        self.call("GET", "cluster")
+        self.world.nodes = list(nodes)
+        return self.finish(self.start(), 10.1).error
+
+    def test_requests_that_no_node_has_taken_are_known_to_have_failed(self):
+        error = self.acquire_at(self.world.refusing, self.world.failing(503, "unreachable"), self.world.refusing)
+        self.assertEqual(error.code, "unreachable")
+        self.world.run(1)
+        self.assertEqual(self.sent("cancel"), [])
+
+    def test_later_refusal_does_not_resolve_an_earlier_attempt(self):
+        for status, code in ((503, "unreachable"), (429, "overloaded"), (403, "denied"), (410, "request_expired")):
+            for first in ("deaf", "proxy", "timeout", "internal"):
+                with self.subTest(code=code, first=first):
+                    self.setUp()
+                    world, refusal = self.world, self.world.failing(status, code)
+                    node = {
+                        "deaf": world.deaf, "proxy": world.proxy(503, b'{"error": "unreachable", "message": ""}'),
+                        "timeout": world.failing(504, "outcome_unknown"), "internal": world.failing(500, "internal")}
+                    self.call("GET", "cluster")
+                    world.nodes = [node[first], refusal, refusal]
+                    self.assertEqual(self.call("POST", "acquire", {"name": "a"}).error.code, "outcome_unknown")
+
+    def test_stored_refusal_resolves_all_attempts(self):
+        self.hold(core=self.world.add_core())
+        error = self.acquire_at(self.world.deaf, self.world.healthy, self.world.healthy)
+        self.assertEqual((type(error).__name__, error.details), ("HeldError", {"holder": "me"}))
+
+    def test_unknown_acquire_is_cancelled_and_stays_unanswered_until_then(self):
+        def lose_acquires(attempt, end):
+            (self.world.deaf if attempt.path == "acquire" else self.world.healthy)(attempt, end)
+
+        self.assertEqual(self.acquire_at(*[lose_acquires] * 3).code, "outcome_unknown")
+        self.world.run(0.1)
+        self.assert_no_claims()
+        self.assertEqual(self.sent("cancel")[0].fields["Leasehold-Lowest-Unanswered"], "1")
+        self.world.set_all(self.world.healthy)
+        self.hold()
+        self.assertEqual(self.sent("acquire")[-1].fields["Leasehold-Lowest-Unanswered"], "3")
+
+    def test_responses_of_a_proxy_are_never_believed(self):
+        grant = b'{"name": "a", "claim": "9", "token": "9", "valid_ms_from_request": 99000, "record": null}'
+        for status, body in ((200, grant), (200, b"<html>"), (404, b'{"error": "claim_unknown", "message": ""}'),
+                             (401, b"[]"), (301, b""), (502, b"Bad Gateway")):
+            with self.subTest(status=status, body=body):
+                self.setUp()
+                proxy = self.world.proxy(status, body)
+                self.assertIsNone(self.acquire_at(proxy, self.world.healthy, proxy))
+                self.world.set_all(proxy)
+                self.assertIn("proxy", self.call("GET", "cluster", timeout=1).error.message)
+                self.world.run(13)
+                self.assertEqual(self.world.losses, [])
+                self.world.run(2)
+                self.assertEqual(self.world.losses, [("a", "expired_locally")])
+
+    def test_damaged_responses_count_as_failures(self):
+        for body in (b"", b"[]", b"{}", b'{"name": "b", "claim": "1", "position": 1}', b'{"name": "a", "claim": "1"}'):
+            with self.subTest(body):
+                self.setUp()
+                self.assertIsNone(self.acquire_at(
+                    lambda attempt, end: end(Response(200, {"leasehold-api": "1"}, body)), *[self.world.healthy] * 2))
+                self.assertEqual(len(self.sent("acquire")), 2)
+
+    def test_errors_do_not_repeat_the_advice_for_scripts(self):
+        self.assertNotIn("the node says", self.acquire_at(*[self.world.failing(504, "outcome_unknown")] * 3).message)
+
+
+class RetryTests(WorldTest):
+    def test_slow_cluster_has_the_whole_timeout_and_gets_few_attempts_at_once(self):
+        self.world.latency = 4
+        self.assertIsNone(self.call("GET", "cluster").error)
+        self.assertEqual(sum(not attempt.is_aborted for attempt in self.world.attempts), 1)
+        self.assertLessEqual(len(self.world.attempts), 9)
+
+    def test_next_request_avoids_the_silent_node(self):
+        self.world.nodes[0] = self.world.silent
+        self.close(self.hold())
+        self.assertEqual([attempt.endpoint for attempt in self.world.attempts], [0, 1, 1, 1])
+
+    def test_single_endpoint_gets_another_attempt_after_silence(self):
+        self.world = World(endpoints=1)
+        self.world.set_all(self.world.silent)
+        self.world.later(0.5, lambda: self.world.set_all(self.world.healthy))
+        self.assertLess(self.call("GET", "cluster").time, 1001.1)
+
+    def test_retries_are_paced(self):
+        self.world.set_all(self.world.failing(429, "overloaded"))
+        self.assertEqual(self.call("GET", "cluster").error.code, "overloaded")
+        self.assertLess(len(self.world.attempts), 50)
+
+    def test_lasting_error_of_all_endpoints_ends_even_a_standby_at_once(self):
+        self.world.set_all(self.world.failing(421, "host_unknown"))
+        error = self.finish(self.start(wait=math.inf, is_standby=True), 0.1).error
+        self.assertEqual((error.code, len(self.world.attempts)), ("host_unknown", 3))
+
+    def test_misconfigured_endpoint_does_not_hide_that_others_may_recover(self):
+        for first in range(3):
+            self.world.set_all(self.world.failing(503, "not_ready"))
+            self.world.nodes[first] = self.world.failing(421, "host_unknown")
+            self.assertEqual(self.call("GET", "cluster").error.code, "not_ready")
+
+
+class OtherClusterTests(WorldTest):
+    def setUp(self):
+        super().setUp()
+        self.other = Cluster("two")
+        self.call("GET", "cluster")
+
+    def test_single_node_of_another_cluster_never_attracts_the_client(self):
+        for own in (self.world.refusing, self.world.silent):
+            self.world.nodes = [own, self.world.of_cluster(self.other), own]
+            standby = self.start(wait=math.inf, is_standby=True)
+            self.world.run(300)
+            self.assertEqual(self.other.executed, [])
+            self.world.nodes[0] = self.world.healthy
+            self.close(self.finish(standby, 5))
+
+    def test_one_node_of_the_own_cluster_keeps_the_client(self):
+        self.world.nodes = [self.world.of_cluster(self.other)] * 2 + [self.world.failing(503, "unreachable")]
+        self.start(wait=math.inf, is_standby=True)
+        self.world.run(300)
+        self.assertEqual(self.other.executed, [])
+
+    def test_waiter_moves_to_a_replacement_after_the_delay(self):
+        self.hold(core=self.world.add_core())
+        waiter = self.start(wait=math.inf)
+        self.world.run(1)
+        self.world.nodes = [self.world.of_cluster(self.other)] * 2 + [self.world.refusing]
+        self.world.run(10)
+        self.assertEqual(self.other.executed, [])
+        self.assertIsNone(self.finish(waiter, 10).error)
+        self.assertEqual(self.other.executed, ["acquire"])
+
+    def test_rare_caller_moves_too(self):
+        self.world.set_all(self.world.of_cluster(self.other))
+        self.assertEqual(self.finish(self.start()).error.code, "wrong_cluster")
+        self.world.run(3600)
+        self.hold()
+
+    def test_holder_stays_and_its_claim_id_never_reaches_the_replacement(self):
+        held = self.hold(ttl=60)
+        self.world.set_all(self.world.of_cluster(self.other))
+        self.world.run(50)
+        self.assertEqual(self.finish(self.start("b")).error.code, "wrong_cluster")
+        self.world.run(25)
+        self.assertEqual(self.world.losses, [("a", "expired_locally")])
+        self.assertEqual(self.hold("b").value.claim_id, held.value.claim_id)
+        self.close(held)
+        self.assertEqual(self.other.executed, ["acquire"])

@@ -15,6 +15,7 @@ SCENARIOS = {
     "stopped-leader": stopped_leader.stopped_leader,
     "never-early": never_early.never_early,
     "python-client": python_client.python_client,
+    "python-faults": python_client.python_faults,
     "under-lease": under_lease.under_lease,
     "schedule": schedule.schedule,
     "queue": queue.queue,
@@ -65,6 +66,8 @@ DISK_SCENARIOS = {"all-killed", "disk", "data-directory", "full-disk", "syncs", 
 #: Scenarios that run only if they are named, because they take minutes, or need an idle machine.
 LONG_SCENARIOS = {
     "soak": soak.soak,
+    "python-servers": python_client.python_servers,
+    "python-throughput": python_client.python_throughput,
     "swift-server": swift_server.swift_server,
     "http-crowd": http_crowd.http_crowd,
     "live-page": live_page.live_page,

@@ -1,19 +1,33 @@
-"""The Python client, while nodes are killed."""
+"""The Python client, with real nodes, signals, forks and web servers."""
+import contextlib
+import itertools
 import json
+import math
 import os
 import pathlib
 import random
 import signal
+import subprocess
 import sys
 import time
+import urllib.request
 
+import packages
 import processes
-from cluster import Cluster
+from cluster import Cluster, free_base
+from command_line import CommandLine
 from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
+from scenarios.http import API, Caller, metrics_of, queue_length
+from scenarios.rights import set_rules, wait_for_rights
+from scenarios.security import create
+from scenarios.tokens import new_token
 
 CLIENT = pathlib.Path(__file__).resolve().parents[2] / "clients/python"
-TTL = 3.0
-KILLS = 5
+PROGRAMS = pathlib.Path(__file__).resolve().parents[1] / "python_programs.py"
+SERVERS = ["gevent==26.9.0", "gunicorn==27.0.1", "uwsgi==2.0.31"]
+TTL = 5.0
+KILLS = 3
+PAIRS = 100_000
 
 #: Writes a line for each tenure, with the time in which it was certain to hold the lease.
 PROGRAM = """
@@ -24,12 +38,12 @@ signal.signal(signal.SIGTERM, lambda *_: sys.exit())
 client = leasehold.Client(sys.argv[1])
 
 def work(lease):
-    started = seen = client._clock.now()
+    started = seen = time.clock_gettime(time.CLOCK_BOOTTIME)
     reason = None
     try:
         print("leads", file=sys.stderr, flush=True)
         while True:
-            now = client._clock.now()
+            now = time.clock_gettime(time.CLOCK_BOOTTIME)
             lease.check()
             # The lease was held at least until the time before the check.
             seen = now
@@ -43,43 +57,6 @@ def work(lease):
 client.lead("python/leader", work, ttl=%s)
 """ % TTL
 
-#: Passes records from one holder to the next.
-RECORDS = """
-import concurrent.futures, sys
-import leasehold
-
-client = leasehold.Client(sys.argv[1])
-with client.lease("python/threads") as lease, concurrent.futures.ThreadPoolExecutor(8) as pool:
-    list(pool.map(lease.save, map(str, range(64))))
-for before, content in ((None, "é"), ("é".encode(), bytes([255])), (bytes([255]), b""), (b"", "last")):
-    with client.lease("python/record") as lease:
-        assert lease.record == before, lease.record
-        lease.save(content)
-with client.lease("python/shared", capacity=2) as one, client.lease("python/shared", capacity=2) as two:
-    one.save("first")
-    one.save("second")
-    try:
-        two.save("stale")
-        sys.exit("a holder has overwritten the record of another")
-    except leasehold.LeaseholdError as error:
-        assert error.code == "version_mismatch", error
-    assert two.reload() == b"second"
-    two.save("third")
-with client.lease("python/lost response + more") as lease:
-    lease.save("first")
-    # As if the response had been lost.
-    lease._record_version = None
-    lease.save("second")
-    assert lease.reload() == b"second"
-try:
-    with client.lease("python/ended") as lease:
-        client.call("POST", "release", {"name": lease.name, "claim": lease.claim})
-        lease.save("late")
-        sys.exit("a former holder has saved")
-except leasehold.LeaseLostError as error:
-    assert error.reason == "released" and lease.lost.is_set(), error
-"""
-
 
 class Worker:
     """A process that leads or waits."""
@@ -89,7 +66,7 @@ class Worker:
         with open(self.path, "wb") as output, open(f"{self.path}.log", "wb") as log:
             self.process = processes.start(
                 [sys.executable, "-B", "-c", PROGRAM, endpoints], stdout=output, stderr=log,
-                env=dict(os.environ, PYTHONPATH=str(CLIENT)))
+                env=environment())
 
     @property
     def tenures(self):
@@ -109,22 +86,34 @@ class Worker:
 
 
 def python_client(stage):
-    """One of three Python processes leads. It keeps its lease when nodes are killed, and passes it on when it stops."""
-    cluster = Cluster(stage, "python")
-    # The base is a multiple of ten, and the ID of a node has one digit.
-    cluster.options["listen-http"] = f"127.0.0.1:{(cluster.base + 200) // 10}{{id}}"
-    endpoints = ",".join(f"http://127.0.0.1:{cluster.base + 200 + number}" for number in cluster.nodes)
-    cluster.start()
-    workers = [Worker(cluster, endpoints) for _ in range(3)]
-    client = cluster.client()
+    """One of four Python processes leads. It keeps its lease when nodes fail, and passes it on when it stops."""
+    cluster = Cluster(stage, "python", http=True)
+    # All workers begin with the node that leads.
+    silent = cluster.start()
+    nodes = sorted(cluster.running, key=lambda node: node is not silent)
+    endpoints = ",".join(f"http://{node.http_address}" for node in nodes)
+    workers = [Worker(cluster, endpoints) for _ in range(4)]
+    client = Caller(nodes[1].http_address)
 
     def leader(other_than=None):
         """The process ID of the worker that leads."""
-        holders = client.get("python/leader")["holders"]
+        holders = client.get(API + "leases/python/leader")["holders"]
         pid = holders and int(holders[0]["holder"].rsplit(":", 1)[1])
         return pid if pid and pid != other_than else None
 
-    first = wait_for(leader, 10, "a leading worker")
+    by_pid = {worker.process.pid: worker for worker in workers}
+    wait_for(lambda: queue_length(client, "python/leader") == 3, 20, "a leading worker and three standbys")
+    oldest = leader()
+    by_pid[oldest].wait_for_work()
+    os.kill(silent.pid, signal.SIGSTOP)
+    time.sleep(TTL)
+    expect_equal((leader(), by_pid[oldest].tenures), (oldest, []), "the leading worker while its node is silent")
+    by_pid.pop(oldest).end()
+    first = wait_for(lambda: leader(other_than=oldest), 5, "the next leading worker while a node is silent")
+    by_pid[first].wait_for_work()
+    os.kill(silent.pid, signal.SIGCONT)
+    cluster.ready()
+    say(f"while the leader of the cluster was silent, a holder kept its lease of {TTL:g} s, and a standby took over")
     for _ in range(KILLS):
         time.sleep(random.uniform(0.1, 0.5))
         victim = cluster.leader()
@@ -132,12 +121,19 @@ def python_client(stage):
         cluster.leader(other_than=victim.id)
         victim.start()
         cluster.ready()
-    time.sleep(TTL)
-    expect_equal(leader(), first, "the leading worker after all kills")
+    # The test's own connection may have been to a killed node.
+    client = Caller(nodes[1].http_address)
+    remaining = [math.inf]
+
+    def is_renewed():
+        remaining.append(client.get(API + "leases/python/leader")["holders"][0]["remaining_ms"])
+        return remaining[-1] > remaining[-2] + 1000
+
+    wait_for(is_renewed, TTL, "a renewal after the last kill")
+    expect_equal((leader(), by_pid[first].tenures), (first, []), "the leading worker after all kills")
     say(f"a Python process kept its lease of {TTL:g} s while {KILLS} leaders of the cluster were killed")
 
     # SIGTERM passes the lease on at once, SIGSTOP after the TTL, and the old leader notices its loss.
-    by_pid = {worker.process.pid: worker for worker in workers}
     began = boot_time()
     by_pid.pop(first).end()
     second = wait_for(lambda: leader(other_than=first), 5, "the next leading worker")
@@ -154,13 +150,183 @@ def python_client(stage):
     by_pid[second].end()
     by_pid[third].end()
     tenures = sorted(tenure for worker in workers for tenure in worker.tenures)
-    expect_equal(len(tenures), 3, f"number of tenures ({tenures})")
+    expect_equal(len(tenures), 4, f"number of tenures ({tenures})")
+    expect_equal(
+        [reason for *_, reason in tenures], [None, None, "expired_locally", None], "reasons for the ends of the tenures")
     for (token, _, seen, _), (_, started, _, _) in zip(tenures, tenures[1:]):
         expect(seen < started, f"the holder of token {token} still worked when the next one began")
     say(f"SIGTERM: the next process leads after {milliseconds(took)}; no two ever led at the same time")
-    status, _, errors = processes.run(
-        [sys.executable, "-B", "-c", RECORDS, endpoints], 30, env=dict(os.environ, PYTHONPATH=str(CLIENT)))
-    expect_equal(status, 0, f"exit status of a program with records ({errors})")
 
 
 python_client.seconds = 90
+
+
+def program(*words, before=()):
+    """The command for a function of `python_programs.py`."""
+    return [*before, sys.executable, "-B", str(PROGRAMS), *words]
+
+
+def environment(*folders, **variables):
+    return dict(os.environ, PYTHONPATH=os.pathsep.join(map(str, [CLIENT, *folders])), **variables)
+
+
+def expect_success(process, seconds=30):
+    """Waits for the end of a program that checks its own results. Returns its output."""
+    output, errors = process.communicate(timeout=seconds)
+    expect_equal(process.returncode, 0, f"exit status of {process.args[3:]} ({errors})")
+    return output
+
+
+def start_program(*words, folders=(), before=(), stderr=subprocess.PIPE):
+    return processes.start(
+        program(*words, before=before), stdout=subprocess.PIPE, stderr=stderr, text=True, env=environment(*folders))
+
+
+def pipe(state):
+    """Returns the descriptors of a pipe whose reader has stalled or is gone. The last one is for writing."""
+    reader, writer = os.pipe()
+    if state == "closed":
+        os.close(reader)
+        return [writer]
+    os.set_blocking(writer, False)
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            os.write(writer, bytes(4096))
+    os.set_blocking(writer, True)
+    return [reader, writer]
+
+
+def expect_end_before_successor(cluster, name, process, statuses):
+    """Waits for a lease, and expects its holder to have ended by then."""
+    command = [cluster.binary, "acquire", name, "--wait", "20s", "--endpoints", cluster.endpoints]
+    expect_equal(processes.run(command, 30)[0], 0, f"exit status of the successor of {name}")
+    expect(process.poll() in statuses, f"the holder of {name} has the status {process.poll()} at the next grant")
+
+
+def python_faults(stage):
+    """Python holders stop in time and clean up, despite the GIL, full pipes, signals and forks."""
+    cluster = Cluster(stage, "plain", nodes=1, http=True)
+    cluster.start()
+    endpoint = f"http://{cluster.nodes[1].http_address}"
+    outliving = start_program("outlive", endpoint)
+    full, closed = pipe("full"), pipe("closed")
+    holders = {
+        "gil": start_program("uninterruptible", endpoint, "gil", "native"),
+        "stopped": start_program("uninterruptible", endpoint, "stopped", "sleep"),
+        "full": start_program("uninterruptible", endpoint, "full", "print", stderr=full[-1]),
+        "closed": start_program("uninterruptible", endpoint, "closed", "sleep", stderr=closed[-1]),
+        "sleeper": start_program("sleeper", endpoint, "sleeper", stderr=full[-1]),
+    }
+    for name, process in holders.items():
+        expect_equal(process.stdout.readline(), "holds\n", f"output of the holder of {name}")
+        if name == "stopped":
+            process.send_signal(signal.SIGSTOP)
+        elif name != "gil":
+            Caller(cluster.nodes[1].http_address).post("revoke", name=name)
+    for name, process in holders.items():
+        # On a busy machine, the second timer can overtake the first.
+        expect_end_before_successor(cluster, name, process, [0] if name == "sleeper" else [79, -signal.SIGKILL])
+    for descriptor in full + closed:
+        os.close(descriptor)
+    expect_success(outliving)
+    say("holders ended before their successors began: inside a native call, stopped, with a full or closed stderr")
+    checks = [start_program(name, endpoint) for name in ("signal-handlers", "interrupts", "forks", "records")]
+    stopped_standbys(cluster, endpoint)
+    for process in [*checks, start_identities(stage, endpoint)]:
+        expect_success(process)
+    say("signal handlers, 100 interrupts, forks, a process pool, records and TLS left no claim and no deadlock")
+
+
+python_faults.seconds = 90
+
+
+def stopped_standbys(cluster, endpoint):
+    """A standby leaves the queue when its process ends in order, also from a daemon thread."""
+    caller = Caller(cluster.nodes[1].http_address)
+    caller.post("acquire", name="standby", ttl="60s")
+    standbys = [start_program("standby", endpoint, "standby", thread) for thread in ("main", "daemon")]
+    wait_for(lambda: queue_length(caller, "standby") == 2, 20, "two standbys")
+    for process in standbys:
+        process.terminate()
+        expect_success(process)
+    wait_for(lambda: queue_length(caller, "standby") == 0, 5, "an empty queue after the end of the standbys")
+
+
+def start_tls_node(stage):
+    """Returns the cluster, its certificates and its endpoint."""
+    folder = create(stage, "certs")
+    cluster = Cluster(stage, "tls", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}")
+    cluster.start()
+    return cluster, folder, f"https://{cluster.nodes[1].http_address}"
+
+
+def start_identities(stage, plain_endpoint):
+    cluster, folder, endpoint = start_tls_node(stage)
+    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
+    wait_for_rights(admin)
+    set_rules(stage, admin, "client/worker hold python/\n")
+    token = pathlib.Path(stage.directory, "token")
+    token.write_text(new_token(admin)[1])
+    return start_program("identities", endpoint, folder, str(token), create(stage, "other-certs"), plain_endpoint)
+
+
+def python_servers(stage):
+    """The Python client works under uWSGI, gunicorn and gevent, and as the first process of a container."""
+    installed = packages.install("python-servers", SERVERS)
+    secure, _, secure_endpoint = start_tls_node(stage)
+    variables = environment(installed, PROGRAMS.parent, ENDPOINTS=secure_endpoint, TLS=secure.identity)
+    variables["PYTHONDONTWRITEBYTECODE"] = "1"
+    address = f"127.0.0.1:{free_base()}"
+    gunicorn = [sys.executable, "-m", "gunicorn", "--bind", address, "--worker-class", "gevent"]
+    uwsgi = [f"{installed}/bin/uwsgi", "--master", "--enable-threads", "--die-on-term", "--http-socket", address]
+
+    def get(path):
+        try:
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(f"http://{address}{path}", timeout=10) as response:
+                return response.read().decode()
+        except OSError:
+            return None
+
+    for name, command, leads in (
+        ("uwsgi", [*uwsgi, "--module", "python_programs"], "False"),
+        ("gunicorn-preload", [*gunicorn, "--preload", "python_programs"], "False"),
+        ("gunicorn", [*gunicorn, "python_programs"], "True"),
+    ):
+        with open(f"{stage.directory}/{name}.log", "wb") as log:
+            server = processes.start(command, stdout=log, stderr=log, env=variables)
+        expect_equal(wait_for(lambda: get("/leads"), 30, name), leads, f"validity of the imported lease under {name}")
+        expect_equal(get("/order"), "kept", f"the lease of a request under {name}")
+        server.terminate()
+        server.wait(timeout=40)
+    say("workers of uWSGI and gunicorn with gevent keep their own leases, and do not inherit that of their master")
+    cluster = Cluster(stage, "plain", nodes=1, http=True)
+    cluster.start()
+    endpoint = f"http://{cluster.nodes[1].http_address}"
+    for when, threads in itertools.product(("before-use", "after-use"), ("patched", "native")):
+        expect_success(start_program("greenlets", endpoint, when, threads, folders=[installed]))
+    say("greenlets take turns, whenever gevent patches the process")
+    first = start_program("uninterruptible", endpoint, "first", "native", before=["unshare", "--pid", "--kill-child"])
+    expect_equal(first.stdout.readline(), "holds\n", "output of the process with ID 1")
+    expect_end_before_successor(cluster, "first", first, [79])
+    say("exit_process ends a process with ID 1 inside a native call")
+
+
+python_servers.seconds = 600
+
+
+def python_throughput(stage):
+    """One Python process acquires and releases 100,000 times, without a refusal."""
+    cluster = Cluster(stage, "pairs", http=True)
+    cluster.start()
+    endpoints = ",".join(f"http://{node.http_address}" for node in cluster.running)
+    seconds = float(expect_success(start_program("pairs", endpoints, str(PAIRS)), 1700))
+    # The client would hide a refusal by a retry.
+    refused = {
+        series: value for node in cluster.running for series, value in metrics_of(Caller(node.http_address)).items()
+        if value and ("overloaded" in series or '"429"' in series)}
+    expect_equal(refused, {}, "refusals in the metrics of the nodes")
+    say(f"{PAIRS:,} pairs of acquire and release in {seconds:.0f} s: {PAIRS / seconds:.0f} a second")
+
+
+python_throughput.seconds = 1800

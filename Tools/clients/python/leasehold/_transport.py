@@ -290,7 +290,8 @@ class Transport:
                 self._close(connection)
             exchange.connection = None
             return self._connect(exchange)
-        self._end(exchange, _describe(failure, exchange.endpoint))
+        is_handshake = connection is not None and connection.is_connected and not connection.is_established
+        self._end(exchange, _describe(failure, exchange.endpoint, is_handshake))
 
     def _end(self, exchange: _Exchange, outcome: Response | LeaseholdError) -> None:
         del self._exchanges[exchange.attempt]
@@ -321,7 +322,7 @@ class Transport:
         connection.stream.close()
 
 
-def _describe(failure: OSError, endpoint: Endpoint) -> LeaseholdError:
+def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> LeaseholdError:
     """Converts an error of the system or of OpenSSL."""
     if isinstance(failure, ssl.SSLCertVerificationError):
         return LeaseholdError(
@@ -332,8 +333,10 @@ def _describe(failure: OSError, endpoint: Endpoint) -> LeaseholdError:
             return LeaseholdError("tls_not_spoken", f"{endpoint} does not use TLS; use http://, or enable TLS there")
         if "ALERT" in reason and ("CERTIFICATE" in reason or "UNKNOWN_CA" in reason):
             return LeaseholdError("unauthenticated", f"{endpoint} refuses the certificate of this client; check `tls`")
-        return LeaseholdError("unreachable", f"the TLS connection to {endpoint} has failed")
-    what = _SOCKET_FAILURES.get(failure.errno or 0, "closed the connection")
+    # The number of a TLS error is no errno.
+    what = _SOCKET_FAILURES.get(0 if isinstance(failure, ssl.SSLError) else failure.errno or 0, "closed the connection")
+    if is_handshake:
+        what += " during the TLS handshake; check that it uses TLS"
     return LeaseholdError("unreachable", f"{endpoint} {what}")
 
 

@@ -152,7 +152,7 @@ def python_client(stage):
     tenures = sorted(tenure for worker in workers for tenure in worker.tenures)
     expect_equal(len(tenures), 4, f"number of tenures ({tenures})")
     expect_equal(
-        [reason for *_, reason in tenures], [None, None, "expired_locally", None], "reasons for the ends of the tenures")
+        [reason for *_, reason in tenures], [None, None, "expired_locally", None], "reasons for the losses")
     for (token, _, seen, _), (_, started, _, _) in zip(tenures, tenures[1:]):
         expect(seen < started, f"the holder of token {token} still worked when the next one began")
     say(f"SIGTERM: the next process leads after {milliseconds(took)}; no two ever led at the same time")

@@ -117,6 +117,7 @@ class Runtime:
         self.dropped_blocks: collections.deque[BlockReference] = collections.deque()
         self.is_inherited = False
         self._pid = os.getpid()
+        #: An entry without a session announces the end of the process.
         self._commands: collections.deque[tuple[Session | None, Any, Ticket | None]] = collections.deque()
         #: The sessions that have something to do.
         self._sessions: dict[Session, None] = {}

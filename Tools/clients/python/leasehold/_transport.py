@@ -177,7 +177,7 @@ class Transport:
     def _find_connection(self, exchange: _Exchange, bearer_token: str | None) -> None:
         exchange.output = exchange.endpoint.encode(exchange.attempt, bearer_token)
         endpoint, idle = exchange.endpoint, self._idle.get(exchange.key)
-        if idle:
+        if idle and not exchange.attempt.needs_new_connection:
             exchange.connection = connection = idle.pop()
             connection.exchange = exchange
             self._advance(connection, exchange)
@@ -296,8 +296,9 @@ class Transport:
     def _end(self, exchange: _Exchange, outcome: Response | LeaseholdError) -> None:
         del self._exchanges[exchange.attempt]
         connection = exchange.connection
-        # After an error of the node or its proxy, a new connection may reach a better one, or have a newer certificate.
-        is_healthy = isinstance(outcome, Response) and outcome.status < 500 and outcome.status != 401
+        # A new connection may reach a better node behind a load balancer, or have a newer certificate.
+        is_healthy = isinstance(outcome, Response) and outcome.status < 500 and outcome.status != 401 and (
+            exchange.attempt.fields.get("Leasehold-Cluster") in (None, outcome.fields.get("leasehold-cluster")))
         if connection:
             idle = self._idle.setdefault(connection.key, [])
             if is_healthy and exchange.parser.is_reusable and len(idle) < _MAX_IDLE_CONNECTIONS and (

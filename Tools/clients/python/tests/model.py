@@ -1,4 +1,5 @@
 """A cluster in memory, and a network with virtual time for cores."""
+import functools
 import heapq
 import itertools
 import json
@@ -80,8 +81,8 @@ class Cluster:
         self._lowest[instance] = max(self._lowest.get(instance, 0), int(fields["Leasehold-Lowest-Unanswered"]))
         if request not in self._answers:
             self.executed.append(route)
-            is_write = method == "PUT"
-            self._answers[request] = self.write(fields, body, **arguments) if is_write else getattr(self, route)(**arguments)
+            execute = functools.partial(self.write, fields, body) if method == "PUT" else getattr(self, route)
+            self._answers[request] = execute(**arguments)
             self.advance(self.now)
         answer = self._answers[request]
         return answer if isinstance(answer, tuple) else self.status_of(answer, has_record=True)
@@ -109,7 +110,8 @@ class Cluster:
             return error(409, "held", holder=self.live(name)[0].holder)
         claim = types.SimpleNamespace(
             id=str(next(self._numbers)), name=name, holder=holder, ttl=seconds(ttl), capacity=capacity, token=None,
-            deadline=self.now + seconds(ttl), wait_until=self.now + (seconds(wait) or math.inf), reason=None, details={})
+            deadline=self.now + seconds(ttl), wait_until=self.now + (seconds(wait) or math.inf),
+            reason=None, details={})
         self.claims[claim.id] = claim
         return claim
 
@@ -236,7 +238,9 @@ class World:
             cluster.advance(self.now)
             if not claim.token and not claim.reason and self.now < began + wait:
                 return self.later(min(0.05, wait), check)
-            status, answer = cluster.renew(claim.name, claim.id, wait="1ms") if claim.token else cluster.status_of(claim, False)
+            if claim.token:
+                cluster.renew(claim.name, claim.id)
+            status, answer = cluster.status_of(claim, has_record=True)
             if status == 200:
                 answer["valid_ms_from_request"] += int((self.now - began) * 980)
             return end(cluster.response(status, answer))

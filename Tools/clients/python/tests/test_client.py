@@ -3,6 +3,7 @@
 The client's clock stands still unless a test moves it. Real timeouts only end a test that would hang.
 """
 import asyncio
+import collections
 import contextlib
 import copy
 import functools
@@ -26,6 +27,7 @@ import leasehold
 from leasehold import Client, HeldError, LeaseholdError, LeaseLostError, _runtime, _system
 
 HANG = 30
+Seen = collections.namedtuple("Seen", "client_address headers")
 logging.getLogger("leasehold").addHandler(logging.NullHandler())
 
 
@@ -42,7 +44,7 @@ class Node(http.server.BaseHTTPRequestHandler):
         with test.lock:
             test.cluster.advance(test.now)
             response = test.cluster.response(*test.cluster.handle(self.command, path, self.headers, body))
-            test.requests.append(self)
+            test.requests.append(Seen(self.client_address, self.headers))
             test.lock.notify_all()
         self.send_response(response.status)
         for name, value in {**response.fields, "Content-Length": len(response.body)}.items():
@@ -95,7 +97,8 @@ class BlockTests(ClientTest):
             lease.update("here")
             self.assertEqual(self.client.get("a//b")["holders"], [{"claim": lease.claim}])
             self.assertEqual((lease.reload(), lease.lost.wait(0), lease.time_left > 14), ("é".encode(), False, True))
-        self.assertEqual((lease.reason, lease.time_left, lease.lost.wait(), self.cluster.live()), ("released", 0, True, []))
+        self.assertEqual((lease.reason, lease.time_left, lease.lost.wait()), ("released", 0, True))
+        self.assertEqual(self.cluster.live(), [])
         self.assertEqual(len({request.client_address for request in self.requests}), 1)
 
     def test_loss_wakes_sleepers_and_calls_each_handler_although_a_log_and_a_handler_block(self):
@@ -262,7 +265,7 @@ class ErrorTests(ClientTest):
     def test_wrong_arguments_are_named(self):
         for options in ({"ttl": 0}, {"ttl": "15s"}, {"wait": -1}, {"wait": float("nan")}, {"wait": True},
                         {"value": b"bytes"}, {"value": "\ud800"}, {"capacity": 1.5}, {"on_lost": "exit"}):
-            with self.subTest(ascii(options)), self.assertRaisesRegex((TypeError, ValueError), f"^{next(iter(options))} "):
+            with self.assertRaisesRegex((TypeError, ValueError), f"^{next(iter(options))} ", msg=ascii(options)):
                 self.client.lease("a", **options)
 
     def test_unusable_credentials_are_named(self):
@@ -284,6 +287,17 @@ class ErrorTests(ClientTest):
                 pathlib.Path(file.name).write_text(secret + "\n")
                 client.get("a")
                 self.assertEqual(self.requests[-1].headers["Authorization"], f"Bearer {secret}")
+
+    def test_connection_to_another_cluster_is_not_kept_because_a_load_balancer_would_pin_it(self):
+        self.client.get("a")
+        self.cluster.id = "two"
+        for _ in range(2):
+            self.assertRaisesRegex(LeaseholdError, "wrong_cluster", self.client.get, "a")
+        with self.lock:
+            addresses = [request.client_address for request in self.requests[1:]]
+        self.assertEqual(len(set(addresses)), len(addresses))
+        # Ends the search for a replacement.
+        self.advance(60)
 
     def test_next_address_of_a_name_is_tried_and_known_addresses_outlast_the_name_server(self):
         port = int(self.endpoint.rpartition(":")[2])

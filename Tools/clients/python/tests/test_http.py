@@ -14,7 +14,8 @@ class EndpointTests(unittest.TestCase):
             b"Content-Length: 2\r\n\r\n{}"))
 
     def test_wrong_endpoints_are_refused_without_their_password(self):
-        for text in ("10.0.0.1:7601", "ftp://a", "http://a?b", "http://a:port", "http://", "http://a b", "http://u:hush@a"):
+        for text in ("10.0.0.1:7601", "ftp://a", "http://a?b", "http://a:port", "http://", "http://a b",
+                     "http://u:hush@a"):
             with self.subTest(text), self.assertRaisesRegex(ValueError, "^not an endpoint: (?!.*hush)"):
                 Endpoint(text)
 

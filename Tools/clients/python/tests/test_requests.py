@@ -21,7 +21,8 @@ class RequestIDTests(WorldTest):
         for _ in range(3):
             self.close(self.hold())
         fields = self.world.attempts[-1].fields
-        self.assertEqual((fields["Leasehold-Request"], fields["Leasehold-Lowest-Unanswered"]), ("0000000000000001-6", "6"))
+        self.assertEqual(fields["Leasehold-Request"], "0000000000000001-6")
+        self.assertEqual(fields["Leasehold-Lowest-Unanswered"], "6")
         self.assertEqual(len(self.sent("cluster")), 1)
 
     def test_log_time_is_read_again_after_a_pause(self):
@@ -144,6 +145,7 @@ class RetryTests(WorldTest):
         self.world.set_all(self.world.silent)
         self.world.later(0.5, lambda: self.world.set_all(self.world.healthy))
         self.assertLess(self.call("GET", "cluster").time, 1001.1)
+        self.assertEqual([attempt.needs_new_connection for attempt in self.world.attempts], [False, True])
 
     def test_retries_are_paced(self):
         self.world.set_all(self.world.failing(429, "overloaded"))

@@ -21,6 +21,8 @@ class Attempt:
     body: bytes | None
     #: A time before the first byte is sent. The validity of a lease counts from here.
     started_at: float
+    #: True after silence: what has cut one connection may have cut the idle ones too.
+    needs_new_connection: bool = False
     #: The driver sets this before it sends the first byte.
     is_sent: bool = False
     #: The core sets this when it gives up. The driver must not begin to send afterwards.

@@ -192,6 +192,7 @@ class RequestTable:
                 fields["Leasehold-Log-Time"] = str(request.log_time)
             body = request.body if is_first else request.retry_body or request.body
             attempt = Attempt(endpoint, request.method, request.path, fields, body, now)
+        attempt.needs_new_connection = bool(request.attempts)
         request.attempts.append(attempt)
         request.next_attempt_at = now + max(MIN_SILENCE, request.silence) + (request.hold if is_first else 0.0)
         self._request_by_attempt[attempt] = request

@@ -182,7 +182,8 @@ class LeaseBlock:
         runtime = session.runtime
         reference = BlockReference(self, runtime.dropped_blocks.append)
         claim = Claim(options, runtime.owner(), reference)
-        reference.session, reference.claim, reference.on_lost, reference.sleepers = session, claim, self._on_lost, set()
+        reference.session, reference.on_lost, reference.sleepers = session, self._on_lost, set()
+        reference.claim = claim
 
         def acquire(core: Core, ticket: Any, now: float) -> None:
             if options.exits_process:

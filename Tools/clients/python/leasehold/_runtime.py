@@ -47,8 +47,8 @@ class Session:
 
     def __init__(self, runtime: Runtime, endpoints: Sequence[Endpoint], credentials: Credentials) -> None:
         self.runtime, self.endpoints, self.credentials = runtime, endpoints, credentials
-        #: The callers that wait. Only the thread of the runtime uses this and the core.
-        self.tickets: weakref.WeakSet[Ticket] = weakref.WeakSet()
+        #: The tickets that are not completed. Only the thread of the runtime uses this and the core.
+        self.tickets: set[Ticket] = set()
         self.core = self.create_core()
 
     def create_core(self) -> Core:
@@ -100,7 +100,8 @@ class BlockReference(weakref.ref):  # type: ignore[type-arg]
     """
 
     session: Session
-    claim: Claim
+    #: Set last, because an exception can interrupt the caller before.
+    claim: Claim | None = None
     on_lost: Callable[[LeaseLostError], object] | None
     #: The callers of `lease.lost.wait`.
     sleepers: set[_system.Wakeup]
@@ -211,7 +212,7 @@ class Runtime:
             self._running.release()
 
     def _sleep_time(self) -> float | None:
-        if self._commands or self.outcomes:
+        if self._commands or self.outcomes or self.dropped_blocks:
             return 0.0
         timer = min([self._transport.next_timer, *(session.core.next_timer for session in self._sessions)])
         seconds = max(0.0, timer - _system.now())
@@ -232,9 +233,11 @@ class Runtime:
                 session.core.requests.handle_response(attempt, outcome, _system.now())
             else:
                 session.core.requests.handle_failure(attempt, outcome, _system.now())
+        # A block is dropped after its commands were queued, and they must run first.
+        dropped_count = len(self.dropped_blocks)
         for _ in range(len(self._commands)):
             self._run_command(*self._commands.popleft())
-        while self.dropped_blocks:
+        for _ in range(dropped_count):
             self._end_dropped_claim(self.dropped_blocks.popleft())
         effects = []
         for session in self._sessions:
@@ -267,12 +270,12 @@ class Runtime:
             self._perform(session, Completed(ticket, error=error))
 
     def _end_dropped_claim(self, block: BlockReference) -> None:
-        if block.claim.phase is not Phase.CLOSED:
-            self._sessions[block.session] = None
-            block.session.core.claims.lose(block.claim, "dropped", _system.now())
-            block.session.core.claims.close(block.claim, None, _system.now())
         # The reference and the claim refer to each other.
-        block.claim.context = None
+        claim, block.claim = block.claim, None
+        if claim is not None and claim.phase is not Phase.CLOSED:
+            self._sessions[block.session] = None
+            block.session.core.claims.lose(claim, "dropped", _system.now())
+            block.session.core.claims.close(claim, None, _system.now())
 
     def _perform(self, session: Session, effect: Effect) -> None:
         if isinstance(effect, Attempt):
@@ -282,6 +285,7 @@ class Runtime:
         elif isinstance(effect, Abort):
             self._transport.abort(effect.attempt)
         elif isinstance(effect, Completed):
+            session.tickets.discard(effect.ticket)
             effect.ticket.value, effect.ticket.error = effect.value, effect.error
             effect.ticket.wake()
         elif isinstance(effect, Lost):
@@ -321,12 +325,11 @@ class Runtime:
         for session in sessions:
             core, session.core = session.core, session.create_core()
             for claim in core.claims.abandon("internal", _system.now()):
-                if claim.context and claim.tenure:
+                if claim.tenure:
                     self._report_loss(claim.context, LeaseLostError(claim.tenure.name, "internal"))
             for ticket in list(session.tickets):
-                if not ticket.is_set:
-                    ticket.error = LeaseholdError("internal", "the client has failed; its log has the cause")
-                    ticket.wake()
+                failure = LeaseholdError("internal", "the client has failed; its log has the cause")
+                self._perform(session, Completed(ticket, error=failure))
         # A lasting cause must not keep a processor busy.
         _system.Wakeup().sleep(0.05)
 

@@ -198,7 +198,7 @@ class WaiterTests(WorldTest):
                     self.close(waiter)
                     self.world.run(1)
                     self.assertEqual(len(self.world.cluster.live()), 1)
-                    self.assertTrue(self.world.core.is_idle)
+                    self.assertTrue(self.world.core.is_idle and waiter.time)
 
     def test_cancel_prevents_an_acquire_that_arrives_later(self):
         self.call("GET", "cluster")

@@ -141,6 +141,33 @@ class BlockTests(ClientTest):
             self.client.lead("a", self.fail)
         self.assertEqual(len(self.cluster.live()), 1)
 
+    def test_interrupt_at_any_line_arrives_and_leaves_no_claim_and_harms_no_other_lease(self):
+        def trace(frame, event, _):
+            nonlocal lines_left
+            # An interrupt cannot arrive at all lines of the caller: `with` prevents it.
+            if event == "line" and frame.f_code.co_filename != __file__:
+                lines_left -= 1
+                if lines_left == 0:
+                    raise KeyboardInterrupt
+            return trace
+
+        with self.client.lease("bystander"):
+            for line in range(1, 1000):
+                lines_left = line
+                try:
+                    sys.settrace(trace)
+                    with self.client.lease(f"a{line}"):
+                        pass
+                except KeyboardInterrupt:
+                    continue
+                finally:
+                    sys.settrace(None)
+                self.assertGreater(lines_left, 0, "the interrupt was swallowed")
+                break
+            self.assertIn(line, range(100, 999))
+            self.client.get("a")
+            self.wait_for_claims(1)
+
     def test_lease_ends_if_its_block_is_discarded(self):
         lease = self.client.lease("a").__enter__()
         self.advance(0)

@@ -78,7 +78,9 @@ class ClaimTable:
         """
         if claim.phase is Phase.HELD and claim.tenure and claim.tenure.finish(now).is_loss:
             self.lose(claim, "expired_locally", now)
-        if claim.phase is not Phase.CLOSED:
+        if claim.ticket is not None:
+            self._fail(claim, LeaseholdError("stopped", f"the wait for {claim.options.name} was given up"), now)
+        elif claim.phase is not Phase.CLOSED:
             self._remove(claim, now)
         if ticket is not None and claim.cleanup:
             claim.close_tickets.append(ticket)

@@ -102,6 +102,19 @@ struct WatchTests {
         #expect(harness.core.confirmedAt(served) == confirmedAt)
     }
 
+    /// The direction toward the node may be stalled.
+    @Test func progressOfAWatchDoesNotExcuseAnUnansweredRequest() throws {
+        var harness = ClientHarness()
+        _ = try harness.core.get(name: "a", now: harness.now)
+        harness.turn()
+        let connection = harness.lead()
+        harness.run(.milliseconds(500))
+        harness.receive(connection, mark(10))
+        #expect(harness.core.knownLeader != nil)
+        harness.run(.milliseconds(600))
+        #expect(harness.core.knownLeader == nil && !harness.dials.isEmpty)
+    }
+
     @Test func clientWithoutWorkOpensNoConnection() {
         var harness = ClientHarness()
         harness.run(.seconds(60))

@@ -21,7 +21,8 @@ extension ClientCore {
             case .frame(let header, let body, let length):
                 let body = bytes.extracting(consumed + body.lowerBound..<consumed + body.upperBound)
                 consumed += length
-                connections.recordContact(with: index, now: context.now)
+                let isAnswer = header.kind != .push && header.kind != .leaderNotice
+                connections.recordContact(with: index, isAnswer: isAnswer, now: context.now)
                 do { try handleMessage(header, body, from: index, over: connection) } catch {
                     handleProtocolError(of: index)
                 }

@@ -8,7 +8,7 @@ extension ConnectionPool {
         guard let leader, endpoints[leader].isLeader, endpoints[leader].openConnection != nil else { return nil }
         let isUsable =
             endpoints[leader].breaker.wouldAdmit(now: now)
-            && endpoints[leader].directPath.isUsable(lastReceivedAt: endpoints[leader].lastReceivedAt, now: now)
+            && endpoints[leader].directPath.isUsable(lastAnsweredAt: endpoints[leader].lastAnsweredAt, now: now)
         return isUsable || forwarder(now: now) == nil ? leader : nil
     }
 

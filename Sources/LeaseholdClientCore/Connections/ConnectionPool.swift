@@ -38,7 +38,7 @@ struct ConnectionPool: Sendable {
     private(set) var lastError: ConnectionErrorCode?
     /// What the node has said about it. Empty if it has said nothing.
     private(set) var lastErrorMessage = ""
-    /// When an attempt last timed out. Nodes that have sent nothing since may be unreachable too.
+    /// When an attempt last timed out. Nodes that have not answered since may be unreachable too.
     private var lastTimeoutAt = MonotonicTime.zero
     /// Reports that named no usable leader, in a row.
     private var searchFailures = 0
@@ -218,8 +218,10 @@ struct ConnectionPool: Sendable {
     // MARK: Liveness
 
     /// Records that a frame arrived.
-    mutating func recordContact(with index: Int, now: MonotonicTime) {
+    /// - Parameter isAnswer: False for a frame that the node sends without a request.
+    mutating func recordContact(with index: Int, isAnswer: Bool = true, now: MonotonicTime) {
         endpoints[index].lastReceivedAt = now
+        if isAnswer { endpoints[index].lastAnsweredAt = now }
         // The connection works, although the answer to the ping may take longer than a short lease allows.
         if let ping = endpoints[index].ping {
             let limit = ping.sentAt + configuration.dialTimeout * 3
@@ -269,10 +271,10 @@ struct ConnectionPool: Sendable {
 
     /// Records that an endpoint did not answer a request in time.
     ///
-    /// Nothing happens if the endpoint has sent anything since: it is only slow with this request.
+    /// Nothing happens if the endpoint has answered anything since: it is only slow with this request.
     mutating func recordTimeout(of attempt: Attempt, _ context: inout ClientContext) {
         let index = attempt.endpoint
-        guard endpoints[index].openConnection == attempt.connection, endpoints[index].lastReceivedAt <= attempt.sentAt
+        guard endpoints[index].openConnection == attempt.connection, endpoints[index].lastAnsweredAt <= attempt.sentAt
         else { return }
         context.marks.hit(.attemptTimedOut)
         suspectConnections(now: context.now)
@@ -293,9 +295,9 @@ struct ConnectionPool: Sendable {
         for index in endpoints.indices { endpoints[index].nextPingAt = Swift.min(endpoints[index].nextPingAt, now) }
     }
 
-    /// Whether an endpoint is connected, and has sent something since the last timeout.
+    /// Whether an endpoint is connected, and has answered since the last timeout.
     func isResponsive(_ index: Int) -> Bool {
-        endpoints[index].openConnection != nil && endpoints[index].lastReceivedAt > lastTimeoutAt
+        endpoints[index].openConnection != nil && endpoints[index].lastAnsweredAt > lastTimeoutAt
     }
 
     // MARK: Leader

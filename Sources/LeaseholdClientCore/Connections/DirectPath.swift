@@ -18,10 +18,10 @@ struct DirectPath: Sendable {
     private var failedAt = MonotonicTime.zero
     private var usedSince: MonotonicTime?
 
-    /// Whether requests may use the path: it has not failed, or the node has sent something since, and the pause is
+    /// Whether requests may use the path: it has not failed, or the node has answered since, and the pause is
     /// over.
-    func isUsable(lastReceivedAt: MonotonicTime, now: MonotonicTime) -> Bool {
-        failures == 0 || now >= retryAt && lastReceivedAt > failedAt
+    func isUsable(lastAnsweredAt: MonotonicTime, now: MonotonicTime) -> Bool {
+        failures == 0 || now >= retryAt && lastAnsweredAt > failedAt
     }
 
     /// Records that the leader is connected. Returns whether the path works again after a failure.

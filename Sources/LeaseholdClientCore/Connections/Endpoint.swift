@@ -46,6 +46,9 @@ struct Endpoint: Sendable {
     var nextPingAt = MonotonicTime.zero
     /// When the last frame arrived.
     var lastReceivedAt = MonotonicTime.zero
+    /// When the node last answered a hello, a ping or a request. Only that shows that both directions work: after a
+    /// partition, TCP can stall one of them for half a minute while the node keeps sending the progress of watches.
+    var lastAnsweredAt = MonotonicTime.zero
     /// The index of the effect that later bytes of this turn can be added to, or −1.
     var lastSendEffect = -1
 

@@ -30,7 +30,8 @@ final class HTTPScene {
             processes.append(LibraryClient(number, addresses: nodes, beside: gateway, in: self))
             processes.append(ConsulLock(number, address: local[number], beside: gateway, in: self))
             processes.append(PatroniNode(number, address: local[number], beside: gateway, in: self))
-            processes.append(WatchingScript(address: local[number], beside: gateway, in: world))
+            // The proxy knows no streams.
+            processes.append(WatchingScript(address: gateway.address, beside: gateway, in: world))
             // Electors share connections only if they use the same proxy.
             let host = plan.hasProxies ? 0 : number
             processes.append(KubernetesElector(number, address: local[host], beside: separateGateways[host], in: self))

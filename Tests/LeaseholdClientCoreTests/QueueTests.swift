@@ -211,6 +211,17 @@ struct QueueTests {
         }
     }
 
+    /// Its caller renews the claims next, which would flood the log.
+    @Test func refusalToFollowClaimsDoesNotEndTheWaitAtOnce() throws {
+        var harness = client()
+        _ = try harness.core.followClaims([ClaimID(10)], renewedAt: harness.now, timeout: .seconds(5), now: harness.now)
+        harness.turn()
+        harness.refuse(try #require(harness.takeRequests().last), Refusal(.notSupported))
+        #expect(harness.results.isEmpty)
+        harness.run(.seconds(1))
+        #expect(harness.results.count == 1)
+    }
+
     @Test func lateGrantConfirmationIsRequestedAgain() throws {
         var harness = client()
         let request = try waiting(&harness, ttl: .seconds(1))

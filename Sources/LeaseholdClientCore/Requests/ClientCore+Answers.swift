@@ -172,7 +172,8 @@ extension ClientCore {
             return
         }
         requests[index].lastRefusal = refusal
-        if !refusal.code.isTransient {
+        // A caller that cannot follow its claims renews them instead, so it must not get the result at once.
+        if !refusal.code.isTransient, requests[index].kind != .followClaims {
             completeUnanswered(index, .refused(refusal))
         } else if isNewest {
             context.marks.hit(.refusalRetried)

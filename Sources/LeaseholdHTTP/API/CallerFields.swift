@@ -106,19 +106,32 @@ struct ClusterCheckedCall: HTTPCall {
     mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep
     {
         if isChecked { return try call.handle(event, &core, now: now) }
-        if core.clusterID == cluster, cluster != .uninitialized {
-            isChecked = true
-            return try call.handle(.begin, &core, now: now)
-        }
-        guard case .result(let result) = event else {
+        switch event {
+        case .begin where !matches(core):
             // The client may not have reached a node yet, or its cluster may have been replaced.
             try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
                 try core.getStatus(timeout: timeout, now: now)
             }
-            return .wait
+        case .begin,
+            .result(.done) where matches(core):
+            isChecked = true
+            return try call.handle(.begin, &core, now: now)
+        case .result(let result): throw failure(result, core)
+        case .leaderLost:
+            channel.context.timeout = HTTPLimits.leaderlessWait
+            throw failure(.notDone(.unreachable(nil)), core)
+        case .watch, .timer: break
         }
-        _ = try channel.answer(result)
-        throw HTTPError(
+        return .wait
+    }
+
+    private func matches(_ core: borrowing ClientCore) -> Bool {
+        core.clusterID == cluster && cluster != .uninitialized
+    }
+
+    private func failure(_ result: RequestResult, _ core: borrowing ClientCore) -> HTTPError {
+        do throws(HTTPError) { _ = try channel.answer(result) } catch { return error }
+        return HTTPError(
             .conflict, "wrong_cluster",
             "nothing was done: this server belongs to cluster \(core.clusterID), not to \(cluster); check the address")
     }

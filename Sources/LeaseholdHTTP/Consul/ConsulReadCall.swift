@@ -32,8 +32,6 @@ struct ConsulReadCall: HTTPCall {
     private static let maxBytes = 8 << 20
     /// Nodes confirm a watch once a second.
     private static let minSilence = Nanoseconds.seconds(2)
-    /// The silence for keys that nobody has locked. No lock depends on it, but a watch may be refused for long.
-    private static let unlockedSilence = Nanoseconds.seconds(15)
     /// Enough for an election. `consul lock` retries a failed read three times before it stops its command. With this
     /// timeout, it gives up before its session and lock-delay can end.
     private static let maxTimeout = Nanoseconds.seconds(3)
@@ -106,10 +104,11 @@ struct ConsulReadCall: HTTPCall {
     private mutating func beginBlocking(
         after index: LogIndex, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) {
+        // Without a lock, the shortest limit applies: the caller may hold one whose key has just been deleted.
         let shortestLifetime = records.filter { !$0.holder.isEmpty }.map(\.holderTTL).min()
         let maxSilence = shortestLifetime.map { max($0 / ConsulSession.lifetimeFactor / 4, Self.minSilence) }
         mayBlock = false
-        blocking = Blocking(readAt: readAt, maxSilence: maxSilence ?? Self.unlockedSilence, version: singleVersion)
+        blocking = Blocking(readAt: readAt, maxSilence: maxSilence ?? Self.minSilence, version: singleVersion)
         // The version of one key shows that it has not changed since the caller's index, whose events may be discarded.
         // Only events show a deletion. A higher index may be from another cluster: the next change must end the wait.
         var start = LogIndex(singleVersion == nil ? query.index : .max)

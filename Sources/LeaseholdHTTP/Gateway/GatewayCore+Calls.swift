@@ -106,7 +106,6 @@ extension GatewayCore {
             step = .failure(error)
         }
         driver.scheduleTurn(of: client)
-        // Record only new requests. Earlier ones are already recorded, and other requests may have reused their slots.
         for request in call.channel.pending where !before.pending.contains(request) {
             clients[client].wait(for: request, on: id)
         }

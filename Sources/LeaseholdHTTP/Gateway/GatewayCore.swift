@@ -80,12 +80,9 @@ package struct GatewayCore {
     /// This is the first step of a turn: a caller that has disconnected in the same turn may have got a lease.
     /// - Parameter used: The clients that took part in the turn.
     package mutating func handleClientEvents(_ events: [ClientEvent], used: [Int], _ now: MonotonicTime) {
-        // Look up all callers first, because a new request can reuse the slot of a completed one.
-        var receivers: [ConnectionID?] = []
-        for event in events { receivers.append(clients[event.client].takeConnection(waitingFor: event.effect)) }
         let finishedClients = exchange(&removedClients, with: [])
         for case (Self.ownClient, .completed(let request, let result)) in events { probe.handle(result, of: request) }
-        for (event, id) in zip(events, receivers) { handle(event, for: id, now) }
+        for event in events { handle(event, for: clients[event.client].takeConnection(waitingFor: event.effect), now) }
         removeRefusedClients(among: used, now)
         freeClients += finishedClients
     }

@@ -3,8 +3,9 @@ internal import LeaseholdClientCore
 
 /// The HTTP connections that wait for one client core.
 struct WaitingConnections {
-    /// The connections that wait for a request, indexed by its slot.
-    private var requests: [(handle: RequestHandle, connection: ConnectionID)?] = []
+    /// The connections that wait for a request. A slot is not enough as a key: the core reuses that of an abandoned
+    /// request before its result is handled. Never iterated.
+    private var requests: [RequestHandle: ConnectionID] = [:]
     /// The connections that follow a watch, indexed by its slot.
     private(set) var watches: [(handle: WatchHandle, connection: ConnectionID)?] = []
     /// The number of event streams and blocking reads.
@@ -13,10 +14,7 @@ struct WaitingConnections {
     var refusal: HTTPError?
 
     /// Records which connection waits for a request.
-    mutating func wait(for handle: RequestHandle, on connection: ConnectionID) {
-        while requests.count <= Int(handle.slot) { requests.append(nil) }
-        requests[Int(handle.slot)] = (handle, connection)
-    }
+    mutating func wait(for handle: RequestHandle, on connection: ConnectionID) { requests[handle] = connection }
 
     /// Records which connection follows a watch.
     mutating func follow(_ watch: WatchHandle, on connection: ConnectionID) {
@@ -29,10 +27,7 @@ struct WaitingConnections {
 
     /// Returns the connection that waits for a result, and forgets that it does. Nil if there is none.
     mutating func takeConnection(waitingFor effect: ClientEffect) -> ConnectionID? {
-        guard case .completed(let handle, _) = effect, Int(handle.slot) < requests.count,
-            let waiting = requests[Int(handle.slot)], waiting.handle == handle
-        else { return nil }
-        requests[Int(handle.slot)] = nil
-        return waiting.connection
+        guard case .completed(let handle, _) = effect else { return nil }
+        return requests.removeValue(forKey: handle)
     }
 }

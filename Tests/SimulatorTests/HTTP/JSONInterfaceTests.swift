@@ -88,6 +88,18 @@ struct JSONInterfaceTests {
         #expect(scene.call("POST acquire", body).json["error"]?.stringValue == "unreachable")
     }
 
+    /// The second caller names its cluster, which the gateway cannot check yet.
+    @Test func allBlockingAcquiresEndAtAGatewayThatHasNeverReachedANode() {
+        let (gateway, body) = (scene.gateways[1], #"{"name": "a", "wait": "forever"}"#)
+        let numbered = id(1)
+        scene.world.cut([gateway.processIndex], [0, 1, 2])
+        gateway.stop()
+        gateway.start()
+        let calls = [[], numbered, []].map { scene.begin("POST acquire", body, fields: $0, at: 1) }
+        scene.world.run(for: .milliseconds(3_200))
+        #expect(calls.map { $0.response?.status } == [503, 503, 503])
+    }
+
     // MARK: Request IDs
 
     @Test func numberedRequestTakesEffectOnceAtAnyServer() {

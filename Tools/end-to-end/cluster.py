@@ -8,6 +8,7 @@ import socket
 import processes
 import wire
 from client import Client, Closed, Connection, ConnectionRefusedByNode, Late
+from network import Machine
 from proof import Contradiction, boot_time, expect, expect_equal, wait_for
 
 #: The format of a node's log lines: time, level, event, message.
@@ -45,9 +46,10 @@ class Node:
 
     def __init__(self, cluster, number):
         self.cluster, self.id = cluster, number
-        self.client_address = f"127.0.0.1:{cluster.base + number}"
-        self.peer_address = f"127.0.0.1:{cluster.base + 100 + number}"
-        self.http_address = f"127.0.0.1:{cluster.base + 200 + number}"
+        self.machine = cluster.lan.add() if cluster.lan else Machine("127.0.0.1")
+        self.client_address = f"{self.machine.address}:{cluster.base + number}"
+        self.peer_address = f"{self.machine.address}:{cluster.base + 100 + number}"
+        self.http_address = f"{self.machine.address}:{cluster.base + 200 + number}"
         self.data = f"{cluster.directory}/{number}"
         self.log = f"{cluster.directory}/{number}.log"
         #: The address of the cluster to join; None for the first members.
@@ -82,7 +84,7 @@ class Node:
         with open(self.log, "ab") as log:
             self._log_end = log.tell()
             self.process = processes.start(
-                list(before) + self.arguments(**other), stdout=log, stderr=log, start_new_session=True)
+                [*self.machine.prefix, *before, *self.arguments(**other)], stdout=log, stderr=log, start_new_session=True)
         self.starts += 1
 
     @property
@@ -133,11 +135,12 @@ class Node:
 class Cluster:
     """A cluster with its own directory and ports. Keyword arguments are flags of `serve` for every node.
 
-    With `identity`, a certificate folder, its statuses are read over TLS. With `http`, its nodes serve HTTP.
+    With `identity`, a certificate folder, its statuses are read over TLS. With `http`, its nodes serve HTTP. With
+    `lan`, each node has a machine of its own.
     """
 
-    def __init__(self, stage, name, nodes=3, identity=None, http=False, **options):
-        self.identity, self.http = identity, http
+    def __init__(self, stage, name, nodes=3, identity=None, http=False, lan=None, **options):
+        self.identity, self.http, self.lan = identity, http, lan
         self.binary = stage.binary
         self.options = {key.replace("_", "-"): value for key, value in options.items()}
         self.base = free_base()

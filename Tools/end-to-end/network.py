@@ -5,7 +5,7 @@ import os
 import shutil
 
 import processes
-from proof import expect
+from proof import expect, wait_for
 
 #: An address of the namespace that is not a loopback address (RFC 5737).
 ADDRESS = "192.0.2.1"
@@ -37,3 +37,63 @@ def configure(*command):
     """Runs a command that changes the network."""
     status, _, error = processes.run(list(command), 10)
     expect(status == 0, f"{' '.join(command)} failed: {error}")
+
+
+class Machine:
+    """A network namespace with one address in a `LAN`. `prefix` is the command that runs a program there."""
+
+    def __init__(self, address, prefix=()):
+        self.address, self.prefix = address, list(prefix)
+
+    def configure(self, *command):
+        configure(*self.prefix, *command)
+
+
+class LAN:
+    """Machines with the addresses 10.0.0.x on one bridge. Create it inside `isolated()`."""
+
+    def __init__(self):
+        #: The machine of the calling thread.
+        self.local = Machine("10.0.0.254")
+        self.machines = []
+        configure("ip", "link", "add", "lan", "type", "bridge")
+        self._connect(self.local)
+
+    @staticmethod
+    def is_available():
+        return bool(shutil.which("nft") and shutil.which("nsenter")) and is_available()
+
+    def add(self):
+        """Returns a new machine. The first has the address 10.0.0.1."""
+        number, own = len(self.machines), os.readlink("/proc/thread-self/ns/net")
+        # The namespace exists as long as this process.
+        pid = processes.start(["unshare", "--net", "sleep", "infinity"]).pid
+        wait_for(lambda: os.readlink(f"/proc/{pid}/ns/net") != own, 10, "a network namespace")
+        machine = Machine(f"10.0.0.{number}", ["nsenter", f"--net=/proc/{pid}/ns/net"])
+        configure("ip", "link", "add", f"port{number}", "type", "veth", "peer", "name", "lan", "netns", str(pid))
+        configure("ip", "link", "set", f"port{number}", "master", "lan", "up")
+        machine.configure("ip", "link", "set", "lo", "up")
+        self._connect(machine)
+        return machine
+
+    def _connect(self, machine):
+        machine.configure("ip", "address", "add", f"{machine.address}/24", "dev", "lan")
+        machine.configure("ip", "link", "set", "lan", "up")
+        machine.configure("nft", "table ip faults { chain input { type filter hook input priority 0; }; }")
+        self.machines.append(machine)
+
+    def drop(self, senders, receivers):
+        """Loses all packets in one direction. The receivers drop them, so that no sender gets an error."""
+        for receiver in receivers:
+            addresses = ", ".join(sender.address for sender in senders if sender is not receiver)
+            if addresses:
+                receiver.configure("nft", f"add rule ip faults input ip saddr {{ {addresses} }} drop")
+
+    def separate(self, some, others):
+        """Loses all packets between two groups of machines."""
+        self.drop(some, others)
+        self.drop(others, some)
+
+    def heal(self):
+        for machine in self.machines:
+            machine.configure("nft", "flush chain ip faults input")

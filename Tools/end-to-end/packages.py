@@ -4,6 +4,8 @@ import shutil
 import subprocess
 import sys
 
+from proof import expect
+
 BUILD = pathlib.Path(__file__).resolve().parents[2] / ".build"
 
 
@@ -21,3 +23,21 @@ def install(name, packages):
              "--root-user-action=ignore", "--target", folder, *packages], check=True)
         ready.write_text(wanted)
     return folder
+
+
+def system_program(name, package):
+    """Returns the path of a program from a package of Debian. It must be installed."""
+    path = shutil.which(name) or shutil.which(name, path="/usr/sbin")
+    expect(path, f"the program {name} is missing: install the package {package}")
+    return path
+
+
+def consul_program():
+    """Returns the path of `consul`. If PATH has none, installs it from conda-forge in `.build`."""
+    folder = BUILD / "consul"
+    path = shutil.which("consul") or shutil.which("consul", path=folder / "bin")
+    if path:
+        return path
+    expect(shutil.which("micromamba"), "the program consul is missing: add it to PATH, or install micromamba")
+    subprocess.run(["micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", "consul=1.7.3"], check=True)
+    return str(folder / "bin/consul")

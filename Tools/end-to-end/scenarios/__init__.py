@@ -1,11 +1,11 @@
 """All scenarios by name, in the order of a complete run."""
 from scenarios import (
     all_killed, attacks, audit, backups, bad_input, commands, consul, consul_electors, data_directory, disk, distant,
-    examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd, http_identities, http_mistakes,
-    insiders, kills, kubernetes, kubernetes_electors, kubernetes_timing, live_page, lossy, members, monitoring, moving,
-    never_early, openapi, outages, python_client, queue, records, reinstall, rights, rolling, schedule, security,
-    security_guide, slow_name, snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease,
-    watching)
+    examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd, http_identities, http_libraries,
+    http_mistakes, insiders, kills, kubernetes, kubernetes_electors, kubernetes_timing, live_page, lossy, members,
+    monitoring, moving, never_early, node_faults, openapi, outages, patroni, proxies, python_client, queue, records,
+    reinstall, rights, rolling, schedule, security, security_guide, slow_name, snapshots, soak, stopped_leader,
+    swift_server, syncs, tokens, trouble, under_lease, watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -24,6 +24,8 @@ SCENARIOS = {
     "http": http.http_interface,
     "http-identities": http_identities.http_identities,
     "http-mistakes": http_mistakes.http_mistakes,
+    "http-libraries": http_libraries.http_libraries,
+    "proxies": proxies.proxies,
     "records": records.records,
     "kubernetes": kubernetes.kubernetes,
     "consul": consul.consul,
@@ -74,5 +76,7 @@ LONG_SCENARIOS = {
     "kubernetes-electors": kubernetes_electors.kubernetes_electors,
     "kubernetes-timing": kubernetes_timing.kubernetes_timing,
     "consul-electors": consul_electors.consul_electors,
+    "patroni": patroni.patroni,
+    "node-faults": node_faults.node_faults,
     "openapi": openapi.openapi,
 }

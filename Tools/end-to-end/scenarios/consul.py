@@ -1,19 +1,24 @@
 """Consul's sessions and keys, with plain HTTP and with the package py-consul."""
 import base64
 import concurrent.futures
+import contextlib
 import json
 import os
 import shutil
 import signal
 import site
+import time
 import uuid
 
 import packages
 import processes
-from cluster import Cluster, free_base
+import wire
+from client import Connection
+from cluster import Cluster
 from command_line import CommandLine
 from proof import Timeout, boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.http import Caller, metrics_of, reachable
+from scenarios.exhaustion import WATCHES_PER_CONNECTION, WATCHES_PER_NODE, ask_together
+from scenarios.http import Caller, metrics_of, start_gateway
 from scenarios.rights import set_rules, wait_for_rights
 from scenarios.security import create
 from scenarios.tokens import WRONG, new_token
@@ -24,6 +29,8 @@ PACKAGES = [
 KEYS_PER_SESSION = 1_000
 #: How many reads of several pages an HTTP server runs at a time.
 LONG_READS = 16
+#: How many bytes of events a node keeps for watches.
+EVENT_BYTES = 16 << 20
 
 
 class Agent:
@@ -64,14 +71,6 @@ class Agent:
         expect(self.ask("DELETE", f"kv/{target}") is expected, f"DELETE {target} must answer {expected}")
 
 
-def start_gateway(stage, cluster):
-    """Starts a gateway, which survives the nodes. Returns its address and its process."""
-    address = f"127.0.0.1:{free_base() + 1}"
-    process = processes.start([stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address])
-    wait_for(lambda: reachable(address), 10, "the gateway")
-    return address, process
-
-
 def blocked_read(address, target, index, wait="25s"):
     """Begins a blocking read. Returns the client that receives its response."""
     return Agent(address).send("GET", f"kv/{target}{'&' if '?' in target else '?'}index={index}&wait={wait}")
@@ -108,6 +107,9 @@ def consul(stage):
     python_package(first)
     address, gateway = start_gateway(stage, cluster)
     long_lists(address, gateway)
+    old_index(first)
+    silent_node(cluster, address)
+    refused_watch(cluster, address)
     silent_cluster(cluster, address)
     cluster.stop()
     rights(stage)
@@ -132,10 +134,12 @@ def long_lists(address, gateway):
 
 def sessions(agent):
     """Sessions have Consul's defaults, and their keys may have any case."""
-    expect(agent.ask("GET", "agent/self")["Config"]["NodeName"], "the agent has no name")
+    own = agent.ask("GET", "agent/self")
+    expect(own["Config"]["NodeName"] and own["Member"]["Name"] == own["Config"]["NodeName"], f"names of the agent: {own}")
+    expect(":" in agent.ask("GET", "status/leader"), "the leader has no address")
     plain = agent.ask("PUT", "session/create")["ID"]
     expect_equal(str(uuid.UUID(plain)), plain, "form of a session ID")
-    named = agent.session(name="worker", ttl="1m30s", LOCKDELAY="0s", behavior="delete")
+    named = agent.session(name="worker", ttl="1m30s", LOCKDELAY="0s", behavior="delete", checks=["serfHealth"])
     for session, expected in ((plain, ["", "", 15 * 10**9, "release"]), (named, ["worker", "1m30s", 0, "delete"])):
         agent.index = None
         entry, = agent.ask("GET", f"session/info/{session}")
@@ -146,11 +150,16 @@ def sessions(agent):
     native = Caller(f"{agent.connection.host}:{agent.connection.port}")
     remaining = native.get(f"/leasehold/v1/leases/consul-session/{plain}")["holders"][0]["remaining_ms"]
     expect_equal(round(remaining / 3_600_000), 24, "hours of a session without a TTL")
+    remaining = native.get(f"/leasehold/v1/leases/consul-session/{named}")["holders"][0]["remaining_ms"]
+    expect_equal(round(remaining / 90_000), 2, "TTLs that a session lasts")
     for session in (plain, named, named):
         expect_equal(agent.ask("PUT", f"session/destroy/{session}"), True, "response to a destruction")
         agent.ask("PUT", f"session/renew/{session}", status=404)
         expect_equal(agent.ask("GET", f"session/info/{session}"), [], "a destroyed session")
-    for body in ('{"TTL": "soon"}', '{"TTL": "25h"}', '{"Behavior": "keep"}', '{"LockDelay": "-1s"}', "[]"):
+    agent.session(TTL="12h")
+    for body in (
+            '{"TTL": "soon"}', '{"TTL": "12h1s"}', '{"Behavior": "keep"}', '{"LockDelay": "-1s"}', "[]",
+            '{"Checks": ["serfHealth", "service:a"]}', '{"NodeChecks": ["disk"]}', '{"ServiceChecks": [{"ID": "a"}]}'):
         agent.ask("PUT", "session/create", body, 400)
     agent.ask("GET", "session/create", status=405)
     agent.ask("GET", "catalog/services", status=404)
@@ -164,9 +173,10 @@ def keys(agent):
     value, flags = bytes(range(256)), 2**64 - 1
     agent.put(f"tree/a?cas=0&flags={flags}", value=value)
     agent.put("tree/a?cas=0", False)
+    agent.put("unrelated")
     old = agent.entry("tree/a?consistent=")
     expect_equal((old["Key"], base64.b64decode(old["Value"]), old["Flags"]), ("tree/a", value, flags), "an entry")
-    expect(agent.index >= old["ModifyIndex"] == old["CreateIndex"] and "Session" not in old, f"a new entry: {old}")
+    expect(agent.index == old["ModifyIndex"] == old["CreateIndex"] and "Session" not in old, f"a new entry: {old}")
     expect_equal(agent.ask("GET", "kv/tree/a?raw"), value, "raw value")
     agent.put(f"tree/a?cas={old['ModifyIndex']}")
     agent.put(f"tree/a?cas={old['ModifyIndex']}", False)
@@ -255,22 +265,22 @@ def acquire_time(agent, key, session, seconds=10):
 
 
 def expiration(address, other):
-    """A session expires with all its keys. Readers learn it at once, and the lock-delay follows."""
+    """A session expires after twice its TTL, with all its keys. Readers learn it at once, and the lock-delay follows."""
     agent = Agent(address)
-    session, successor = agent.session(TTL="2s", LockDelay="1s"), agent.session()
+    session, successor = agent.session(TTL="1s", LockDelay="1s"), agent.session()
     lock_briefly(agent, "expires/a", session)
     began = boot_time()
     lock_briefly(agent, "expires/b", session)
     old = agent.entry("expires/a")
     entry = blocked_read(other, "expires/a", old["ModifyIndex"]).receive()[0]
-    woken = in_time(began, 6, "the end of a session of 2 s")
+    woken = in_time(began, 6, "the end of a session with a TTL of 1 s")
     expect("Session" not in entry and woken >= 2, f"the entry after {woken:.2f} s: {entry}")
     expect("Session" not in agent.entry("expires/b"), "the second key of an expired session is locked")
     agent.ask("PUT", f"session/renew/{session}", status=404)
     agent.ask("PUT", f"kv/expires/c?acquire={session}", status=500)
     free = acquire_time(agent, "expires/a", successor) - began
     expect(free >= 3, f"the key was free after {free:.2f} s")
-    say(f"TTL 2 s, lock-delay 1 s: a reader woke after {milliseconds(woken)}, the key was free after {milliseconds(free)}")
+    say(f"TTL 1 s, lock-delay 1 s: a reader woke after {milliseconds(woken)}, the key was free after {milliseconds(free)}")
 
 
 def lock_briefly(agent, key, session):
@@ -284,10 +294,10 @@ def lock_briefly(agent, key, session):
 
 
 def renewal(address, other):
-    """Renewals at any node keep the keys of a session beyond its TTL, and do not change them."""
+    """Renewals at any node keep the keys of a session beyond its lifetime, and do not change them."""
     agent, renewer = Agent(address), Caller(other)
     renewed_at = began = boot_time()
-    session = agent.session(TTL="2s")
+    session = agent.session(TTL="1s")
     lock_briefly(agent, "renewed", session)
     entry = agent.entry("renewed")
 
@@ -385,26 +395,100 @@ def python_package(address):
     say("py-consul locks, waits and releases")
 
 
+def old_index(address):
+    """A blocking read of an unchanged key waits, even if the events since its index have been discarded."""
+    agent, threads = Agent(address), 10
+    for key in ("old/kept", "old/deleted"):
+        agent.put(key)
+    kept, deleted = (agent.entry(key)["ModifyIndex"] for key in ("old/kept", "old/deleted"))
+    agent.delete("old/deleted")
+
+    def write(number):
+        own = Agent(address)
+        for _ in range(EVENT_BYTES // 15_000 // threads):
+            own.put(f"filler/{number}", value=os.urandom(16_000))
+
+    with concurrent.futures.ThreadPoolExecutor(threads) as pool:
+        list(pool.map(write, range(threads)))
+    began = boot_time()
+    blocked_read(address, "old/kept", kept, "500ms").receive()
+    expect(boot_time() - began >= 0.5, "a blocking read from an old index has not waited")
+    blocked_read(address, "old/deleted", deleted).receive(404)
+    blocked_read(address, "old/?recurse", deleted).receive()
+    in_time(began, 10, "reporting a deletion that is older than the kept events")
+
+
+def watching_nodes(cluster):
+    return [node for node in cluster.running if metrics_of(Caller(node.http_address))["leasehold_watchers"]]
+
+
+def watched_lock(cluster, address, key, ttl):
+    """Locks a key, and begins the holder's blocking read. Returns the session, the reader, and the node of its watch."""
+    agent = Agent(address)
+    session = agent.session(TTL=f"{ttl}s")
+    agent.put(f"{key}?acquire={session}")
+    wait_for(lambda: not watching_nodes(cluster), 5, "the end of earlier watches")
+    reader = blocked_read(address, key, agent.entry(key)["ModifyIndex"])
+    return session, reader, wait_for(lambda: watching_nodes(cluster), 5, "the watch of the blocking read")[0]
+
+
+def silent_node(cluster, address):
+    """The read of a holder survives the silence of the node that serves its watch, and still reports the loss."""
+    session, reader, node = watched_lock(cluster, address, "paused", 8)
+    node.process.send_signal(signal.SIGSTOP)
+    try:
+        # The limit on silence is 2 s.
+        time.sleep(3)
+        Agent(address).ask("PUT", f"session/destroy/{session}")
+        # A blocking read may return early, with the unchanged key.
+        if "Session" in (entry := reader.receive()[0]):
+            entry = blocked_read(address, "paused", entry["ModifyIndex"]).receive()[0]
+        expect("Session" not in entry, f"the key of a destroyed session: {entry}")
+    finally:
+        node.process.send_signal(signal.SIGCONT)
+    cluster.ready()
+    say("a blocking read survived a paused node")
+
+
+def refused_watch(cluster, address):
+    """A holder learns of its loss although no node serves its watch, while another watch of the gateway is served."""
+    agent, served = Agent(address), Caller(address)
+    wait_for(lambda: not watching_nodes(cluster), 10, "the end of earlier watches")
+    served.send("GET", "/leasehold/v1/watch?prefix=served/")
+    with contextlib.ExitStack() as stack:
+        stack.callback(served.connection.getresponse().close)
+        node = wait_for(lambda: watching_nodes(cluster), 5, "the watch that is served")[0]
+        for _ in range(WATCHES_PER_NODE // WATCHES_PER_CONNECTION):
+            connection = Connection(node.client_address, timeout=10)
+            stack.callback(connection.close)
+            codes = ask_together(connection, [(wire.WATCH, wire.watch_body(b"quiet/"))] * WATCHES_PER_CONNECTION)
+        expect(any(codes), "the node has not reached its limit of watches")
+        session = agent.session(TTL="8s")
+        agent.put(f"unwatched?acquire={session}")
+        reader = blocked_read(address, "unwatched", agent.entry("unwatched")["ModifyIndex"])
+        # The read must be waiting before the session ends.
+        time.sleep(0.5)
+        began = boot_time()
+        agent.ask("PUT", f"session/destroy/{session}")
+        response = reader.connection.getresponse()
+        took = in_time(began, 5, "the end of a blocking read without a watch")
+        expect(response.status != 200 or "Session" not in json.load(response)[0], "the holder has not learned of its loss")
+    say(f"with its watch refused, a holder learned of its loss after {milliseconds(took)}")
+
+
 def silent_cluster(cluster, address):
     """A holder that cannot hear the cluster gets 500 long before its session ends, and so does its next read."""
-    agent, ttl = Agent(address), 12
-    agent.put(f"silent?acquire={agent.session(TTL=f'{ttl}s')}")
-    watchers = [Caller(node.http_address) for node in cluster.running]
-
-    def watch_count():
-        return sum(metrics_of(caller)["leasehold_watchers"] for caller in watchers)
-
-    wait_for(lambda: watch_count() == 0, 5, "the end of earlier watches")
-    reader = blocked_read(address, "silent", agent.entry("silent")["ModifyIndex"])
-    wait_for(watch_count, 5, "the watch of the blocking read")
+    agent, ttl = Agent(address), 8
+    _, reader, _ = watched_lock(cluster, address, "silent", ttl)
     nodes, began = [node.process for node in cluster.running], boot_time()
     processes.signal_all(nodes, signal.SIGSTOP)
     try:
         agent.send("GET", "kv/silent")
-        reader.receive(500)
-        took = in_time(began, ttl / 4 + 2, "the failure of a blocking read")
         agent.receive(500, "a read without a cluster")
         in_time(began, 6, "the failure of a read")
+        reader.receive(500)
+        # After the silence, the key is read again, which fails after 3 s.
+        took = in_time(began, ttl / 4 + 3 + 2, "the failure of a blocking read")
     finally:
         processes.signal_all(nodes, signal.SIGCONT)
     say(f"TTL {ttl} s: a blocking read failed {milliseconds(took)} after the cluster had stopped")

@@ -1,7 +1,6 @@
-"""Unmodified clients of Consul elect leaders while nodes are killed. It needs the program `consul`, and takes minutes."""
+"""Unmodified clients of Consul elect leaders while nodes are killed. It takes minutes."""
 import os
 import pathlib
-import shutil
 import signal
 import sys
 import time
@@ -10,7 +9,8 @@ import packages
 import processes
 from cluster import Cluster
 from proof import Timeout, boot_time, expect, say, wait_for
-from scenarios.consul import PACKAGES, start_gateway
+from scenarios.consul import PACKAGES
+from scenarios.http import start_gateway
 
 #: Records one tenure: it appends the time to a file for as long as the condition is true.
 WORK = """
@@ -75,9 +75,10 @@ class Election:
         self.folder = pathlib.Path(stage.directory, name.replace(" ", ""))
         self.folder.mkdir()
         self.command = [*command, str(self.folder)]
-        self.takeover_limit = ttl + lock_delay + 5 * retry
+        # A session lasts twice its TTL.
+        self.takeover_limit = 2 * ttl + lock_delay + 5 * retry
         #: How long after the last contact with the cluster another process can lead at the earliest.
-        self.stop_limit = ttl - renewal + lock_delay
+        self.stop_limit = 2 * ttl - renewal + lock_delay
         self.electors, self.takeovers, self.exits = [], [], 0
         #: The round in progress: its beginning, and the number of tenures and of killed nodes before it.
         self.round = None
@@ -144,8 +145,7 @@ class Election:
 
 def consul_electors(stage):
     """py-consul, `consul lock` and its semaphore never have too many leaders, while nodes and electors are killed."""
-    program = shutil.which("consul")
-    expect(program, "the program consul is missing: install it, for example from conda-forge, and add it to PATH")
+    program = packages.consul_program()
     folder = packages.install("py-consul", PACKAGES)
     cluster = Cluster(stage, "electors")
     cluster.start()
@@ -155,7 +155,7 @@ def consul_electors(stage):
     elections = [
         Election(stage, "py-consul", [sys.executable, "-B", "-c", ELECTOR], environment, 1, 10, 1, 0.5, renewal=2),
         Election(stage, "consul lock", [*lock, "go/lock", *child], environment, 1, 15, 15, 5, renewal=7.5),
-        # The lock-delay does not protect a semaphore, so its holders have no time for retries.
+        # The lock-delay does not protect a semaphore, so its holders have little time for retries.
         Election(
             stage, "consul lock -n 2", [*lock, "-n", "2", "-monitor-retry=0", "go/semaphore", *child], environment,
             2, 15, 0, 5, renewal=7.5)]
@@ -196,4 +196,4 @@ def outage(cluster, elections):
         processes.signal_all(nodes, signal.SIGCONT)
 
 
-consul_electors.seconds = 400
+consul_electors.seconds = 500

@@ -1,9 +1,11 @@
 """The HTTP interface, with the client of Python's standard library."""
 import http.client
+import itertools
 import json
 import signal
 import socket
 import threading
+import urllib.parse
 
 import processes
 from client import tls_context
@@ -20,6 +22,8 @@ class Caller:
     def __init__(self, address, timeout=30, tls=None, token=None):
         self.fields = {"Authorization": f"Bearer {token}"} if token else {}
         self.response = None
+        #: The path below which a proxy serves the interface.
+        self.prefix = ""
         if tls:
             self.connection = http.client.HTTPSConnection(address, timeout=timeout, context=tls_context(tls, None))
         else:
@@ -28,14 +32,14 @@ class Caller:
     def send(self, method, path, body=None, **fields):
         """Sends a request without waiting for its response."""
         headers = self.fields | {name.replace("_", "-"): value for name, value in fields.items()}
-        self.connection.request(method, path, None if body is None else json.dumps(body), headers)
+        self.connection.request(method, self.prefix + path, None if body is None else json.dumps(body), headers)
 
     def ask(self, method, path, body=None, **fields):
         """Sends a request. Returns the status and the value of the response."""
         self.send(method, path, body, **fields)
         response = self.response = self.connection.getresponse()
         content = response.read()
-        for name, value in (("X-Content-Type-Options", "nosniff"), ("Cache-Control", "no-store")):
+        for name, value in (("X-Content-Type-Options", "nosniff"), ("Cache-Control", "no-store"), ("Leasehold-API", "1")):
             expect_equal(response.getheader(name), value, name)
         is_json = response.getheader("Content-Type") == "application/json"
         return response.status, json.loads(content) if is_json and content else content.decode()
@@ -52,13 +56,20 @@ class Caller:
         return value
 
 
+def events_of(lines):
+    """The objects in a stream of JSON lines, without its heartbeats."""
+    return (json.loads(line) for line in lines if line.strip())
+
+
 def http_interface(stage):
     """Python acquires, renews, waits and watches over HTTP, while the leader is killed and others misbehave."""
     cluster = Cluster(stage, "http", http=True)
     leader = cluster.start()
     own, other = [node.http_address for node in cluster.running if node is not leader]
     slow = slow_sender(own)
+    quiet = quiet_streams(own)
     tenures(own)
+    names_and_durations(own)
     waiting(own, other)
     disconnected(own, other)
     together(own)
@@ -68,6 +79,7 @@ def http_interface(stage):
     probes(own)
     gateway(stage, cluster)
     slow()
+    quiet()
     stopped_node(cluster)
 
 
@@ -99,6 +111,43 @@ def tenures(address):
     expect_equal(sorted(node["role"] for node in nodes), ["follower", "follower", "leader"], "roles")
     expect_equal(caller.get(f"{API}openapi.json")["openapi"], "3.1.0", "version of the description")
     say("a lease was acquired, renewed, read and released on one connection")
+
+
+def names_and_durations(address):
+    """Every route takes the name as a parameter, and durations can have several units or a fraction."""
+    caller, name = Caller(address), "/odd//../a?b&c=d+e%"
+    query = "?name=" + urllib.parse.quote(name, safe="")
+    claim = caller.post("acquire", name=name, ttl="1m30s", wait="7d", value="here")["claim"]
+    expect_equal(caller.get(f"{API}leases{query}")["holders"][0]["claim"], claim, "holder")
+    expect_equal([member["value"] for member in caller.get(f"{API}services{query}")["members"]], ["here"], "members")
+    written = caller.ask("PUT", f"{API}records{query}", 1, Leasehold_Claim=claim, If_None_Match="*")[1]
+    expect_equal((written["name"], caller.get(f"{API}records{query}")), (name, "1"), "name and content of the record")
+    expect_equal(caller.ask("DELETE", f"{API}records{query}", Leasehold_Claim=claim, If_Match="*")[0], 200, "deletion")
+    expect_equal(caller.post("renew", name=name, claim=claim)["ttl_ms"], 90_000, "TTL of 1m30s")
+    caller.post("release", name=name, claim=claim)
+    expect_equal(caller.get(f"{API}history{query}")["tenures"][0]["claim"], claim, "past holder")
+    expect_equal(caller.post("acquire", name="fraction", ttl="1.5s")["ttl_ms"], 1500, "TTL of 1.5s")
+
+
+def quiet_streams(address):
+    """Opens a stream without events in each format. Returns a function that checks them, after more than 20 s."""
+    responses = {}
+    for path, accept in (
+            (f"{API}watch?prefix=quiet/", "application/json"), (f"{API}watch?prefix=quiet/", "text/event-stream"),
+            ("/apis/coordination.k8s.io/v1/namespaces/quiet/leases?watch=true", "application/json")):
+        caller = Caller(address, timeout=12)
+        caller.send("GET", path, Accept=accept)
+        responses[f"{path} as {accept}"] = caller.connection.getresponse()
+
+    def check():
+        for what, response in responses.items():
+            expect_equal(response.getheader("X-Accel-Buffering"), "no", f"X-Accel-Buffering of {what}")
+            # Each read returns one chunk. The first can be the start of the stream.
+            chunks = [response.read1() for _ in range(3)]
+            expect(all(chunk and chunk.strip()[:1] in (b"", b":") for chunk in chunks[1:]), f"heartbeats of {what}: {chunks}")
+        say("quiet streams get heartbeats in every format")
+
+    return check
 
 
 def waiter(address, **body):
@@ -252,7 +301,7 @@ def watched(cluster, leader, address, other):
     again = Caller(other)
     again.connection.request("GET", f"{API}watch?prefix=watched/", headers={"Last-Event-ID": events[1]["position"]})
     lines = again.connection.getresponse()
-    expect_equal([json.loads(lines.readline())["event"] for _ in range(2)], ["released", "granted"], "repeated events")
+    expect_equal([event["event"] for event in itertools.islice(events_of(lines), 2)], ["released", "granted"], "repeated events")
     caller.post("revoke", name="watched/a", now=True)
     leader.start()
     cluster.ready()
@@ -276,12 +325,18 @@ def probes(address):
         expect(f"\nleasehold_{name}" in metrics, f"{name} is missing in {metrics}")
 
 
+def start_gateway(stage, cluster, *flags, port=None):
+    """Starts a gateway, which survives the nodes. Returns its address and its process."""
+    address = f"127.0.0.1:{port or free_base() + 1}"
+    process = processes.start(
+        [stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address, *flags])
+    wait_for(lambda: reachable(address), 10, "the gateway")
+    return address, process
+
+
 def gateway(stage, cluster):
     """The same interface in a process of its own, which cancels the acquires of its callers when it stops."""
-    address = f"127.0.0.1:{free_base() + 1}"
-    process = processes.start(
-        [stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address])
-    wait_for(lambda: reachable(address), 5, "the gateway")
+    address, process = start_gateway(stage, cluster)
     caller = Caller(address)
     lease = caller.post("acquire", name="through", ttl="60s")
     waiting_caller = Caller(address)

@@ -1,13 +1,18 @@
 """Many idle, slow and broken HTTP connections at once."""
+import concurrent.futures
 import contextlib
+import json
 import resource
 import socket
 
 from cluster import Cluster
-from proof import Timeout, boot_time, expect, percentile, say
-from scenarios.http import API
+from proof import Timeout, boot_time, expect, expect_equal, milliseconds, percentile, say
+from scenarios.http import API, Caller, exchange, metrics_of
+from scenarios.http_libraries import Library, post
 
 CONNECTIONS = 10_000
+#: How many idempotency keys a cluster remembers.
+KEYS = 100_000
 POST = f"POST {API}acquire HTTP/1.1\r\nHost: localhost\r\n".encode()
 #: What a connection sends at first, what it sends in the end, and the status that it must get.
 KINDS = [
@@ -48,6 +53,31 @@ def http_crowd(stage):
     say(f"p50 of a native read: {before * 1e6:.0f} µs before, {during * 1e6:.0f} µs beside them")
     if during > 3 * before:
         raise Timeout("native reads are slower beside HTTP connections")
+    full_key_table(cluster)
+
+
+def full_key_table(cluster):
+    """When all idempotency keys are in use, a new one is refused at once. Request IDs need none."""
+    address, body = cluster.leader().http_address, {"name": "busy"}
+    caller = Caller(address)
+    caller.post("acquire", ttl="1h", **body)
+    content, batch = json.dumps(body).encode(), 500
+
+    def fill(first):
+        exchange(address, b"".join(
+            POST + b"Idempotency-Key: %d\r\nContent-Length: %d\r\n%s\r\n%s"
+            % (first + number, len(content), b"Connection: close\r\n" * (number == batch - 1), content)
+            for number in range(batch)), 60)
+
+    with concurrent.futures.ThreadPoolExecutor(100) as pool:
+        list(pool.map(fill, range(0, KEYS, batch)))
+    began = boot_time()
+    status, error = caller.ask("POST", API + "acquire", {"name": "free"}, Idempotency_Key="one more")
+    took = boot_time() - began
+    expect(status == 429 and took < 2, f"a key beyond the limit got {status} after {took:.1f} s: {error}")
+    expect_equal(metrics_of(caller)["leasehold_idempotency_keys"], KEYS, "keys in use")
+    post(address, "acquire", {"name": "free"}, Library(address).fields())
+    say(f"with {KEYS} keys in use, another key got 429 after {milliseconds(took)}, and a request ID got its lease")
 
 
 def latency(client):
@@ -60,4 +90,4 @@ def latency(client):
     return percentile(times, 0.5)
 
 
-http_crowd.seconds = 120
+http_crowd.seconds = 300

@@ -11,12 +11,12 @@ import threading
 import time
 
 import processes
-from cluster import Cluster, free_base
+from cluster import Cluster
 from command_line import CommandLine
 from packages import BUILD, install
 from proof import Timeout, expect, expect_equal, say, wait_for
-from scenarios.http import reachable
-from scenarios.kubernetes import LeaseCaller, token_of, version_of, write_kubeconfig
+from scenarios.http import start_gateway
+from scenarios.kubernetes import PYTHON_PACKAGE, LeaseCaller, token_of, version_of, write_kubeconfig
 
 SOURCES = pathlib.Path(__file__).resolve().parents[1] / "electors"
 #: Debian 13 has client-go 0.32, the first version that sends protobuf.
@@ -163,14 +163,12 @@ class Group:
 
 def kubernetes_electors(stage):
     """Electors of client-go, Python and Java never lead together, while they and the Leasehold leader are killed."""
-    program, modules = build_go_elector(), install("kubernetes-python", ["kubernetes==37.0.3"])
+    program, modules = build_go_elector(), install("kubernetes-python", PYTHON_PACKAGE)
     java = build_java_elector()
     cluster = Cluster(stage, "electors")
     cluster.start()
     # These clients know only one address, so they need a gateway or a load balancer.
-    address = f"127.0.0.1:{free_base() + 1}"
-    processes.start([stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address])
-    wait_for(lambda: reachable(address), 10, "the gateway")
+    address, _ = start_gateway(stage, cluster, "--http-direct")
     kubeconfig, admin = write_kubeconfig(stage, f"http://{address}"), CommandLine(stage.binary, cluster.endpoints)
     groups = [
         Group(stage, "client-go", [program, kubeconfig]),

@@ -4,34 +4,81 @@ import json
 import os
 import select
 import signal
+import subprocess
+import sys
 import time
 
+import processes
 from cluster import Cluster
 from command_line import CommandLine
+from packages import install
 from proof import boot_time, expect, expect_equal, say
-from scenarios.kubernetes import LeaseCaller, holders, new_lease, released, renewed, version_of
+from scenarios.http import events_of
+from scenarios.kubernetes import (
+    KUBECTL, PYTHON_PACKAGE, Kubectl, LeaseCaller, holders, new_lease, released, renewed, version_of)
 from scenarios.rights import wait_for_rights
 
 #: In seconds.
-BOOKMARK_INTERVAL, IDLE_TIME = 60, 120
+BOOKMARK_INTERVAL, IDLE_TIME, HEARTBEAT_INTERVAL = 60, 120, 10
 #: Seconds by which a timer may deviate on a busy machine.
 TOLERANCE = 4
+
+PYTHON_WATCH = """
+from kubernetes import client, config, watch
+
+config.load_kube_config()
+for event in watch.Watch().stream(client.CoordinationV1Api().list_namespaced_lease, "heartbeats", timeout_seconds=600):
+    print(event["object"].metadata.name, flush=True)
+"""
+
+#: sherlock releases a lock by deleting its Lease.
+SHERLOCK = """
+import sherlock
+
+first, second = (sherlock.KubernetesLock("sherlock", "default", expire=60) for _ in range(2))
+assert first.acquire(blocking=False) and first.renew() and not second.acquire(blocking=False)
+first.release()
+assert second.acquire(blocking=False)
+"""
 
 
 def kubernetes_timing(stage):
     """Watches get a bookmark every minute, idle connections stay open, and nodes wait for a version that they lack."""
-    cluster = Cluster(stage, "timing", http=True)
+    program, modules = install("kubectl", KUBECTL), install("kubernetes-python", PYTHON_PACKAGE)
+    modules = os.pathsep.join(map(str, [modules, install("sherlock", ["sherlock==0.4.1"])]))
+    cluster = Cluster(stage, "timing", http=True, http_direct=True)
     leader = cluster.start()
     follower = next(node for node in cluster.running if node is not leader)
     admin = CommandLine(stage.binary, cluster.endpoints)
     wait_for_rights(admin)
     lagging_node(leader.http_address, follower)
     future_watch(follower.http_address)
+    kubectl = Kubectl(stage, program, f"http://{follower.http_address}")
+    environment = kubectl.environment | {"PYTHONPATH": modules}
+    status, _, error = processes.run([sys.executable, "-B", "-c", SHERLOCK], 60, env=environment)
+    expect(status == 0, f"sherlock has exited with {status}: {error}")
+    say("sherlock's lock was free directly after its release")
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         checks = [pool.submit(bookmarks, follower), pool.submit(idle_connection, follower.http_address, admin)]
+        real_watches(follower.http_address, kubectl, environment)
         for check in checks:
             check.result()
     future_list(follower.http_address)
+
+
+def real_watches(address, kubectl, environment):
+    """The watches of kubectl, which uses client-go, and of the Python package skip heartbeats."""
+    caller = LeaseCaller(address, "heartbeats")
+    watches = {
+        "kubectl": kubectl.start("get", "leases", "-n", "heartbeats", "-w", "--no-headers"),
+        "Python": processes.start(
+            [sys.executable, "-B", "-c", PYTHON_WATCH], env=environment, stdout=subprocess.PIPE, text=True)}
+    for name, silence in (("before", 0), ("after", 2 * HEARTBEAT_INTERVAL + TOLERANCE)):
+        time.sleep(silence)
+        caller.create(new_lease(name))
+        for client, watch in watches.items():
+            expect_equal(watch.stdout.readline().split()[:1], [name], f"event of {client}")
+    say("kubectl and the Python package skipped the heartbeats of a quiet watch")
 
 
 def lagging_node(address, follower):
@@ -55,7 +102,7 @@ def lagging_node(address, follower):
     expect_equal(json.load(lister.connection.getresponse()).get("items"), [lease], "the list from a lagging node")
     events = watcher.connection.getresponse()
     lease = writer.replace(renewed(lease))
-    expect_equal(json.loads(events.readline()), {"type": "MODIFIED", "object": lease}, "first event from a lagging node")
+    expect_equal(next(events_of(events)), {"type": "MODIFIED", "object": lease}, "first event from a lagging node")
     say("a lagging node answered a get, a list and a watch with the requested version")
 
 
@@ -69,7 +116,7 @@ def future_watch(address):
     time.sleep(1)
     while version_of(lease) <= version:
         lease = writer.replace(renewed(lease))
-    event = json.loads(watcher.connection.getresponse().readline())
+    event = next(events_of(watcher.connection.getresponse()))
     expect_equal(event, {"type": "MODIFIED", "object": lease}, f"first event after the version {version}")
     say("a watch from a future version began with the first change after it")
 
@@ -117,4 +164,4 @@ def idle_connection(address, admin):
     say(f"a connection was idle for {IDLE_TIME} s, and then released its Lease at once")
 
 
-kubernetes_timing.seconds = 200
+kubernetes_timing.seconds = 400

@@ -4,12 +4,13 @@ import shutil
 import site
 import time
 
-from cluster import Cluster
+from cluster import Cluster, free_base
 from command_line import CommandLine
 from packages import install
 from proof import Timeout, expect, expect_equal, say, wait_for
 from scenarios import browser_security
 from scenarios.http import API, Caller
+from scenarios.proxies import PREFIX, Proxy
 from scenarios.rights import wait_for_rights
 from scenarios.security import create
 from scenarios.tokens import new_token
@@ -41,6 +42,7 @@ def live_page(stage):
         outages(cluster, page)
         expect_equal(errors, [], "errors of the script")
         accessible(cluster, browser)
+        behind_proxy(stage, cluster, browser)
         hostile_text(cluster, browser)
         browser_security.foreign_pages(cluster.nodes[1].http_address, new_page(browser))
         login(stage, browser)
@@ -116,6 +118,25 @@ def look(cluster, client, page):
     shows(page, "#detail-body", "a <b>reason</b>")
     expect_equal(client.get("jobs/nightly")["holders"], [], "holders after revoke")
     say("leases and events appear as they happen, and a lease was revoked with a reason")
+
+
+def behind_proxy(stage, cluster, browser):
+    """Below a path prefix of nginx, the page shows events, and reads and revokes a lease with `//` in its name."""
+    proxy = Proxy(stage, "nginx", free_base() + 1, changes={"127.0.0.1:7700": cluster.nodes[1].http_address})
+    page, client, name = new_page(browser), cluster.client(), "crawl/https://example.com/a+b"
+    page.goto(f"http://{proxy.address}{PREFIX}#prefix=crawl/")
+    shows(page, "#leases", "crawl/")
+    client.acquire(name, 3600.0, holder="crawler")
+    shows(page, "#events", name)
+    page.locator(".row:visible", has_text="crawler").click()
+    shows(page, "#detail-body", "crawler")
+    page.get_by_text("Revoke…").click()
+    page.keyboard.type("through nginx")
+    page.locator("#now").check()
+    page.locator("#ending-confirm").click()
+    shows(page, "#detail-body", "through nginx")
+    page.close()
+    say("behind nginx and below a prefix, the page showed events and revoked a lease")
 
 
 def hostile_text(cluster, browser):

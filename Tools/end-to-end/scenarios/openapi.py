@@ -34,6 +34,7 @@ values = ["%s"]
 
 [parameters]
 "path.name" = { dictionary = "names", probability = 0.5 }
+"query.name" = { dictionary = "names", probability = 0.5 }
 "body.name" = { dictionary = "names", probability = 0.5 }
 "body.claim" = { dictionary = "claims", probability = 0.5 }
 "header.Leasehold-Claim" = { dictionary = "claims", probability = 0.5 }

@@ -20,6 +20,8 @@ def records(stage):
     cluster.start()
     line = CommandLine(stage.binary, cluster.endpoints)
     wait_for(lambda: all(node["level"] >= 4 for node in line.value(None, "status")["nodes"]), 10, "level 4")
+    # This check needs a cluster without records.
+    keyed_grant_notice(cluster)
     fenced(line)
     under_run(line)
     watched(line)
@@ -27,7 +29,6 @@ def records(stage):
     unread(cluster.nodes[1].http_address)
     over_http(Caller(cluster.nodes[1].http_address))
     keyed_wait(cluster)
-    keyed_grant_notice(cluster)
     keyed_failover(cluster)
     expect_equal(line.value(RECORD, "record", "get", "counter")["content"], "xxx", "content after a failover")
 
@@ -124,7 +125,13 @@ def over_http(caller):
     lease = caller.post("acquire", name="web/a", ttl="60s")
     expect_equal(lease["record"]["content"], "1", "record of a grant")
     expect_equal(caller.ask("PUT", path, 2, If_Match=f'"{written["version"]}"')[0], 409, "status of a write by another client")
-    status, written = caller.ask("PUT", path + "?release=true", 2, Leasehold_Claim=lease["claim"])
+    claim = {"Leasehold_Claim": lease["claim"]}
+    for method in ("PUT", "DELETE"):
+        expect_equal(caller.ask(method, path, **claim)[0], 428, f"status of {method} with a claim and no condition")
+    attempt = claim | {"If_Match": f'"{written["version"]}"'}
+    expect_equal(caller.ask("PUT", path, 3, **attempt)[0], 200, "status of a write by the holder")
+    expect_equal(caller.ask("PUT", path, 3, **attempt)[0], 412, "status of a late copy of that write")
+    status, written = caller.ask("PUT", path + "?release=true", 2, **claim, If_Match="*")
     expect_equal((status, caller.get(API + "leases/web/a")["holders"]), (200, []), "status and holders after the release")
     listed = caller.get(API + "records?prefix=web/&content=true")["records"]
     expect_equal([found["content"] for found in listed], ["2"], "list")

@@ -1,0 +1,24 @@
+"""Holds a lease once with Leasehold's Python client. It has the output of `elector.go`.
+
+    lease.py ENDPOINTS NAME TTL
+"""
+import signal
+import sys
+import time
+
+import leasehold
+
+
+def report(event):
+    print(f"{event} {time.time():.6f}", flush=True)
+
+
+endpoints, name, ttl = sys.argv[1:]
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+report("ready")
+with leasehold.Client(endpoints).lease(name, ttl=float(ttl), wait=None) as lease:
+    try:
+        report("started")
+        lease.lost.wait()
+    finally:
+        report("stopped")

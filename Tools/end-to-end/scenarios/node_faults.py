@@ -62,12 +62,12 @@ class Group:
     `command` returns the arguments and the environment of a process for an identity and a side, 0 or 1.
     """
 
-    def __init__(self, site, client, lease, command):
-        self.site, self.client, self.lease, self.command = site, client, lease, command
+    def __init__(self, site, client, lease, command, lock_delay=0):
+        self.site, self.client, self.lease, self.command, self.lock_delay = site, client, lease, command, lock_delay
         self.contenders, self.running = [], []
         #: The holder that was signalled and has no successor yet, its claim, and when that claim was last seen.
         self.leaving = self.claim = self.held_at = None
-        #: For each takeover: the signal, its seconds since the signal and since `held_at`, and the fault at that time.
+        #: For each takeover: the signal, its seconds since the signal and since the lease was free, and the fault at that time.
         self.takeovers = []
 
     @property
@@ -101,13 +101,13 @@ class Group:
         successor, began = self.holder, self.leaving.signalled_at
         if successor and successor is not self.leaving:
             started = successor.time_of("started")
-            self.takeovers.append(
-                (self.leaving.signal, started - began, started - self.held_at, self.site.fault_at(self.held_at)))
+            free_at = self.held_at + (self.lock_delay if self.leaving.signal == signal.SIGKILL else 0)
+            self.takeovers.append((self.leaving.signal, started - began, started - free_at, self.site.fault_at(free_at)))
             self.leaving = None
             return
         asked_at = time.time()
         expect(asked_at < began + SUCCESSION_LIMIT, f"{self.lease} has no holder after {SUCCESSION_LIMIT} s")
-        # The lease can be granted again no earlier than this. A missed answer makes the takeover look slower.
+        # The claim has ended no earlier than this. A missed answer makes the takeover look slower.
         if self.claim in self.site.claims(self.lease):
             self.held_at = asked_at
 
@@ -150,7 +150,7 @@ class Site:
                      str(TTL)], {"PYTHONPATH": str(CLIENT)})),
                 Group(self, "consul lock", f"consul/{key}/.lock", lambda _, side: (
                     [consul, "lock", "-monitor-retry=0", "-shell=false", key, sys.executable, "-S", SOURCES / "command.py"],
-                    {"CONSUL_HTTP_ADDR": gateways[side]})),
+                    {"CONSUL_HTTP_ADDR": gateways[side]}), lock_delay=15),
                 Group(self, "client-go", f"k8s/default/{key}", lambda identity, side: (
                     [elector, kubeconfigs[side], key, identity, str(TTL), "10", "2"], {}))]
 

@@ -139,7 +139,7 @@ def ghost_waiter(one, two):
 
 def limited_wait(one, two):
     """The cluster ends a claim when its wait has passed, and a held renewal reports that."""
-    _, waiter = queue_up(one, "limited", wait="1.5s")
+    _, waiter = queue_up(one, "limited", wait="2s")
     expect_equal(Caller(two, timeout=10).post("renew", 410, **waiter, wait="20s")["reason"], "cancelled", "reason")
 
 

@@ -310,7 +310,9 @@ def without_claim(address, admin):
     caller.call("DELETE", "/plain?dryRun=All")
     caller.call("DELETE", "/plain", {"dryRun": ["All"]})
     expect_equal((caller.read("plain"), holders(admin, "plain")), (lease, []), "Lease and holders after dry runs")
-    patch = {"metadata": {"labels": {"a": None, "c": "3"}}, "spec": {"renewTime": "2026-01-02T03:04:05+01:00"}}
+    patch = {
+        "metadata": {"labels": {"a": None, "c": "3"}, "resourceVersion": lease["metadata"]["resourceVersion"]},
+        "spec": {"renewTime": "2026-01-02T03:04:05+01:00"}}
     patched = caller.call("PATCH", "/plain", patch, Content_Type="application/strategic-merge-patch+json")
     expect_equal(patched["metadata"]["labels"], {"b": "2", "c": "3"}, "labels after a patch")
     expect_equal(patched["spec"], {"holderIdentity": "a", "renewTime": "2026-01-02T02:04:05.000000Z"}, "spec")

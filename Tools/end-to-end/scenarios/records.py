@@ -168,8 +168,10 @@ def keyed_grant_notice(cluster):
             time.sleep(2.5)
         released_at = time.monotonic()
         caller.post("release", name=name, claim=holder["claim"])
-        expect("token" in json.load(waiter.connection.getresponse()), "the waiter has no grant")
+        lease = json.load(waiter.connection.getresponse())
+        expect("token" in lease, "the waiter has no grant")
         expect(time.monotonic() - released_at < 10, f"the waiter learned of the grant of {name} with its next renewal")
+        caller.post("release", name=name, claim=lease["claim"])
 
 
 def keyed_failover(cluster):

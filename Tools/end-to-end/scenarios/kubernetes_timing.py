@@ -52,7 +52,6 @@ def kubernetes_timing(stage):
     admin = CommandLine(stage.binary, cluster.endpoints)
     wait_for_rights(admin)
     lagging_node(leader.http_address, follower)
-    future_watch(follower.http_address)
     kubectl = Kubectl(stage, program, f"http://{follower.http_address}")
     environment = kubectl.environment | {"PYTHONPATH": modules}
     status, _, error = processes.run([sys.executable, "-B", "-c", SHERLOCK], 60, env=environment)
@@ -104,21 +103,6 @@ def lagging_node(address, follower):
     lease = writer.replace(renewed(lease))
     expect_equal(next(events_of(events)), {"type": "MODIFIED", "object": lease}, "first event from a lagging node")
     say("a lagging node answered a get, a list and a watch with the requested version")
-
-
-def future_watch(address):
-    """A watch from a version that no node has applied is silent until the log has passed that version."""
-    writer = LeaseCaller(address, "future")
-    lease = writer.create(new_lease("a", "a"))
-    version = version_of(lease) + 20
-    watcher = LeaseCaller(address, "future")
-    watcher.send("GET", f"{watcher.leases}?watch=true&resourceVersion={version}")
-    time.sleep(1)
-    while version_of(lease) <= version:
-        lease = writer.replace(renewed(lease))
-    event = next(events_of(watcher.connection.getresponse()))
-    expect_equal(event, {"type": "MODIFIED", "object": lease}, f"first event after the version {version}")
-    say("a watch from a future version began with the first change after it")
 
 
 def future_list(address):

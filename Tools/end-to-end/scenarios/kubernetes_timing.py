@@ -77,6 +77,8 @@ def real_watches(address, kubectl, environment):
         caller.create(new_lease(name))
         for client, watch in watches.items():
             expect_equal(watch.stdout.readline().split()[:1], [name], f"event of {client}")
+    for watch in watches.values():
+        watch.kill()
     say("kubectl and the Python package skipped the heartbeats of a quiet watch")
 
 

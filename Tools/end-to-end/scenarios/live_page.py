@@ -125,7 +125,7 @@ def behind_proxy(stage, cluster, browser):
     proxy = Proxy(stage, "nginx", free_base() + 1, changes={"127.0.0.1:7700": cluster.nodes[1].http_address})
     page, client, name = new_page(browser), cluster.client(), "crawl/https://example.com/a+b"
     page.goto(f"http://{proxy.address}{PREFIX}#prefix=crawl/")
-    shows(page, "#leases", "crawl/")
+    shows(page, "#leases", "Nobody holds a lease")
     client.acquire(name, 3600.0, holder="crawler")
     shows(page, "#events", name)
     page.locator(".row:visible", has_text="crawler").click()

@@ -2,8 +2,10 @@
 import shutil
 
 import network
+import processes
 from cluster import Cluster
-from proof import Timeout, boot_time, milliseconds, say
+from proof import Timeout, boot_time, expect, milliseconds, say, wait_for
+from scenarios.http import API, Caller, metrics_of, start_gateway
 
 LOSS_PERCENT = 20
 #: TCP alone doubles its retransmission timeout with every loss, and stalls a link for three seconds and more.
@@ -29,9 +31,35 @@ def lossy(stage):
             times.append(boot_time() - start)
         network.configure("nft", "delete table ip loss")
         cluster.stop()
+        stalled_direction(stage)
     if max(times) > SLOWEST_GRANT:
         raise Timeout(f"a grant took {milliseconds(max(times))}")
     say(f"{len(times)} grants with {LOSS_PERCENT} % packet loss, the slowest in {milliseconds(max(times))}")
+
+
+def stalled_direction(stage):
+    """A client replaces a connection on which its requests are stuck, although its watch still receives reports.
+
+    After an outage, TCP resumes each direction on its own, and one can wait half a minute longer than the other.
+    """
+    cluster = Cluster(stage, "stalled", nodes=1, http=True)
+    node = cluster.start()
+    address, _ = start_gateway(stage, cluster)
+    watcher, caller = Caller(address), Caller(address)
+    watcher.send("GET", f"{API}watch?prefix=quiet/")
+    wait_for(lambda: metrics_of(Caller(node.http_address))["leasehold_watchers"], 5, "the watch")
+    caller.get(f"{API}leases/a")
+    port = node.client_address.split(":")[1]
+    connections = processes.run(["ss", "-Htn", "state", "established", "dport", f":{port}"], 10)[1].splitlines()
+    ports = ", ".join(line.split()[2].split(":")[1] for line in connections)
+    expect(ports, "the gateway has no connection to the node")
+    # Acknowledgements without data still pass.
+    rule = f"tcp sport {{ {ports} }} tcp dport {port} tcp flags & psh != 0 drop"
+    network.configure("nft", f"table ip stall {{ chain input {{ type filter hook input priority 0; {rule}; }}; }}")
+    began = boot_time()
+    caller.get(f"{API}leases/a")
+    say(f"a read got past a connection that was stalled in one direction after {milliseconds(boot_time() - began)}")
+    cluster.stop()
 
 
 lossy.seconds = 60

@@ -68,7 +68,8 @@ extension Plan {
         drawn.hasProxies = random.chance(1, in: 2)
         drawn.electors = random.chance(1, in: 2) ? .clientGo : random.chance(1, in: 2) ? .deleting : .patching
         drawn.triesUnsafeRequests = random.chance(1, in: 2)
-        drawn.usesManyKeys = random.chance(1, in: 5)
+        // The same setting limits client instances, and the restarts of a swarm would use them up.
+        drawn.usesManyKeys = random.chance(1, in: 3) && drawn.checksProgress
         if random.chance(1, in: 4) { drawn.watches = random.integer(in: 0...3) }
         if random.chance(1, in: 6) { drawn.forwardedRequests = random.integer(in: 0...2) }
         if random.chance(1, in: 6) { drawn.pendingReads = random.integer(in: 0...2) }

@@ -18,25 +18,26 @@ struct HTTPChecksTests {
         checks.recordHold(of: lease, by: "one", until: Self.time(20), &findings)
     }
 
-    private static func time(_ seconds: UInt64) -> UInt64 { seconds * 1_000_000_000 }
+    private static func time(_ seconds: Int) -> UInt64 { UInt64(seconds) * 1_000_000_000 }
 
     private var properties: [Int] { findings.violations.map(\.property) }
 
-    @Test(arguments: [(19, [11]), (20, [])]) mutating func beliefsMustNotOverlap(second: UInt64, expected: [Int]) {
+    @Test(arguments: [(19, [11]), (20, [])]) mutating func beliefsMustNotOverlap(second: Int, expected: [Int]) {
         findings.now = Self.time(second)
         checks.recordHold(of: lease, by: "two", until: .max, &findings)
         #expect(properties == expected)
     }
 
     @Test mutating func lossCountsOnlyWhereProgressIsPromised() {
-        checks.checkLoss(of: checks.lease(named: "b", promptness: nil), by: "two", "", &findings)
+        let other = checks.lease(named: "b", promptness: nil)
+        checks.checkLoss(of: other, by: "two", "", &findings)
         checks.checkLoss(of: lease, by: "one", "", &findings)
         #expect(properties == [38])
     }
 
     /// The lease is given up at 12 s, and blocked until 17.1 s.
     @Test(arguments: [(false, 18, []), (false, 19, [39]), (true, 27, []), (true, 28, [39])])
-    mutating func freeLeaseMustBeTakenInTime(hasFault: Bool, second: UInt64, expected: [Int]) {
+    mutating func freeLeaseMustBeTakenInTime(hasFault: Bool, second: Int, expected: [Int]) {
         checks.recordEnd(of: lease, by: "one", at: Self.time(12))
         checks.recordBlock(of: lease, for: .seconds(5), at: Self.time(12))
         if hasFault { checks.recordFault(until: Self.time(13)) }

@@ -52,6 +52,20 @@ def check_plain_function(function: Any, what: str) -> None:
             raise _deferred_error(what, "a generator")
 
 
+def check_callback(function: Any, what: str, argument: str) -> None:
+    """Refuses a function that would fail only when it is needed, or would do its work after the call."""
+    check_plain_function(function, what)
+    try:
+        signature = inspect.signature(function, follow_wrapped=False)
+    except (TypeError, ValueError):
+        # Some native functions have no signature.
+        return
+    try:
+        signature.bind(None)
+    except TypeError:
+        raise TypeError(f"{what} must take one argument, {argument}, but takes {signature}") from None
+
+
 def refuse_deferred_result(result: Value, what: str) -> Value:
     """Refuses a result that does its work later. A lambda or another decorator can hide the kind of a function."""
     if inspect.iscoroutine(result):

@@ -8,7 +8,7 @@ import pathlib
 import socket
 from typing import Any, Callable, Sequence, TypeVar
 
-from ._arguments import check_plain_function, check_seconds, check_text, refuse_deferred_result
+from ._arguments import check_callback, check_seconds, check_text, refuse_deferred_result
 from ._core.claim import Options
 from ._core.errors import LeaseLostError
 from ._core.http import Endpoint, quote_path
@@ -94,7 +94,7 @@ class Client:
         `lease.lost` is set.
         """
         what = "the function for lead()"
-        check_plain_function(body, what)
+        check_callback(body, what, "the lease")
         while True:
             block = self._block(name, ttl, None, value, 1, 0.0, on_lost, is_standby=True)
             has_begun = False
@@ -146,7 +146,7 @@ class Client:
         on_lost: Callable[[LeaseLostError], object] | None, is_standby: bool
     ) -> LeaseBlock:
         if on_lost is not None:
-            check_plain_function(on_lost, "on_lost")
+            check_callback(on_lost, "on_lost", "the error")
         if isinstance(capacity, bool) or not isinstance(capacity, int):
             raise TypeError(f"capacity must be int, not {type(capacity).__name__}")
         options = Options(

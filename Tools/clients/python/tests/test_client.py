@@ -271,6 +271,14 @@ class DeferredWorkTests(ClientTest):
                 self.assertRaises(TypeError, self.client.lead, "a", lambda _: function())
         self.assertEqual(self.cluster.live(), [])
 
+    def test_function_that_cannot_take_its_argument_is_refused_before_it_is_needed(self):
+        for function in (threading.Event().set, lambda: None, lambda one, two: None):
+            self.assertRaisesRegex(TypeError, "^on_lost must take", self.client.lease, "a", on_lost=function)
+            self.assertRaisesRegex(TypeError, "must take one argument", self.client.lead, "a", function)
+        self.assertEqual(self.requests, [])
+        for function in (print, [].append, sys.exit, functools.wraps(lambda: None)(lambda _: None)):
+            self.client.lease("a", on_lost=function)
+
     def test_decorator_holds_the_lease_during_each_call(self):
         async def count():
             return len(self.cluster.live())

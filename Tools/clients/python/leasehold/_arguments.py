@@ -1,6 +1,8 @@
 """Checks the arguments of the public functions, on the caller's thread and before any request."""
 from __future__ import annotations
 
+import collections.abc
+import concurrent.futures
 import contextlib
 import functools
 import inspect
@@ -15,6 +17,8 @@ _MAX_SECONDS = 3e9
 _GENERATOR_CONTEXTS = (
     type(contextlib.contextmanager(lambda: None)()),  # type: ignore
     type(contextlib.asynccontextmanager(lambda: None)()))  # type: ignore
+#: Results that compute their items on demand. The abstract classes include the generators of Cython.
+_LAZY_TYPES = (collections.abc.Generator, collections.abc.AsyncGenerator, map, filter, zip, enumerate)
 
 
 def check_text(text: Any, what: str) -> str:
@@ -72,9 +76,21 @@ def refuse_deferred_result(result: Value, what: str) -> Value:
         result.close()
     if inspect.isawaitable(result):
         raise _deferred_error(what, "a coroutine")
-    if inspect.isgenerator(result) or inspect.isasyncgen(result) or isinstance(result, _GENERATOR_CONTEXTS):
-        raise _deferred_error(what, "a generator")
+    if isinstance(result, _LAZY_TYPES + _GENERATOR_CONTEXTS) or type(result).__module__ == "itertools":
+        raise _deferred_error(what, "a generator or a lazy iterator")
     return result
+
+
+def refuse_unfinished_result(result: Value, what: str) -> Value:
+    """Refuses a result whose work would outlast the lease, and cancels that work if possible."""
+    # asyncio marks its futures and tasks with this attribute.
+    if isinstance(result, concurrent.futures.Future) or hasattr(type(result), "_asyncio_future_blocking"):
+        future: Any = result
+        if future.done():
+            return result
+        future.cancel()
+        raise TypeError(f"{what} returns a future, whose work would go on after the release; wait for its result")
+    return refuse_deferred_result(result, what)
 
 
 def _deferred_error(what: str, kind: str) -> TypeError:

@@ -8,7 +8,7 @@ import pathlib
 import socket
 from typing import Any, Callable, Sequence, TypeVar
 
-from ._arguments import check_callback, check_seconds, check_text, refuse_deferred_result
+from ._arguments import check_callback, check_seconds, check_text, refuse_unfinished_result
 from ._core.claim import Options
 from ._core.errors import LeaseLostError
 from ._core.http import Endpoint, quote_path
@@ -101,7 +101,7 @@ class Client:
             try:
                 with block as lease:
                     has_begun = True
-                    return refuse_deferred_result(body(lease), what)
+                    return refuse_unfinished_result(body(lease), what)
             except Exception as error:
                 loss = block.loss if has_begun else error
                 # Only the parent process waits for the lease again.

@@ -8,7 +8,7 @@ from types import TracebackType
 from typing import Any, Callable, NoReturn, TypeVar, cast
 
 from . import _system
-from ._arguments import check_plain_function, check_text, refuse_deferred_result
+from ._arguments import check_plain_function, check_text, refuse_unfinished_result
 from ._core.claim import Claim, Options
 from ._core.core import Core
 from ._core.errors import LeaseholdError, LeaseLostError
@@ -169,7 +169,7 @@ class LeaseBlock:
         @functools.wraps(function)
         def call_with_lease(*arguments: Any, **keywords: Any) -> Any:
             with LeaseBlock(self._prepare, self._on_lost):
-                return refuse_deferred_result(function(*arguments, **keywords), what)
+                return refuse_unfinished_result(function(*arguments, **keywords), what)
 
         return cast(Function, call_with_lease)
 

@@ -3,11 +3,14 @@
 The client's clock stands still unless a test moves it. Real timeouts only end a test that would hang.
 """
 import asyncio
-import collections
+import collections.abc
+import concurrent.futures
 import contextlib
 import copy
 import functools
 import http.server
+import io
+import itertools
 import logging
 import pathlib
 import pickle
@@ -270,6 +273,45 @@ class DeferredWorkTests(ClientTest):
                 self.assertRaises(TypeError, self.client.lease("a")(lambda: function()))
                 self.assertRaises(TypeError, self.client.lead, "a", lambda _: function())
         self.assertEqual(self.cluster.live(), [])
+
+    def test_lazy_iterators_and_unfinished_futures_are_refused(self):
+        class CompiledGenerator(collections.abc.Generator):
+            send = throw = None
+
+        future, generator = concurrent.futures.Future(), self.deferred_functions()[1]
+        for result in (map(self.fail, "a"), enumerate(generator()), itertools.chain(), CompiledGenerator()):
+            with self.subTest(result):
+                self.assertRaises(TypeError, self.client.lease("a")(lambda: result))
+                self.assertRaises(TypeError, self.client.lead, "a", lambda _: result)
+        self.assertRaisesRegex(TypeError, "future", self.client.lead, "a", lambda _: future)
+        self.assertTrue(future.cancelled())
+        for result in (future, [1], io.StringIO()):
+            self.assertIs(self.client.lead("a", lambda _: result), result)
+
+    def test_refused_task_does_not_run_without_the_lease(self):
+        async def main():
+            self.assertRaises(TypeError, self.client.lease("a")(lambda: asyncio.ensure_future(work())))
+            await asyncio.sleep(0)
+
+        async def work():
+            steps.append("unprotected")
+
+        steps = []
+        asyncio.run(main())
+        self.assertEqual(steps, [])
+
+    def test_handler_can_pass_the_loss_to_an_event_loop(self):
+        async def main():
+            loop, stopped = asyncio.get_running_loop(), asyncio.Event()
+
+            async def stop():
+                stopped.set()
+
+            with self.client.lease("a", on_lost=lambda _: asyncio.run_coroutine_threadsafe(stop(), loop)):
+                self.advance(15)
+                await stopped.wait()
+
+        self.assertRaises(LeaseLostError, asyncio.run, main())
 
     def test_function_that_cannot_take_its_argument_is_refused_before_it_is_needed(self):
         for function in (threading.Event().set, lambda: None, lambda one, two: None):

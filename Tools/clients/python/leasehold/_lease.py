@@ -31,6 +31,12 @@ class LostEvent(threading.Event):
         self._session, self._tenure, self._sleepers = session, tenure, sleepers
         self._is_set_by_program = False
 
+    def __repr__(self) -> str:
+        return f"<LostEvent {self._tenure.name!r} {'set' if self.is_set() else 'unset'}>"
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("lease.lost cannot be copied or sent to another process; pass lease.token instead")
+
     def is_set(self) -> bool:
         """Whether the lease has ended, or the program has called `set`."""
         return self._is_set_by_program or _ending(self._session, self._tenure) is not None
@@ -172,6 +178,16 @@ class LeaseBlock:
                 return refuse_unfinished_result(function(*arguments, **keywords), what)
 
         return cast(Function, call_with_lease)
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("the result of client.lease() cannot be copied or sent to another process; pass the client")
+
+    def __aenter__(self, *_: object) -> NoReturn:
+        raise TypeError(
+            "the client has no interface for asyncio; use `with client.lease()` in a function, "
+            "and run that with asyncio.to_thread()")
+
+    __aexit__ = __aenter__
 
     def __enter__(self) -> Lease:
         try:

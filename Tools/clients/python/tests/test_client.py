@@ -339,6 +339,17 @@ class ErrorTests(ClientTest):
             self.assertEqual(len(pickle.loads(pickle.dumps(self.client)).get("a")["holders"]), 1)
             self.assertRaisesRegex(TypeError, "lease.token", copy.copy, lease)
 
+    def test_unsupported_uses_say_what_to_do_instead(self):
+        async def enter():
+            async with self.client.lease("a"):
+                self.fail("the block must not run")
+
+        self.assertRaisesRegex(TypeError, "no interface for asyncio", asyncio.run, enter())
+        self.assertRaisesRegex(TypeError, "pass the client", pickle.dumps, self.client.lease("a"))
+        with self.client.lease("a") as lease:
+            self.assertRaisesRegex(TypeError, "lease.token", pickle.dumps, lease.lost)
+            self.assertEqual(repr(lease.lost), "<LostEvent 'a' unset>")
+
     def test_wrong_arguments_are_named(self):
         for options in ({"ttl": 0}, {"ttl": "15s"}, {"wait": -1}, {"wait": float("nan")}, {"wait": True},
                         {"value": b"bytes"}, {"value": "\ud800"}, {"capacity": 1.5}, {"on_lost": "exit"}):

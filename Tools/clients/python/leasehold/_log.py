@@ -4,12 +4,15 @@ from __future__ import annotations
 import _thread
 import collections
 import logging
+import select
 from typing import Any
 
 from . import _system
 
 #: The most messages that wait. Beyond that, the oldest are discarded.
 _MAX_MESSAGES = 1000
+#: After how many seconds a full pipe is checked again.
+_FULL_PIPE_SECONDS = 0.1
 
 logger = logging.getLogger("leasehold")
 
@@ -28,8 +31,8 @@ class BackgroundLog:
             _system.start_thread(self._write)
 
     def flush(self, deadline: float) -> None:
-        """Waits until all messages are written, the deadline has passed, or no thread can write them."""
-        while _system.now() < deadline and (
+        """Waits until all messages are written, the deadline has passed, or they cannot be written now."""
+        while _system.now() < deadline and not _has_full_stream() and (
                 self._writing.locked() or (self._messages and _system.start_thread(self._write))):
             _system.Wakeup().sleep(0.005)
 
@@ -37,7 +40,28 @@ class BackgroundLog:
         while self._messages and self._writing.acquire(False):
             try:
                 while self._messages:
+                    # A blocked write would keep the lock of its handler, and the end of the process waits for that.
+                    if _has_full_stream():
+                        _system.Wakeup().sleep(_FULL_PIPE_SECONDS)
+                        continue
                     level, text, error = self._messages.popleft()
                     logger.log(level, "%s", text, exc_info=error)
             finally:
                 self._writing.release()
+
+
+def _has_full_stream() -> bool:
+    """Whether a handler of the logger writes to a pipe or socket that has no room."""
+    handlers: list[Any] = []
+    current: logging.Logger | None = logger
+    while current:
+        handlers += current.handlers
+        current = current.parent if current.propagate else None
+    for handler in handlers or [logging.lastResort]:
+        try:
+            if not select.select([], [handler.stream.fileno()], [], 0)[1]:
+                return True
+        except (AttributeError, OSError, TypeError, ValueError):
+            # The handler has no stream with an open descriptor.
+            pass
+    return False

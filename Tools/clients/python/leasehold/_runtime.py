@@ -26,6 +26,7 @@ from ._core.core import Core
 from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.http import Endpoint
 from ._core.messages import Abort, Attempt, Completed, Effect, Lost, Notice, Response
+from ._core.requests import Instance
 from ._log import BackgroundLog
 from ._transport import Credentials, Transport
 
@@ -49,12 +50,15 @@ class Session:
         self.runtime, self.endpoints, self.credentials = runtime, endpoints, credentials
         #: The tickets that are not completed. Only the thread of the runtime uses this and the core.
         self.tickets: set[Ticket] = set()
+        # With one instance for all clients, a request to a silent cluster would keep others from forgetting answers.
+        # `random` would repeat its numbers after a fork or a fixed seed.
+        self.instance = runtime.instances.setdefault(
+            (frozenset(map(str, endpoints)), credentials), Instance(int.from_bytes(os.urandom(8), "big") >> 1 or 1))
         self.core = self.create_core()
 
     def create_core(self) -> Core:
-        """Returns a core with a new instance. `random` would repeat its numbers after a fork or a fixed seed."""
-        instance = int.from_bytes(os.urandom(8), "big") >> 1 or 1
-        return Core([str(endpoint) for endpoint in self.endpoints], instance, self.runtime.claims_by_owner)
+        """Returns a core without claims or requests."""
+        return Core([str(endpoint) for endpoint in self.endpoints], self.instance, self.runtime.claims_by_owner)
 
     def handle_end(self, attempt: Attempt, outcome: Response | LeaseholdError) -> None:
         """Queues the end of an attempt for the core."""
@@ -112,6 +116,8 @@ class Runtime:
 
     def __init__(self) -> None:
         self.claims_by_owner: ClaimsByOwner = {}
+        #: One for each set of endpoints and credentials.
+        self.instances: dict[Any, Instance] = {}
         self.log = BackgroundLog()
         self.outcomes: collections.deque[tuple[Session, Attempt, Response | LeaseholdError]] = collections.deque()
         #: Its `append` is the callback of the references. A callback in Python would swallow a KeyboardInterrupt.
@@ -323,6 +329,7 @@ class Runtime:
         self._transport.close()
         self._transport = Transport(self._wake)
         for session in sessions:
+            session.instance.unanswered.clear()
             core, session.core = session.core, session.create_core()
             for claim in core.claims.abandon("internal", _system.now()):
                 if claim.tenure:

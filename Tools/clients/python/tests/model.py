@@ -16,6 +16,7 @@ from leasehold._core.claim import Claim, Options  # noqa: E402
 from leasehold._core.core import Core  # noqa: E402
 from leasehold._core.errors import LeaseholdError  # noqa: E402
 from leasehold._core.messages import Attempt, Completed, Lost, Response  # noqa: E402
+from leasehold._core.requests import Instance  # noqa: E402
 
 RETENTION = 600
 
@@ -182,7 +183,7 @@ class World:
 
     def add_core(self):
         names = [f"http://node{index}" for index in range(len(self.nodes))]
-        self.cores.append(Core(names, len(self.cores) + 1, self._by_owner))
+        self.cores.append(Core(names, Instance(len(self.cores) + 1), self._by_owner))
         return self.cores[-1]
 
     def later(self, delay, action):

@@ -72,6 +72,8 @@ class ClientTest(unittest.TestCase):
         self.addCleanup(server.shutdown)
         self.patch(_system, "now", lambda: self.now)
         self.endpoint = f"http://127.0.0.1:{server.server_address[1]}"
+        # A later test can get the same port, with a new cluster.
+        self.patch(_runtime.current_runtime(), "instances", {})
         self.client = Client(self.endpoint)
         # With a clock that stands still, the client has no timeout.
         signal.signal(signal.SIGALRM, lambda *_: self.fail("the test hangs"))

@@ -9,7 +9,7 @@ from unittest import mock
 
 from test_client import HANG, ClientTest
 
-from leasehold import _log, _system
+from leasehold import Client, LeaseholdError, _log, _system
 
 
 class LogTests(ClientTest):
@@ -36,3 +36,22 @@ class LogTests(ClientTest):
         os.read(reader, 1 << 20)
         drained.set()
         self.assertIn("lost\n", iter(lambda: events.get(timeout=HANG), None))
+
+
+class InstanceTests(ClientTest):
+    def test_client_for_each_task_does_not_fill_the_table_of_the_cluster(self):
+        for client in (self.client, Client(self.endpoint), pickle.loads(pickle.dumps(self.client))):
+            with client.lease("a"):
+                pass
+        ids = [request.headers["Leasehold-Request"] for request in self.requests]
+        self.assertEqual(len({text.partition("-")[0] for text in ids if text}), 1)
+        self.assertEqual(self.cluster.executed, ["acquire", "release"] * 3)
+
+    def test_request_that_a_fault_has_discarded_does_not_stay_unanswered(self):
+        idle = Client(self.endpoint)
+        idle.get("a")
+        with mock.patch("leasehold._transport.Transport.send", side_effect=MemoryError):
+            self.assertRaisesRegex(LeaseholdError, "internal", idle.lead, "a", self.fail)
+        with self.client.lease("b"):
+            fields = self.requests[-1].headers
+        self.assertEqual(fields["Leasehold-Request"].partition("-")[2], fields["Leasehold-Lowest-Unanswered"])

@@ -9,7 +9,7 @@ from .claims import ClaimsByOwner, ClaimTable
 from .errors import LeaseholdError
 from .messages import Completed, Effect, Notice, Response, encode_json
 from .records import HolderOperations, path_with_name
-from .requests import MAX_SILENCE, Request, RequestTable, Result
+from .requests import MAX_SILENCE, Instance, Request, RequestTable, Result
 
 #: Routes with POST that are safe to repeat, and need no request ID.
 _REPEATABLE_ROUTES = ("renew", "check")
@@ -24,8 +24,7 @@ class Core:
     `next_timer`. Times are seconds on a clock that never stops.
     """
 
-    def __init__(self, endpoints: Sequence[str], instance: int, claims_by_owner: ClaimsByOwner) -> None:
-        """instance: A random number from 1 to 2^63 - 1 that no other core uses, not even in a forked process."""
+    def __init__(self, endpoints: Sequence[str], instance: Instance, claims_by_owner: ClaimsByOwner) -> None:
         self._effects: list[Effect] = []
         self.requests = RequestTable(endpoints, instance, self._effects)
         self.claims = ClaimTable(self.requests, claims_by_owner, self._effects)

@@ -94,23 +94,31 @@ class Request:
             self.has_unresolved_attempt or any(attempt.is_sent for attempt in self.attempts))
 
 
+@dataclass(eq=False)
+class Instance:
+    """The request IDs of a process. The cluster stores each instance for minutes, so its clients share one."""
+
+    #: A random number from 1 to 2^63 - 1 that no other process uses, not even a forked one.
+    id: int
+    last_sequence: int = 0
+    #: In ascending order.
+    unanswered: dict[int, None] = field(default_factory=dict)
+
+
 class RequestTable:
     """Sends each request until it is answered or its deadline has passed.
 
     A silent node does not end an attempt: the next one starts beside it at another node, and the first answer counts.
     """
 
-    def __init__(self, endpoints: Sequence[str], instance: int, effects: list[Effect]) -> None:
+    def __init__(self, endpoints: Sequence[str], instance: Instance, effects: list[Effect]) -> None:
         self.cluster = ClusterView(len(endpoints))
-        self.random = random.Random(instance)
+        self.random = random.Random(instance.id + instance.last_sequence)
         self._endpoints = endpoints
         self._instance = instance
         self._effects = effects
         self._requests: dict[Request, None] = {}
         self._request_by_attempt: dict[Attempt, Request] = {}
-        self._last_sequence = 0
-        #: In ascending order.
-        self._unanswered: dict[int, None] = {}
         self._preferred_endpoint = 0
         self._search: Request | None = None
 
@@ -121,7 +129,7 @@ class RequestTable:
 
     def request_id(self, request: Request) -> str:
         """The ID of a request that has a sequence number."""
-        return f"{self._instance:016x}-{request.sequence}"
+        return f"{self._instance.id:016x}-{request.sequence}"
 
     def submit(self, request: Request) -> Request:
         """Adds a request. The next `handle_timers` starts its first attempt."""
@@ -138,7 +146,7 @@ class RequestTable:
     def release_number(self, request: Request) -> None:
         """Lets the cluster forget a request. It then refuses delayed attempts."""
         if request.sequence is not None:
-            self._unanswered.pop(request.sequence, None)
+            self._instance.unanswered.pop(request.sequence, None)
 
     def fail_all(self, error: LeaseholdError, now: float) -> None:
         """Ends all requests."""
@@ -188,7 +196,7 @@ class RequestTable:
             fields.update(request.fields)
             if request.is_change:
                 fields["Leasehold-Request"] = self.request_id(request)
-                fields["Leasehold-Lowest-Unanswered"] = str(next(iter(self._unanswered)))
+                fields["Leasehold-Lowest-Unanswered"] = str(next(iter(self._instance.unanswered)))
                 fields["Leasehold-Log-Time"] = str(request.log_time)
             body = request.body if is_first else request.retry_body or request.body
             attempt = Attempt(endpoint, request.method, request.path, fields, body, now)
@@ -200,9 +208,9 @@ class RequestTable:
 
     def _assign_number(self, request: Request) -> None:
         self._abort_attempts(request)
-        self._last_sequence += 1
-        self._unanswered[self._last_sequence] = None
-        request.sequence, request.last_endpoint = self._last_sequence, None
+        self._instance.last_sequence += 1
+        self._instance.unanswered[self._instance.last_sequence] = None
+        request.sequence, request.last_endpoint = self._instance.last_sequence, None
         request.cluster, request.log_time = self.cluster.id, self.cluster.log_time
 
     def _avoid(self, endpoint: int) -> None:

@@ -132,8 +132,7 @@ class Client:
             raise TypeError(f"body must be a dict, not {type(body).__name__}")
         target, data = quote_path(check_text(path, "path")), None if body is None else encode_json(body)
         seconds = check_seconds(timeout or self.timeout, "timeout")
-        answer: dict[str, Any] = self._session().perform(
-            lambda core, ticket, now: core.call(method, target, data, seconds, ticket, now))
+        answer: dict[str, Any] = self._session().call(method, target, data, seconds)
         return answer
 
     def _session(self) -> Session:

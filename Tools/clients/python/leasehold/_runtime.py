@@ -41,6 +41,8 @@ class Ticket(_system.Wakeup):
 
     value: Any = None
     error: BaseException | None = None
+    #: Whether its command may have been queued.
+    is_submitted = False
 
 
 class Session:
@@ -64,11 +66,23 @@ class Session:
         """Queues the end of an attempt for the core."""
         self.runtime.outcomes.append((self, attempt, outcome))
 
-    def perform(self, command: Command) -> Any:
+    def call(self, method: str, path: str, body: bytes | None, timeout: float) -> Any:
+        """Sends any request. An acquire is cancelled if an exception ends the wait for it."""
+        ticket = Ticket()
+        try:
+            return self.perform(lambda core, ticket, now: core.call(method, path, body, timeout, ticket, now), ticket)
+        except BaseException:
+            if not ticket.is_set and ticket.is_submitted:
+                error = LeaseholdError("stopped", "the request was given up")
+                self.runtime.submit(self, lambda core, _, now: core.abandon_call(ticket, error, now), None)
+            raise
+
+    def perform(self, command: Command, ticket: Ticket | None = None) -> Any:
         """Runs a command on the core, and waits for the completion of its ticket. The core limits the time."""
         runtime = self.runtime
         runtime.ensure_can_wait()
-        ticket = Ticket()
+        ticket = ticket or Ticket()
+        ticket.is_submitted = True
         runtime.submit(self, command, ticket)
         while not ticket.is_set:
             ticket.sleep(math.inf)
@@ -265,7 +279,7 @@ class Runtime:
             self._exit_ticket = ticket
             for session in self._sessions:
                 # This ends a thread without a traceback.
-                session.core.claims.end_waits(SystemExit(), _system.now())
+                session.core.end_waits(SystemExit(), _system.now())
             return
         self._sessions[session] = None
         if ticket is not None:

@@ -146,6 +146,25 @@ class BlockTests(ClientTest):
             self.client.lead("a", self.fail)
         self.assertEqual(len(self.cluster.live()), 1)
 
+    def test_interrupted_acquire_through_call_is_cancelled(self):
+        def respond(*arguments):
+            # A blocking acquire gets no response while it waits.
+            if self.cluster.executed == ["acquire"]:
+                self.lock.notify_all()
+                self.lock.wait_for(lambda: "cancel" in self.cluster.executed, HANG)
+            return response(*arguments)
+
+        def interrupt(*_):
+            self.wait_for_claims(2)
+            raise KeyboardInterrupt
+
+        self.cluster.acquire("a")
+        response, sleep, sleeps = self.cluster.response, _system.Wakeup.sleep, iter([interrupt])
+        self.cluster.response = respond
+        self.patch(_runtime.Ticket, "sleep", lambda *arguments: next(sleeps, sleep)(*arguments))
+        self.assertRaises(KeyboardInterrupt, self.client.call, "POST", "acquire", {"name": "a", "wait": "forever"})
+        self.wait_for_claims(1)
+
     def test_interrupt_at_any_line_arrives_and_leaves_no_claim_and_harms_no_other_lease(self):
         def trace(frame, event, _):
             nonlocal lines_left

@@ -29,6 +29,8 @@ class Core:
         self.requests = RequestTable(endpoints, instance, self._effects)
         self.claims = ClaimTable(self.requests, claims_by_owner, self._effects)
         self.holder = HolderOperations(self.requests, self.claims.lose, self._effects)
+        #: The acquires from `call` that are in flight, with their lease names, by ticket.
+        self._acquire_calls: dict[Any, tuple[Request, str]] = {}
 
     @property
     def next_timer(self) -> float:
@@ -68,6 +70,7 @@ class Core:
 
         def send(body: bytes | None, cluster: str | None) -> None:
             def handle_result(result: Result, now: float) -> None:
+                self._acquire_calls.pop(ticket, None)
                 if request.is_cancellable and result.error and result.error.code == "outcome_unknown":
                     self.claims.cancel(request, str(name), _DEFAULT_TTL, now)
                 if result.error is None and result.value is None:
@@ -78,6 +81,8 @@ class Core:
                 method, path, body, deadline, handle_result, _json_or_none if method == "GET" else Response.json,
                 is_change=method != "GET" and route not in _REPEATABLE_ROUTES,
                 is_cancellable=route == "acquire" and isinstance(name, str), cluster=cluster, silence=silence))
+            if request.is_cancellable:
+                self._acquire_calls[ticket] = request, str(name)
 
         if route in ("break", "revoke") and isinstance(name, str) and "claim" not in arguments:
             # Without the claim, a retry could end the next holder.
@@ -85,6 +90,21 @@ class Core:
                 encode_json({**arguments, "claim": claim_id}), self.requests.cluster.id))
         else:
             send(body, None)
+
+    def abandon_call(self, ticket: Any, error: BaseException, now: float) -> None:
+        """Fails and cancels an acquire from `call` whose caller no longer waits. Other requests go on."""
+        if ticket in self._acquire_calls:
+            request, name = self._acquire_calls.pop(ticket)
+            self.requests.withdraw(request)
+            if request.may_take_effect:
+                self.claims.cancel(request, name, _DEFAULT_TTL, now)
+            self._effects.append(Completed(ticket, error=error))
+
+    def end_waits(self, error: BaseException, now: float) -> None:
+        """Fails all acquires that have not been granted."""
+        self.claims.end_waits(error, now)
+        for ticket in list(self._acquire_calls):
+            self.abandon_call(ticket, error, now)
 
     def _find_only_holder(
         self, name: str, deadline: float, silence: float, ticket: Any, then: Callable[[str], None]

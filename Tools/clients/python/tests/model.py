@@ -61,7 +61,8 @@ class Cluster:
     def response(self, status, answer):
         fields = {"leasehold-api": "1", "leasehold-cluster": self.id, "leasehold-log-time": str(int(self.now))}
         if isinstance(answer, tuple):
-            return Response(status, {**fields, "etag": f'W/"{answer[1]}"'}, answer[0])
+            fields.update({"etag": f'W/"{answer[1]}"', "content-length": str(len(answer[0]))})
+            return Response(status, fields, answer[0])
         return Response(status, {**fields, "content-type": "application/json"}, json.dumps(answer).encode())
 
     def handle(self, method, target, fields, body):

@@ -241,6 +241,27 @@ class RecordTests(WorldTest):
         self.assertEqual((held.value.record, self.hold("none").value.record), (b"17", None))
         self.assertIsNone(self.finish(self.save(held, b"18")).error)
 
+    def test_record_that_a_proxy_has_compressed_or_may_have_cut_off_is_not_used(self):
+        def proxy(change):
+            def node(attempt, end):
+                def pass_on(response):
+                    if attempt.path.startswith("records"):
+                        change(response.fields)
+                    end(response)
+
+                self.world.healthy(attempt, pass_on)
+
+            return node
+
+        self.world.cluster.includes_records = False
+        self.world.cluster.records["a"] = (b"12345", "1")
+        for change in (
+            lambda fields: fields.update({"content-encoding": "gzip"}), lambda fields: fields.pop("content-length")
+        ):
+            self.world.set_all(proxy(change))
+            self.assertEqual(getattr(self.finish(self.start()).error, "code", None), "unreachable")
+            self.world.run(1)
+
     def test_lease_is_released_if_its_record_cannot_be_read(self):
         self.world.cluster.includes_records = False
         self.world.cluster.read = lambda name: error(403, "denied")

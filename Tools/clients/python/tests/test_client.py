@@ -50,7 +50,7 @@ class Node(http.server.BaseHTTPRequestHandler):
             test.requests.append(Seen(self.client_address, self.headers))
             test.lock.notify_all()
         self.send_response(response.status)
-        for name, value in {**response.fields, "Content-Length": len(response.body)}.items():
+        for name, value in {**response.fields, "content-length": len(response.body)}.items():
             self.send_header(name, value)
         self.end_headers()
         self.wfile.write(response.body)
@@ -105,6 +105,7 @@ class BlockTests(ClientTest):
         self.assertEqual((lease.reason, lease.time_left, lease.lost.wait()), ("released", 0, True))
         self.assertEqual(self.cluster.live(), [])
         self.assertEqual(len({request.client_address for request in self.requests}), 1)
+        self.assertEqual({request.headers["Accept-Encoding"] for request in self.requests}, {"identity"})
 
     def test_loss_wakes_sleepers_and_calls_each_handler_although_a_log_and_a_handler_block(self):
         gate, losses, logger = threading.Event(), queue.Queue(), logging.getLogger("leasehold")

@@ -10,7 +10,8 @@ class EndpointTests(unittest.TestCase):
     def test_request_goes_below_the_prefix(self):
         request = Endpoint("https://[::1]:8443/my locks/").encode(Attempt(0, "POST", "renew", {}, b"{}", 0), "secret")
         self.assertEqual(request, (
-            b"POST /my%20locks/leasehold/v1/renew HTTP/1.1\r\nHost: [::1]:8443\r\nAuthorization: Bearer secret\r\n"
+            b"POST /my%20locks/leasehold/v1/renew HTTP/1.1\r\nHost: [::1]:8443\r\nAccept-Encoding: identity\r\n"
+            b"Authorization: Bearer secret\r\n"
             b"Content-Length: 2\r\n\r\n{}"))
 
     def test_wrong_endpoints_are_refused_without_their_password(self):

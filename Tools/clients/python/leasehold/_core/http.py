@@ -51,6 +51,8 @@ class Endpoint:
     def encode(self, attempt: Attempt, bearer_token: str | None) -> bytes:
         """Returns the bytes of a request."""
         lines = [f"{attempt.method} {self._prefix}/leasehold/v1/{attempt.path} HTTP/1.1", f"Host: {self._authority}"]
+        # Without this field, a proxy may use any compression.
+        lines.append("Accept-Encoding: identity")
         lines += [f"{name}: {value}" for name, value in attempt.fields.items()]
         if bearer_token:
             lines.append(f"Authorization: Bearer {bearer_token}")

@@ -25,6 +25,9 @@ def read_record(
 ) -> Request:
     """Reads the record of a claim's lease. The value of the result is a `Record`."""
     def parse(response: Response) -> Record:
+        # Unlike JSON, a record does not show that a broken connection has cut it off.
+        if "content-length" not in response.fields and "chunked" not in response.fields["transfer-encoding"].lower():
+            raise ValueError("no length")
         # A proxy that compresses responses marks their tags as weak.
         return Record(response.body, str(int(response.fields["etag"].removeprefix("W/").strip('"'))))
 

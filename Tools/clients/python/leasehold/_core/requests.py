@@ -252,6 +252,9 @@ class RequestTable:
         if response.fields.get("leasehold-api") != "1":
             message = f"a proxy or another program answers at {endpoint} (status {response.status}), not a node"
             return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
+        if response.fields.get("content-encoding", "identity").lower() != "identity":
+            message = f"a proxy at {endpoint} compresses responses, although the client does not accept that"
+            return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
         value, error = None, None
         try:
             is_own_cluster = self._record_cluster(attempt, response, now)

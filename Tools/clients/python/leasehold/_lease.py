@@ -204,6 +204,8 @@ class LeaseBlock:
         def acquire(core: Core, ticket: Any, now: float) -> None:
             if options.exits_process:
                 runtime.prepare_exit_timers()
+            elif reference.on_lost is not None:
+                runtime.prepare_handler_thread()
             core.claims.acquire(claim, ticket, now)
 
         try:

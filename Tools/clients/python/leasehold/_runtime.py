@@ -144,6 +144,7 @@ class Runtime:
         self._sessions: dict[Session, None] = {}
         self._transport = Transport(self._wake)
         self._exit_timers: _exit.ExitTimers | None = None
+        self._spare_thread: _system.SpareThread | None = None
         self._running = _thread.allocate_lock()
         self._thread_id: int | None = None
         self._local = threading.local()
@@ -212,6 +213,14 @@ class Runtime:
             self.log.add(logging.WARNING, "on this system, exit_process waits for a native call that holds the GIL")
         elif self._exit_timers is None:
             self._exit_timers = _exit.ExitTimers()
+
+    def prepare_handler_thread(self) -> None:
+        """Makes sure that a call of `on_lost` gets a thread. Raises if that fails."""
+        thread = self._spare_thread or _system.SpareThread()
+        if not thread.has_started:
+            raise LeaseholdError(
+                "client_limit_reached", "on_lost needs a thread, but the process has too many, or is ending")
+        self._spare_thread = thread
 
     def _run(self) -> None:
         if not self._running.acquire(False):
@@ -327,11 +336,11 @@ class Runtime:
             except SystemExit:
                 # It would end only this thread, and the work would go on.
                 _exit.exit_process(error)
-            except Exception as failure:
+            except BaseException as failure:
                 self.log.add(logging.ERROR, f"on_lost of {error.name} has failed, and the work may go on", failure)
 
-        if on_lost is not None and not _system.start_thread(call_handler):
-            call_handler()
+        if on_lost is not None and not _system.start_thread(call_handler) and self._spare_thread:
+            self._spare_thread.call(call_handler)
         self.log.add(logging.ERROR, str(error))
 
     def _fail_closed(self, error: Exception) -> None:

@@ -6,6 +6,7 @@ gevent replaces them, possibly after the import.
 from __future__ import annotations
 
 import _thread
+import collections
 import sys
 import time
 from typing import Any, Callable
@@ -30,6 +31,26 @@ def start_thread(function: Callable[[], object]) -> bool:
     except RuntimeError:
         return False
     return True
+
+
+class SpareThread:
+    """A thread that is started in advance. It calls functions one after the other when no new thread can start."""
+
+    def __init__(self) -> None:
+        self._functions: collections.deque[Callable[[], object]] = collections.deque()
+        self._idle = _thread.allocate_lock()
+        self.has_started = start_thread(self._run)
+
+    def call(self, function: Callable[[], object]) -> None:
+        """Queues a function that raises nothing. Only one thread may call this."""
+        self._functions.append(function)
+        if self._idle.locked():
+            self._idle.release()
+
+    def _run(self) -> None:
+        while self._idle.acquire():
+            while self._functions:
+                self._functions.popleft()()
 
 
 def current_greenlet() -> Any:

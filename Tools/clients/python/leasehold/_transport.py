@@ -171,7 +171,15 @@ class Transport:
 
         is_running = key in self._lookups
         self._lookups.setdefault(key, {})[exchange] = then
-        if not is_running and not _system.start_thread(run):
+        if is_running or _system.start_thread(run):
+            return
+        if key[0] == "host":
+            # A name server can be silent for long, and this thread must report losses on time.
+            message = f"the host name of {exchange.endpoint} was not resolved, because no thread can be started"
+            addresses = self._known_addresses.get(key)
+            self._finished_lookups.append((key, addresses or LeaseholdError("unreachable", message)))
+            self._wake()
+        else:
             run()
 
     def _find_connection(self, exchange: _Exchange, bearer_token: str | None) -> None:

@@ -212,15 +212,6 @@ class BlockTests(ClientTest):
             self.client.lead("a", self.fail, on_lost=leasehold.exit_process)
         self.assertEqual(self.cluster.executed, [])
 
-    def test_leases_work_when_no_further_thread_can_start(self):
-        self.client.get("a")
-        self.patch(_system, "start_thread", lambda _: False)
-        losses = []
-        with self.assertRaises(LeaseLostError):
-            with Client(self.endpoint.replace("127.0.0.1", "localhost")).lease("a", on_lost=losses.append):
-                self.advance(15)
-        self.assertEqual(len(losses), 1)
-
     def test_fault_in_the_client_loses_its_leases_and_fails_its_callers(self):
         with self.assertRaisesRegex(LeaseLostError, "the client has failed"), self.client.lease("a"):
             with mock.patch("leasehold._core.core.Core.call", side_effect=MemoryError):

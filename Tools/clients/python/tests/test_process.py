@@ -4,12 +4,13 @@ import logging
 import os
 import pickle
 import queue
+import socket
 import threading
 from unittest import mock
 
 from test_client import HANG, ClientTest
 
-from leasehold import Client, LeaseholdError, _log, _system
+from leasehold import Client, LeaseholdError, LeaseLostError, _log, _runtime, _system, _transport
 
 
 class LogTests(ClientTest):
@@ -55,3 +56,33 @@ class InstanceTests(ClientTest):
         with self.client.lease("b"):
             fields = self.requests[-1].headers
         self.assertEqual(fields["Leasehold-Request"].partition("-")[2], fields["Leasehold-Lowest-Unanswered"])
+
+
+class ThreadLimitTests(ClientTest):
+    def test_slow_handler_delays_no_other_lease_when_no_further_thread_can_start(self):
+        gate, losses = threading.Event(), queue.Queue()
+        with self.client.lease("b", ttl=60) as bystander, self.assertRaises(LeaseLostError):
+            block = self.client.lease("a", on_lost=lambda error: (losses.put(error), gate.wait()))
+            with block, contextlib.ExitStack() as cleanups:
+                cleanups.callback(gate.set)
+                self.patch(_system, "start_thread", lambda _: False)
+                self.advance(15)
+                self.assertEqual(losses.get(timeout=HANG).name, "a")
+                bystander.save("the client still works")
+
+    def test_handler_is_refused_if_it_could_get_no_thread(self):
+        self.client.get("a")
+        self.patch(_runtime.current_runtime(), "_spare_thread", None)
+        self.patch(_system, "start_thread", lambda _: False)
+        self.assertRaisesRegex(LeaseholdError, "client_limit_reached", self.client.lease("a", on_lost=print)(print))
+        with self.client.lease("a"):
+            self.assertEqual(self.cluster.executed, ["acquire"])
+
+    def test_known_addresses_replace_a_name_lookup_that_could_hang(self):
+        self.patch(_transport, "_MAX_IDLE_CONNECTIONS", 0)
+        client = Client(self.endpoint.replace("127.0.0.1", "localhost"))
+        client.get("a")
+        self.patch(_system, "start_thread", lambda _: False)
+        self.patch(socket, "getaddrinfo", mock.Mock(wraps=socket.getaddrinfo))
+        client.get("a")
+        socket.getaddrinfo.assert_not_called()

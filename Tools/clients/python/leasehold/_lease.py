@@ -12,6 +12,7 @@ from ._arguments import check_plain_function, check_text, refuse_unfinished_resu
 from ._core.claim import Claim, Options
 from ._core.core import Core
 from ._core.errors import LeaseholdError, LeaseLostError
+from ._core.messages import Completed
 from ._core.tenure import Ending, Tenure
 from ._runtime import BlockReference, Session
 
@@ -202,6 +203,9 @@ class LeaseBlock:
         reference.claim = claim
 
         def acquire(core: Core, ticket: Any, now: float) -> None:
+            if runtime.exiting_owner not in (None, claim.owner):
+                # This ends a daemon thread without a traceback.
+                return session.complete(Completed(ticket, error=SystemExit()))
             if options.exits_process:
                 runtime.prepare_exit_timers()
             elif reference.on_lost is not None:

@@ -66,6 +66,12 @@ class Session:
         """Queues the end of an attempt for the core."""
         self.runtime.outcomes.append((self, attempt, outcome))
 
+    def complete(self, result: Completed) -> None:
+        """Wakes a caller with its result. Only the thread of the runtime calls this."""
+        self.tickets.discard(result.ticket)
+        result.ticket.value, result.ticket.error = result.value, result.error
+        result.ticket.wake()
+
     def call(self, method: str, path: str, body: bytes | None, timeout: float) -> Any:
         """Sends any request. An acquire is cancelled if an exception ends the wait for it."""
         ticket = Ticket()
@@ -137,6 +143,8 @@ class Runtime:
         #: Its `append` is the callback of the references. A callback in Python would swallow a KeyboardInterrupt.
         self.dropped_blocks: collections.deque[BlockReference] = collections.deque()
         self.is_inherited = False
+        #: The thread that ends the process. From then on, only it can acquire leases.
+        self.exiting_owner: Any = None
         self._pid = os.getpid()
         #: An entry without a session announces the end of the process.
         self._commands: collections.deque[tuple[Session | None, Any, Ticket | None]] = collections.deque()
@@ -155,6 +163,9 @@ class Runtime:
             raise LeaseholdError("client_limit_reached", "the client cannot start: too many files are open") from None
         self._wake_reader.setblocking(False)
         self._wake_writer.setblocking(False)
+        # A process that multiprocessing has forked ends without our atexit function.
+        if sys.modules.get("multiprocessing.util") and sys.modules["multiprocessing.process"].parent_process():
+            sys.modules["multiprocessing.util"].Finalize(None, _stop_waiters_after_threads, exitpriority=0)
 
     # Callers
 
@@ -198,6 +209,7 @@ class Runtime:
 
         Leases of daemon threads are not released: their work runs until the process has ended.
         """
+        self.exiting_owner = self.owner()
         ticket, end = Ticket(), _system.now() + _EXIT_SECONDS
         if self._running.locked():
             self.submit(None, None, ticket)
@@ -314,9 +326,7 @@ class Runtime:
         elif isinstance(effect, Abort):
             self._transport.abort(effect.attempt)
         elif isinstance(effect, Completed):
-            session.tickets.discard(effect.ticket)
-            effect.ticket.value, effect.ticket.error = effect.value, effect.error
-            effect.ticket.wake()
+            session.complete(effect)
         elif isinstance(effect, Lost):
             self._report_loss(effect.context, effect.error)
         elif isinstance(effect, Notice):
@@ -388,6 +398,25 @@ def _stop_waiters() -> None:
     runtime = _runtimes.get(os.getpid())
     if runtime is not None:
         runtime.stop_waiters()
+
+
+def _stop_waiters_after_threads() -> None:
+    """Does what `_stop_waiters` does, as soon as only daemon threads are left."""
+    def others() -> list[threading.Thread]:
+        return [
+            thread for thread in threading.enumerate()
+            if not thread.daemon and thread.is_alive() and thread is not threading.current_thread()]
+
+    def stop() -> None:
+        while threads := others():
+            threads[0].join()
+        _stop_waiters()
+
+    if others():
+        # They may wait for the end of the main thread.
+        threading.Thread(target=stop, daemon=False).start()
+    else:
+        _stop_waiters()
 
 
 if hasattr(os, "register_at_fork"):

@@ -2,15 +2,37 @@
 import contextlib
 import logging
 import os
+import pathlib
 import pickle
 import queue
 import socket
+import subprocess
+import sys
 import threading
 from unittest import mock
 
 from test_client import HANG, ClientTest
 
 from leasehold import Client, LeaseholdError, LeaseLostError, _log, _runtime, _system, _transport
+
+#: Its child process waits on a daemon thread. At the end of the input, only a thread that is no daemon goes on.
+FORKING_PROGRAM = """
+import multiprocessing, os, sys, threading, leasehold
+
+def work_late():
+    threading.main_thread().join()
+    client.lead("b", id)
+
+def child():
+    threading.Thread(target=client.lead, args=["a", id], kwargs={"ttl": 600}, daemon=True).start()
+    threading.Thread(target=work_late).start()
+    os.read(lifeline, 1)
+
+client = leasehold.Client(sys.argv[1])
+lifeline = os.dup(0)
+leasehold._runtime._EXIT_SECONDS = 30
+multiprocessing.get_context("fork").Process(target=child).start()
+"""
 
 
 class LogTests(ClientTest):
@@ -86,3 +108,33 @@ class ThreadLimitTests(ClientTest):
         self.patch(socket, "getaddrinfo", mock.Mock(wraps=socket.getaddrinfo))
         client.get("a")
         socket.getaddrinfo.assert_not_called()
+
+
+class ExitTests(ClientTest):
+    def test_daemon_thread_cannot_queue_after_the_waiters_were_stopped(self):
+        def work():
+            try:
+                self.client.lead("a", print)
+            except BaseException as error:
+                results.put(type(error))
+            results.put(None)
+
+        results, runtime = queue.Queue(), _runtime.current_runtime()
+        self.addCleanup(setattr, runtime, "exiting_owner", None)
+        self.patch(_runtime, "_EXIT_SECONDS", 0)
+        runtime.stop_waiters()
+        threading.Thread(target=work, daemon=True).start()
+        self.assertEqual((results.get(timeout=HANG), self.cluster.executed), (SystemExit, []))
+        # A later atexit function can still use leases.
+        with self.client.lease("a") as lease:
+            lease.check()
+
+    def test_process_of_multiprocessing_stops_only_its_daemon_waiters(self):
+        self.cluster.acquire("a")
+        program = subprocess.Popen(
+            [sys.executable, "-B", "-c", FORKING_PROGRAM, self.endpoint], stdin=subprocess.PIPE,
+            cwd=pathlib.Path(__file__).parent.parent)
+        with program:
+            self.wait_for_claims(2)
+        self.assertEqual((program.returncode, len(self.cluster.live("a"))), (0, 1))
+        self.assertIn("b", [claim.name for claim in self.cluster.claims.values()])

@@ -23,6 +23,7 @@ class BackgroundLog:
     def __init__(self) -> None:
         self._messages: collections.deque[tuple[int, str, Any]] = collections.deque(maxlen=_MAX_MESSAGES)
         self._writing = _thread.allocate_lock()
+        self._is_ending = False
 
     def add(self, level: int, text: str, error: BaseException | None = None) -> None:
         """Logs a message soon. Never blocks."""
@@ -31,8 +32,12 @@ class BackgroundLog:
             _system.start_thread(self._write)
 
     def flush(self, deadline: float) -> None:
-        """Waits until all messages are written, the deadline has passed, or they cannot be written now."""
-        while _system.now() < deadline and not _has_full_stream() and (
+        """Waits until all messages are written, the deadline has passed, or no thread can write them.
+
+        For the end of the process: from now on, messages for a full pipe are discarded.
+        """
+        self._is_ending = True
+        while _system.now() < deadline and (
                 self._writing.locked() or (self._messages and _system.start_thread(self._write))):
             _system.Wakeup().sleep(0.005)
 
@@ -41,11 +46,14 @@ class BackgroundLog:
             try:
                 while self._messages:
                     # A blocked write would keep the lock of its handler, and the end of the process waits for that.
-                    if _has_full_stream():
+                    if not _has_full_stream():
+                        level, text, error = self._messages.popleft()
+                        logger.log(level, "%s", text, exc_info=error)
+                    elif self._is_ending:
+                        # Under gevent, a thread that wakes while the interpreter shuts down can crash the process.
+                        self._messages.clear()
+                    else:
                         _system.Wakeup().sleep(_FULL_PIPE_SECONDS)
-                        continue
-                    level, text, error = self._messages.popleft()
-                    logger.log(level, "%s", text, exc_info=error)
             finally:
                 self._writing.release()
 

@@ -36,29 +36,34 @@ multiprocessing.get_context("fork").Process(target=child).start()
 
 
 class LogTests(ClientTest):
-    def test_message_for_a_full_pipe_waits_without_the_lock_that_the_exit_needs(self):
-        reader, writer = os.pipe()
-        self.addCleanup(os.close, reader)
+    def setUp(self):
+        super().setUp()
+        self.reader, writer = os.pipe()
+        self.addCleanup(os.close, self.reader)
         self.addCleanup(os.close, writer)
         os.set_blocking(writer, False)
         with contextlib.suppress(BlockingIOError):
             while True:
                 os.write(writer, bytes(4096))
         # The handler has its lock while it writes.
-        events = queue.Queue()
-        handler = logging.StreamHandler(mock.Mock(fileno=lambda: writer, write=events.put))
+        self.events = queue.Queue()
+        handler = logging.StreamHandler(mock.Mock(fileno=lambda: writer, write=self.events.put))
         handler.addFilter(lambda record: record.getMessage() == "lost")
         self.patch(logging.getLogger(), "handlers", [handler])
-        log, drained = _log.BackgroundLog(), threading.Event()
-        self.addCleanup(drained.set)
-        sleeper = mock.Mock(sleep=lambda _: (events.put("waits"), drained.wait()))
+        sleeper = mock.Mock(sleep=lambda _: (self.events.put("waits"), os.sched_yield()))
         self.patch(_log, "_system", mock.Mock(wraps=_system, Wakeup=lambda: sleeper))
-        log.add(logging.ERROR, "lost")
-        self.assertEqual(events.get(timeout=HANG), "waits")
-        log.flush(self.now + 2)
-        os.read(reader, 1 << 20)
-        drained.set()
-        self.assertIn("lost\n", iter(lambda: events.get(timeout=HANG), None))
+        self.log = _log.BackgroundLog()
+        self.log.add(logging.ERROR, "lost")
+
+    def test_message_for_a_full_pipe_waits_without_the_lock_that_the_exit_needs(self):
+        self.assertEqual(self.events.get(timeout=HANG), "waits")
+        os.read(self.reader, 1 << 20)
+        self.assertIn("lost\n", iter(lambda: self.events.get(timeout=HANG), None))
+
+    def test_thread_that_waits_for_a_full_pipe_ends_before_the_interpreter(self):
+        self.assertEqual(self.events.get(timeout=HANG), "waits")
+        self.log.flush(self.now + 2)
+        self.assertFalse(self.log._writing.locked())
 
 
 class InstanceTests(ClientTest):
@@ -122,6 +127,7 @@ class ExitTests(ClientTest):
         results, runtime = queue.Queue(), _runtime.current_runtime()
         self.addCleanup(setattr, runtime, "exiting_owner", None)
         self.patch(_runtime, "_EXIT_SECONDS", 0)
+        self.patch(runtime, "log", _log.BackgroundLog())
         runtime.stop_waiters()
         threading.Thread(target=work, daemon=True).start()
         self.assertEqual((results.get(timeout=HANG), self.cluster.executed), (SystemExit, []))

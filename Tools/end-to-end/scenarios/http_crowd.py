@@ -6,7 +6,7 @@ import resource
 import socket
 
 from cluster import Cluster
-from proof import Timeout, boot_time, expect, expect_equal, milliseconds, percentile, say
+from proof import Timeout, boot_time, expect, milliseconds, percentile, say, wait_for
 from scenarios.http import API, Caller, exchange, metrics_of
 from scenarios.http_libraries import Library, post
 
@@ -75,7 +75,7 @@ def full_key_table(cluster):
     status, error = caller.ask("POST", API + "acquire", {"name": "free"}, Idempotency_Key="one more")
     took = boot_time() - began
     expect(status == 429 and took < 2, f"a key beyond the limit got {status} after {took:.1f} s: {error}")
-    expect_equal(metrics_of(caller)["leasehold_idempotency_keys"], KEYS, "keys in use")
+    wait_for(lambda: metrics_of(caller)["leasehold_idempotency_keys"] == KEYS, 5, "the full table in the metrics")
     post(address, "acquire", {"name": "free"}, Library(address).fields())
     say(f"with {KEYS} keys in use, another key got 429 after {milliseconds(took)}, and a request ID got its lease")
 

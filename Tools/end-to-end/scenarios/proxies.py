@@ -188,7 +188,7 @@ def kubernetes_release(proxy):
 
 
 def no_repetition(stage, program, port):
-    """A write whose connection breaks reaches no second node."""
+    """A write whose connection breaks reaches no second node. The first one has learned that it was forwarded."""
     received = []
 
     class BreakingNode(http.server.BaseHTTPRequestHandler):
@@ -197,7 +197,7 @@ def no_repetition(stage, program, port):
             self.end_headers()
 
         def do_PUT(self):
-            received.append(self.path)
+            received.append((self.path, self.headers["X-Forwarded-For"]))
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", port + 1), BreakingNode) as server:
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
@@ -207,7 +207,8 @@ def no_repetition(stage, program, port):
             else {f"10.0.0.{number}:7601": address for number in (1, 2, 3)})
         status = Proxy(stage, program, port, changes=changes).status("PUT", API + "records/a")
         server.shutdown()
-    expect_equal((status, received), (502, [API + "records/a"]), f"status and attempts of a write through {program}")
+    expect_equal(
+        (status, received), (502, [(API + "records/a", "127.0.0.1")]), f"status and attempts of a write through {program}")
 
 
 def python_client(stage, proxy):

@@ -44,6 +44,7 @@ extension Replica {
             guard view.request.instance < .clusterTiming else {
                 return refuseInvalidRequest(requester, with: .malformed)
             }
+            if let refusal = earlyKeyRefusal(for: view) { return refuseRequest(requester, with: refusal) }
             if kind == .renew { return addRenewal(view, requester, as: principal, now: now) }
         } catch {
             let code: RefusalCode = error == .unsupported ? .notSupported : .malformed
@@ -81,6 +82,18 @@ extension Replica {
             ? "the command names a principal, but this connection has no verified identity"
             : "the command names another principal than \(own), the verified identity of this connection"
         return Refusal(.denied, message: message)
+    }
+
+    /// Refuses the idempotency key of a principal until requests are stored by principal.
+    ///
+    /// A key that was stored before would not be found afterwards. Unlike a request ID, it does not tell when it was
+    /// first sent, so its repetition would be executed again.
+    private func earlyKeyRefusal(for command: borrowing CommandView) -> Refusal? {
+        guard machine.settings.level < Settings.rightsLevel, command.lowestUnanswered >= .keyed,
+            command.principal.byteCount > 0
+        else { return nil }
+        let message = "a client with an identity can use idempotency keys once all members have been connected"
+        return Refusal(.notReady, retryAfter: retryDelay, message: message)
     }
 
     /// Why a command is refused because of the load or the disk space, if so.

@@ -355,7 +355,7 @@ extension PlantedBug {
         case .blockingWaitIgnoresSilence:
             Trial([40], "http", seeds: 200, "a blocking acquire stays at a node that is cut off")
         case .serverKeepsWaiterAlive:
-            Trial([39], "http", seeds: 300, "a gateway keeps renewing the claim of a waiter that a proxy hides")
+            Trial([39], "http", seeds: 1500, "a gateway keeps renewing the claim of a waiter that a proxy hides")
         case .waitDiscountedTooLittle:
             Trial([11], "http", seeds: 1000, "the validity after a long wait allows for too little clock drift")
         case .followedClaimNotAnnounced:
@@ -373,7 +373,7 @@ extension PlantedBug {
         case .watchConfirmedByOthers:
             Trial([11, 39], "http", seeds: 500, "the progress of other watches confirms one that is refused")
         case .silenceFailsBlockingRead:
-            Trial([38], "http", seeds: 100, "a blocking read fails when the node that serves its watch is silent")
+            Trial([38], "http", seeds: 300, "a blocking read fails when the node that serves its watch is silent")
         case .blockingReadFromOldIndex:
             Trial([40], "http", seeds: 200, "a blocking read waits from an index whose events are discarded")
         case .connectionTrustedBehindProxy:
@@ -381,7 +381,7 @@ extension PlantedBug {
         case .deletionKeepsOwnLease:
             Trial([39], "http", seeds: 300, "a Lease that its holder has deleted stays taken")
         case .anonymousPatchRenews:
-            Trial([11], "http", seeds: 200, "a patch of renewTime succeeds for a deposed elector")
+            Trial([11], "http", seeds: 500, "a patch of renewTime succeeds for a deposed elector")
         case .foreignRenewalsNotUrgent:
             Trial([38, 39], "http", seeds: 300, "renewals of Kubernetes and Consul are refused like other requests")
         case .auditedAtProposal:

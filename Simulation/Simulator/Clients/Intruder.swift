@@ -143,6 +143,9 @@ extension World {
         switch process {
         case let node as SimulatedNode: name = "node/\(node.id)"
         case let client as SimulatedClient: return identities.principal(ofClient: client.number)
+        case let gateway as SimulatedGateway: return gateway.node.map { principal(of: $0) } ?? .anonymous
+        case is LibraryClient: name = "admin/library"
+        case is HTTPProcess: name = "admin/http"
         case is BearerTokenClient: name = BearerTokenClient.certificate
         default: name = Intruder.principal
         }

@@ -73,6 +73,11 @@ final class LibraryClient: HTTPProgram {
         }
     }
 
+    /// Whether the cluster has refused a request ID as too old. The command then needs a new one.
+    private static func isExpired(_ response: HTTPMessage) -> Bool {
+        response.json["error"]?.stringValue == "request_expired"
+    }
+
     private func reference(_ claim: String, _ more: String = "") -> String {
         #"{"name": "\#(Self.name)", "claim": "\#(claim)"\#(more)}"#
     }
@@ -81,16 +86,28 @@ final class LibraryClient: HTTPProgram {
 
     private func acquire() {
         let body = #"{"name": "\#(Self.name)", "ttl": "\#(plan.ttl)s", "wait": "forever", "block": false}"#
-        command("POST acquire", body, id: nextID()) { [unowned self] in handleClaim($0, sentAt: $1) }
+        let (id, target) = (nextID(), sequence)
+        command("POST acquire", body, id: id) { [unowned self] response, sentAt in
+            // An earlier attempt may have been executed.
+            if Self.isExpired(response) { return cancel(target) }
+            handleClaim(response, sentAt: sentAt)
+        }
         guard random.chance(1, in: 4) else { return }
         // The caller gives up, at any moment of the request or of the wait.
-        let (target, longest) = (sequence, random.chance(1, in: 2) ? Nanoseconds.milliseconds(2) : ttl * 2)
+        let longest = random.chance(1, in: 2) ? Nanoseconds.milliseconds(2) : ttl * 2
         after(random.duration(in: .zero...longest)) { [unowned self] in
             // The server renews once more at the grant, because a proxy hides that the caller has gone.
             if random.chance(1, in: 2) { return crash(blockingFor: ttl + ttl / 3) }
-            stopWork()
-            let body = #"{"name": "\#(Self.name)", "request": "\#(hexadecimal(instance))-\#(target)"}"#
-            command("POST cancel", body, id: nextID(lowestUnanswered: target)) { [unowned self] _, _ in acquire() }
+            cancel(target)
+        }
+    }
+
+    /// Withdraws the acquire with a sequence number, and begins the next one.
+    private func cancel(_ target: UInt64) {
+        stopWork()
+        let body = #"{"name": "\#(Self.name)", "request": "\#(hexadecimal(instance))-\#(target)"}"#
+        command("POST cancel", body, id: nextID(lowestUnanswered: target)) { [unowned self] response, _ in
+            Self.isExpired(response) ? cancel(target) : acquire()
         }
     }
 
@@ -108,7 +125,13 @@ final class LibraryClient: HTTPProgram {
             // A renewal may still be on its way.
             if random.chance(1, in: 6) { return crash(blockingFor: ttl) }
             stopWork()
-            command("POST release", reference(claim), id: nextID()) { [unowned self] _, _ in acquire() }
+            release(claim)
+        }
+    }
+
+    private func release(_ claim: String) {
+        command("POST release", reference(claim), id: nextID()) { [unowned self] response, _ in
+            Self.isExpired(response) ? release(claim) : acquire()
         }
     }
 

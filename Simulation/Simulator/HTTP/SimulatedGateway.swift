@@ -5,25 +5,40 @@ import LeaseholdHTTP
 import LeaseholdReplica
 import LeaseholdWire
 
-/// The production ``GatewayCore`` without TLS, in turns like those of its event loop.
+/// The production ``GatewayCore``, in turns like those of its event loop.
 ///
 /// The gateway of a node shares its fate: it starts, pauses and ends with it.
 final class SimulatedGateway: SimulatedProcess, GatewayDriver {
+    /// A client of the cluster, for the gateway itself or for one of its callers.
+    private struct Client {
+        var core: ClientCore
+        let credential: ClientCredential?
+        var isScheduled = true
+        /// How many of its effects have been carried out.
+        var performedEffects = 0
+    }
+
+    private struct Connection {
+        let id: ConnectionID
+        /// The client that has opened it. Nil for a connection of an HTTP client.
+        var client: Int?
+        /// What the certificate of an HTTP client proves.
+        var principal = Principal.anonymous
+        /// The input that is not consumed.
+        var input: [UInt8] = []
+    }
+
     unowned let world: World
     /// The node in whose process it runs. Nil for a separate gateway.
     let node: SimulatedNode?
     /// Nil while the process does not run.
     private(set) var gateway: GatewayCore?
-    private var clients: [ClientCore] = []
-    private var isClientScheduled = false
-    /// How many effects of the client have been carried out.
-    private var performedEffects = 0
+    private var clients: [Client] = []
     private var events: [GatewayCore.ClientEvent] = []
-    /// The input of each connection that is not consumed, and whether an HTTP client has opened it.
-    private var connections: [(id: ConnectionID, isHTTP: Bool, input: [UInt8])] = []
+    private var connections: [Connection] = []
     /// The blocking acquires without a response, each with the last true time at which the node was not cut off.
     private var blockingAcquires: [(id: ConnectionID, since: UInt64)] = []
-    private var dials: [(tag: UInt64, endpoint: EndpointID)] = []
+    private var dials: [(tag: UInt64, client: Int, endpoint: EndpointID)] = []
     private var lastDialTag: UInt64 = 0
     private var randomSource = RandomSource(seed: 0)
 
@@ -45,7 +60,9 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
 
     override var deadline: MonotonicTime {
         guard let gateway else { return .never }
-        return isClientScheduled ? .zero : min(gateway.deadline, clients[0].deadline)
+        return clients.indices.reduce(gateway.deadline) {
+            min($0, clients[$1].isScheduled ? .zero : clients[$1].core.deadline)
+        }
     }
 
     func start() {
@@ -55,8 +72,10 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         randomSource = world.choices.randomSource(.seed, processIndex, choiceKey)
         // A node's gateway lists its own node first.
         let nodes = world.nodes.filter { $0 === node } + world.nodes.filter { $0 !== node }
+        let isEncrypted = node != nil && world.plan.identities != nil
         var settings = GatewaySettings(
-            endpoints: nodes.map(\.listing.clientAddress), policy: HTTPOriginPolicy(isEncrypted: false, knownHosts: []),
+            endpoints: nodes.map(\.listing.clientAddress),
+            policy: HTTPOriginPolicy(isEncrypted: isEncrypted, knownHosts: []),
             version: "", describe: { $0.code })
         (settings.isInNode, settings.isDirect) = (node != nil, world.plan.http?.hasProxies == false)
         let client = settings.makeClient(
@@ -67,7 +86,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
 
     func stop(notifiesPeers: Bool = true) {
         guard isUp else { return }
-        world.endedProcessCoverage.client |= clients[0].marks.bits
+        for client in clients { world.endedProcessCoverage.client |= client.core.marks.bits }
         (isUp, gateway, clients, events, connections, dials) = (false, nil, [], [], [], [])
         blockingAcquires = []
         world.closeConnections(of: processIndex, notifiesPeers: notifiesPeers)
@@ -90,14 +109,18 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     override func beginTurn(_ world: World) {
         guard var gateway = gateway.take() else { return }
         let now = reading(at: world.now).monotonic
-        // Calls of the last turn may have had effects at once, for example an abandoned request.
-        performEffects(now)
-        clients[0].clearEffects()
-        (performedEffects, isClientScheduled) = (0, false)
+        for client in clients.indices {
+            // Calls of the last turn may have had effects at once, for example an abandoned request.
+            performEffects(of: client)
+            clients[client].core.clearEffects()
+            (clients[client].performedEffects, clients[client].isScheduled) = (0, false)
+        }
         let httpInputs = exchange(&inbox, with: []).filter { !handleInputOfClient($0, now) }
-        clients[0].endTurn(now: now)
-        performEffects(now)
-        gateway.handleClientEvents(exchange(&events, with: []), used: [GatewayCore.ownClient], now)
+        for client in clients.indices {
+            clients[client].core.endTurn(now: now)
+            performEffects(of: client)
+        }
+        gateway.handleClientEvents(exchange(&events, with: []), used: Array(clients.indices), now)
         for input in httpInputs {
             switch input {
             case .accepted(let id, _, _): gateway.accept(id, from: "", now)
@@ -110,59 +133,68 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         }
         gateway.endTurn(now)
         self.gateway = gateway
-        if let broken = clients[0].brokenInvariant { world.violate(0, by: label, broken, "its client's invariants") }
+        for client in clients.indices {
+            guard let broken = clients[client].core.brokenInvariant else { continue }
+            world.violate(0, by: label, broken, "an invariant of its client")
+        }
     }
 
     /// Reads an input. Returns false if it concerns an HTTP client, so that the gateway has to handle it.
     private func handleInputOfClient(_ input: ProcessInput, _ now: MonotonicTime) -> Bool {
         switch input {
-        case .accepted(let id, _, _):
-            connections.append((id, true, []))
+        case .accepted(let id, _, let principal):
+            connections.append(Connection(id: id, principal: principal))
             return false
         case .dialed(let tag, let id, _):
             guard let position = dials.firstIndex(where: { $0.tag == tag }) else {
                 world.close(from: processIndex, id)
                 break
             }
-            connections.append((id, false, []))
-            clients[0].connected(dials.remove(at: position).endpoint, id, now: now)
+            let (_, client, endpoint) = dials.remove(at: position)
+            let credential = clients[client].credential
+            connections.append(Connection(id: id, client: client))
+            clients[client].core.connected(endpoint, id, credential: credential, now: now)
         case .dialFailed(let tag):
             guard let position = dials.firstIndex(where: { $0.tag == tag }) else { break }
-            clients[0].dialFailed(dials.remove(at: position).endpoint, now: now)
+            let (_, client, endpoint) = dials.remove(at: position)
+            clients[client].core.dialFailed(endpoint, now: now)
         case .received(let id, let arrived):
             guard let position = position(of: id),
                 let bytes = world.read(processIndex, id, arrived, unconsumed: connections[position].input.count)
             else { break }
             connections[position].input += bytes
-            if connections[position].isHTTP { return false }
+            guard let client = connections[position].client else { return false }
             let input = connections[position].input
-            connections[position].input.removeFirst(unsafe clients[0].received(id, input.span.bytes, now: now))
+            let consumed = unsafe clients[client].core.received(id, input.span.bytes, now: now)
+            connections[position].input.removeFirst(consumed)
         case .closed(let id):
             guard let position = position(of: id) else { break }
-            if connections[position].isHTTP { return false }
+            guard let client = connections[position].client else { return false }
             connections.remove(at: position)
-            clients[0].closed(id, now: now)
+            clients[client].core.closed(id, now: now)
         case .writable(let id): world.resumeWriting(processIndex, id)
         case .disk, .stopRequested, .readingPaused: break
         }
         return true
     }
 
-    private func performEffects(_ now: MonotonicTime) {
-        while performedEffects < clients[0].effects.count {
-            let effect = clients[0].effects[performedEffects]
-            performedEffects += 1
+    private func performEffects(of client: Int) {
+        while clients[client].performedEffects < clients[client].core.effects.count {
+            let effect = clients[client].core.effects[clients[client].performedEffects]
+            clients[client].performedEffects += 1
             switch effect {
             case .dial(let endpoint, let address):
                 lastDialTag += 1
-                dials.append((lastDialTag, endpoint))
+                dials.append((lastDialTag, client, endpoint))
                 world.dial(from: self, tag: lastDialTag, address: address)
             case .cancelDial(let endpoint):
-                for dial in dials where dial.endpoint == endpoint { world.abandonDial(of: self, tag: dial.tag) }
-                dials.removeAll { $0.endpoint == endpoint }
-            case .send(let id, let range): world.send(from: processIndex, id, Array(clients[0].outgoing[range]))
+                guard let position = dials.firstIndex(where: { ($0.client, $0.endpoint) == (client, endpoint) })
+                else { break }
+                world.abandonDial(of: self, tag: dials.remove(at: position).tag)
+            case .send(let id, let range):
+                world.send(from: processIndex, id, Array(clients[client].core.outgoing[range]))
             case .close(let id): close(id)
-            case .completed, .leaseChanged, .watchUpdated, .clusterChanged: events.append((0, effect))
+            case .completed, .leaseChanged, .watchUpdated, .clusterChanged: events.append((client, effect))
             }
         }
     }
@@ -172,16 +204,16 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     // MARK: The driver
 
     subscript(client: Int) -> ClientCore {
-        _read { yield clients[client] }
-        _modify { yield &clients[client] }
+        _read { yield clients[client].core }
+        _modify { yield &clients[client].core }
     }
 
     func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?) {
-        precondition(client == GatewayCore.ownClient, "without TLS and bearer tokens, a gateway has one client")
-        (clients, performedEffects, isClientScheduled) = ([core], 0, true)
+        clients.replaceSubrange(
+            client..<min(client + 1, clients.count), with: [Client(core: core, credential: credential)])
     }
 
-    func scheduleTurn(of client: Int) { isClientScheduled = true }
+    func scheduleTurn(of client: Int) { clients[client].isScheduled = true }
 
     func parse(_ id: ConnectionID, by parser: inout HTTPRequestParser) -> HTTPRequestParser.Progress {
         guard let position = position(of: id) else { return .needsInput }
@@ -219,9 +251,13 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     /// Property 37 checks the readiness of nodes.
     var isNodeReady: Bool { true }
     func isPrivate(_ id: ConnectionID) -> Bool { false }
-    func principal(of id: ConnectionID) -> Principal { .anonymous }
+    func principal(of id: ConnectionID) -> Principal {
+        position(of: id).map { connections[$0].principal } ?? .anonymous
+    }
     func drawBits() -> UInt64 { randomSource.next() }
-    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash { throw .unauthenticated("no TLS") }
+    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash {
+        throw .unauthenticated("not simulated")
+    }
     func processMetrics() -> MetricsPage { MetricsPage() }
     func reportRefusal(of address: String, _ reason: String) {}
 }

@@ -4,7 +4,8 @@ import LeaseholdReplica
 
 /// The gateways of a run, and the programs that use them.
 ///
-/// Each node serves HTTP, and so does a separate gateway on the machine of each of the first two clients.
+/// Each node serves HTTP, and so does a separate gateway on the machine of each of the first two clients. If the
+/// plan has identities, the gateways of nodes act for the certificates of their callers.
 public struct HTTPPlan: Codable, Hashable, Sendable {
     /// How the electors of Kubernetes differ from client-go.
     public enum ElectorStyle: String, Codable, CaseIterable, Hashable, Sendable {
@@ -74,6 +75,10 @@ extension Plan {
         if random.chance(1, in: 6) { drawn.forwardedRequests = random.integer(in: 0...2) }
         if random.chance(1, in: 6) { drawn.pendingReads = random.integer(in: 0...2) }
         http = drawn
+        if random.chance(1, in: 3) {
+            identities = IdentityPlan()
+            identities?.attackInterval = 0
+        }
         // Native clients only accompany the programs.
         (work.restAtLeast, work.restAtMost) = (200, 3_000)
         var watches = WatchPlan()

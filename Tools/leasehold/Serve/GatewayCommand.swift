@@ -14,7 +14,7 @@ extension Subcommand {
         summary: "Serve HTTP clients of a cluster, as serve --listen-http does inside a node.",
         details: """
             Run it next to an application that cannot connect to the nodes, or to keep HTTP load away from them. SIGTERM
-            cancels the acquires of waiting callers, and exits with 0.
+            cancels the acquires of waiting callers, and exits with 0. Probe it with GET /livez and GET /readyz.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold gateway --endpoints 127.0.0.1:7401,7402,7403 --listen-http 127.0.0.1:7700"

@@ -32,7 +32,8 @@ struct DegradedPhase {
         let (before, start) = (committedCommands, world.now)
         world.run(for: isLong ? Self.finalPeriod : duration)
         let isWorking =
-            committedCommands > before || !isLong || !expectsProgress(since: start) || leavesNoQuorum(lost)
+            committedCommands > before || hasQueuedAcquire(since: start) || !isLong || !expectsProgress(since: start)
+            || leavesNoQuorum(lost)
         if !lost.isEmpty { world.reconnect(lost) }
         return isWorking
     }
@@ -42,6 +43,16 @@ struct DegradedPhase {
     }
 
     private var committedCommands: Int { world.clients.reduce(0) { $0 + $1.counters.committed } }
+
+    /// Whether an acquire that began after `start` waits in a queue. It was committed, although it has no result yet.
+    private func hasQueuedAcquire(since start: UInt64) -> Bool {
+        world.clients.contains { client in
+            client.callsInFlight.contains { call in
+                guard let index = call.historyIndex, client.isQueued(call) else { return false }
+                return world.history.operations[index].invokedAt >= start
+            }
+        }
+    }
 
     /// Whether clients can expect a command to succeed. Operators may have raised the minimum TTL above everything that
     /// clients ask for.

@@ -159,7 +159,7 @@ final class PatroniNode: HTTPProgram {
         guard let key, let index = key["ModifyIndex"]?.integerValue else {
             return request("PUT \(Self.key)?acquire=\(session)") { [unowned self] _ in runCycle() }
         }
-        guard key["Session"]?.stringValue != session else { return lead(renewedAt: renewedAt) }
+        guard key["Session"]?.stringValue != session else { return lead(renewedAt: renewedAt, keyIndex: "\(index)") }
         let (sentAt, wait) = (now, loopWait)
         request("GET \(Self.key)?index=\(index)&wait=\(wait.milliseconds)ms", wait: wait) { [unowned self] response in
             let isUnchanged = response.json.firstElement?["ModifyIndex"]?.integerValue == index
@@ -171,7 +171,7 @@ final class PatroniNode: HTTPProgram {
         }
     }
 
-    private func lead(renewedAt: MonotonicTime) {
+    private func lead(renewedAt: MonotonicTime, keyIndex: String) {
         if demotesAt == nil { resignsAt = now + randomWorkTime() * 2 }
         cancelAll()
         // The margin is that of Patroni's watchdog, in proportion. It also covers the drift of clocks.
@@ -186,8 +186,10 @@ final class PatroniNode: HTTPProgram {
             guard now >= resignsAt else { return runCycle() }
             guard random.chance(1, in: 2) else {
                 stopWork()
-                return send("DELETE \(Self.key)", to: address, timeout: loopWait) { [unowned self] response in
-                    crash(blockingFor: response?.status == 200 ? .zero : ownTTL)
+                // Without the condition, a request that arrives late would delete the key of a successor.
+                let line = "DELETE \(Self.key)?cas=\(keyIndex)"
+                return send(line, to: address, timeout: loopWait) { [unowned self] response in
+                    crash(blockingFor: response?.text.hasPrefix("true") == true ? .zero : ownTTL)
                 }
             }
             // It loses only the lease store, and works until its deadline.

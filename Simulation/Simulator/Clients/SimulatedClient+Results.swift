@@ -80,6 +80,7 @@ extension SimulatedClient {
     private static func isFromLog(_ result: RequestResult) -> Bool {
         switch result {
         case .done(.acquired), .done(.renewed), .done(.outcome): return true
+        case .notDone(.declined(.quotaExceeded)), .notDone(.declined(.recordQuotaExceeded)): return true
         default: return false
         }
     }

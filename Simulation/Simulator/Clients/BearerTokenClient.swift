@@ -54,11 +54,6 @@ final class BearerTokenClient: SimulatedProcess {
         ClientInstance(firstInstance + (token?.rawValue ?? 0))
     }
 
-    /// The token through which a command was sent: zero for an unknown one. Nil for commands of other clients.
-    static func bearerToken(of instance: ClientInstance) -> BearerTokenID? {
-        instance.rawValue >> 40 == firstInstance >> 40 ? BearerTokenID(instance.rawValue - firstInstance) : nil
-    }
-
     override var deadline: MonotonicTime { hasStopped ? .never : nextActionAt }
 
     /// A token was created or revoked.

@@ -43,16 +43,17 @@ struct BearerTokenLedger {
 
     /// Checks that a leader has accepted a command only through a valid token (property 33).
     func checkCommand(of header: RequestHeader, _ entry: ClaimLedger.StampedEntry, _ findings: inout Findings) {
-        guard let id = BearerTokenClient.bearerToken(of: header.request.instance) else { return }
-        guard let token = self[id] else {
+        let instance = header.request.instance
+        guard instance != BearerTokenClient.instance(for: nil) else {
             return findings.add(
                 33, by: entry.label, "contains a command of a client with an unknown bearer token",
                 "there has never been such a token")
         }
+        guard let token = tokens.first(where: { BearerTokenClient.instance(for: $0.id) == instance }) else { return }
         // Before that time, the leader may have created the entry without having applied the revocation.
         guard let revocation = token.revocation, entry.stampedAt > revocation.time else { return }
         findings.add(
-            33, by: entry.label, "contains a command of a client with bearer token \(id)",
+            33, by: entry.label, "contains a command of a client with bearer token \(token.id)",
             "entry \(revocation.index) has revoked that token, and was committed before")
     }
 

@@ -42,6 +42,11 @@ let lineTablesOnly: [SwiftSetting] = [
         .when(configuration: .debug))
 ]
 
+/// The program loads no library from its own folder. Packages that depend on the libraries are not affected.
+let withoutOrigin: [LinkerSetting] = [
+    .unsafeFlags(["-ld-path=\(Context.packageDirectory)/Tools/link-without-origin"], .when(platforms: [.linux]))
+]
+
 let forTests = relaxed + quickDebugBuild + lineTablesOnly
 
 /// The pure targets, lowest first: each may import those before it and nothing else.
@@ -120,7 +125,7 @@ let impure: [Target] = [
             "CommandLineToolkit", "LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
             "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdReports", "LeaseholdSystem", "LeaseholdServer",
             "Leasehold", "LeaseholdGateway",
-        ], path: "Tools/leasehold", swiftSettings: strict),
+        ], path: "Tools/leasehold", swiftSettings: strict, linkerSettings: withoutOrigin),
     .executableTarget(
         name: "LeaseholdExamples", dependencies: ["Leasehold"], path: "Tools/examples", exclude: ["worker", "server"],
         swiftSettings: relaxed),

@@ -24,21 +24,20 @@ enum {
     certificate_message_max = 16384,
     certificates_max = 64,
     chain_max = 4,
-    extension_key_share = 51,
-    // The first byte of the numbers of finite-field groups (RFC 8446, section 4.2.7).
-    groups_finite_field = 0x01,
     alert_handshake_failure = 40,
     verify_peer = 1,
     verification_unspecified = 1,
-    key_elliptic_curve = 408,
-    key_ed25519 = 1087,
     protocol_accepted = 0,
     protocol_refused = 2,
 };
 
+// Since OpenSSL 3.2. Compressed certificates could not be checked before OpenSSL decodes them.
+static const uint64_t option_no_compressed_certificates = (uint64_t)1 << 33 | (uint64_t)1 << 34;
+
 struct leasehold_tls_context {
     SSL_CTX *raw;
     int accepts;
+    int allows_x25519;
     // The length, then the name, as in the ALPN extension.
     uint8_t protocol[32];
 };
@@ -46,15 +45,7 @@ struct leasehold_tls_context {
 SSL_CTX *leasehold_tls_context_raw(const leasehold_tls_context *context) { return context->raw; }
 int leasehold_tls_context_accepts(const leasehold_tls_context *context) { return context->accepts; }
 
-// Whether checking a signature with the key of a certificate is cheap. With an RSA key that a client has made for this
-// purpose, it takes seven milliseconds.
-static int has_cheap_key(const X509 *certificate) {
-    const EVP_PKEY *key = certificate != NULL ? openssl.X509_get0_pubkey(certificate) : NULL;
-    int kind = key != NULL ? openssl.EVP_PKEY_get_base_id(key) : 0;
-    return kind == key_elliptic_curve || kind == key_ed25519;
-}
-
-// Verifies as usual, and keeps the result. After a failure, the handshake continues if that is cheap, so that the owner
+// Verifies as usual, and keeps the result. After a failure, the handshake continues, so that the owner
 // can send the reason to the client. Whether the client is accepted depends on the result of the session.
 static int verify_and_continue(X509_STORE_CTX *store, void *unused) {
     (void)unused;
@@ -62,7 +53,7 @@ static int verify_and_continue(X509_STORE_CTX *store, void *unused) {
     if (openssl.X509_STORE_CTX_get_error(store) == 0) {
         openssl.X509_STORE_CTX_set_error(store, verification_unspecified);
     }
-    return has_cheap_key(openssl.X509_STORE_CTX_get0_cert(store));
+    return 1;
 }
 
 static int select_protocol(
@@ -81,20 +72,10 @@ static int select_protocol(
     return protocol_refused;
 }
 
-// Refuses a hello with a key of a finite-field group. Answering it takes up to 120 ms, in which the node does nothing
-// else, and the sender needs no certificate. OpenSSL also calls this for the second hello, after it has asked for a key.
-static int check_hello(SSL *session, int *alert, void *unused) {
-    (void)unused;
-    const unsigned char *shares = NULL;
-    size_t count = 0;
-    if (openssl.SSL_client_hello_get0_ext(session, extension_key_share, &shares, &count) != 1) return 1;
-    // The length of the list, then group and length of each key, with two bytes each.
-    for (size_t offset = 2; offset + 4 <= count; offset += 4 + ((size_t)shares[offset + 2] << 8 | shares[offset + 3])) {
-        if (shares[offset] != groups_finite_field) continue;
-        *alert = alert_handshake_failure;
-        return 0;
-    }
-    return 1;
+// OpenSSL also calls this for the second hello, after it has asked for a key.
+static int check_hello(SSL *session, int *alert, void *context) {
+    *alert = alert_handshake_failure;
+    return leasehold_choose_group(session, ((const leasehold_tls_context *)context)->allows_x25519);
 }
 
 static int add_authorities(SSL_CTX *context, const leasehold_tls_options *options, char *reason, size_t capacity) {
@@ -166,6 +147,8 @@ static int configure(
         leasehold_openssl_reason("OpenSSL does not support TLS 1.3", reason, capacity);
         return 0;
     }
+    context->allows_x25519 = leasehold_prefer_x25519(raw, options->accepts);
+    openssl.SSL_CTX_set_options(raw, option_no_compressed_certificates);
     openssl.SSL_CTX_ctrl(raw, control_mode, mode, NULL);
     openssl.SSL_CTX_ctrl(raw, control_clear_mode, mode_auto_retry, NULL);
     openssl.SSL_CTX_ctrl(raw, control_certificate_list_limit, certificate_message_max, NULL);
@@ -184,7 +167,7 @@ static int configure(
     openssl.SSL_CTX_set_verify(raw, verify_peer, NULL);
     if (options->accepts) {
         openssl.SSL_CTX_set_cert_verify_callback(raw, verify_and_continue, NULL);
-        openssl.SSL_CTX_set_client_hello_cb(raw, check_hello, NULL);
+        openssl.SSL_CTX_set_client_hello_cb(raw, check_hello, context);
         openssl.SSL_CTX_set_alpn_select_cb(raw, select_protocol, context->protocol);
     } else if (openssl.SSL_CTX_set_alpn_protos(raw, context->protocol, 1U + context->protocol[0]) != 0) {
         leasehold_openssl_reason("the protocol cannot be set", reason, capacity);

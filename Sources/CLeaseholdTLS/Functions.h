@@ -43,6 +43,7 @@ typedef int pem_password_cb(char *buffer, int size, int is_written, void *contex
     F(SSL_CTX *, SSL_CTX_new, (const SSL_METHOD *))                                                                    \
     F(void, SSL_CTX_free, (SSL_CTX *))                                                                                 \
     F(long, SSL_CTX_ctrl, (SSL_CTX *, int, long, void *))                                                              \
+    F(uint64_t, SSL_CTX_set_options, (SSL_CTX *, uint64_t))                                                            \
     F(int, SSL_CTX_set_num_tickets, (SSL_CTX *, size_t))                                                               \
     F(int, SSL_CTX_add_client_CA, (SSL_CTX *, X509 *))                                                                 \
     F(int, SSL_CTX_use_certificate, (SSL_CTX *, X509 *))                                                               \
@@ -61,6 +62,9 @@ typedef int pem_password_cb(char *buffer, int size, int is_written, void *contex
     /* Connections */                                                                                                  \
     F(SSL *, SSL_new, (SSL_CTX *))                                                                                     \
     F(void, SSL_free, (SSL *))                                                                                         \
+    F(long, SSL_ctrl, (SSL *, int, long, void *))                                                                      \
+    F(void, SSL_set_msg_callback, (SSL *, void (*)(int, int, int, const void *, size_t, SSL *, void *)))               \
+    F(const char *, SSL_group_to_name, (SSL *, int))                                                                   \
     F(void, SSL_set_bio, (SSL *, BIO *, BIO *))                                                                        \
     F(void, SSL_set_accept_state, (SSL *))                                                                             \
     F(void, SSL_set_connect_state, (SSL *))                                                                            \
@@ -100,9 +104,6 @@ typedef int pem_password_cb(char *buffer, int size, int is_written, void *contex
     F(int, X509_verify_cert, (X509_STORE_CTX *))                                                                       \
     F(int, X509_STORE_CTX_get_error, (const X509_STORE_CTX *))                                                         \
     F(void, X509_STORE_CTX_set_error, (X509_STORE_CTX *, int))                                                         \
-    F(X509 *, X509_STORE_CTX_get0_cert, (const X509_STORE_CTX *))                                                      \
-    F(EVP_PKEY *, X509_get0_pubkey, (const X509 *))                                                                    \
-    F(int, EVP_PKEY_get_base_id, (const EVP_PKEY *))                                                                   \
     F(const char *, X509_verify_cert_error_string, (long))                                                             \
     F(void, X509_free, (X509 *))                                                                                       \
     F(int, X509_up_ref, (X509 *))                                                                                      \

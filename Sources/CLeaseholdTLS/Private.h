@@ -32,6 +32,12 @@ BIO_METHOD *leasehold_session_transport_create(void);
 // Writes what has failed, and OpenSSL's reason for it.
 void leasehold_openssl_reason(const char *failure, char *reason, size_t capacity);
 
+// Returns whether the system's policy allows X25519. If so, a dialing context offers it instead of a slower group.
+int leasehold_prefer_x25519(SSL_CTX *context, int accepts);
+// Handles a hello. Asks for X25519 if the client supports it and has sent only slower keys. Returns 0 if the hello has
+// a key of a finite-field group, which takes up to 120 ms to answer.
+int leasehold_choose_group(SSL *session, int allows_x25519);
+
 // Reads a private key. Fails if it has a passphrase.
 EVP_PKEY *leasehold_key_parse(const void *text, size_t count);
 

@@ -21,9 +21,12 @@ enum {
     first_alert = 1000,
     last_alert = 1255,
     transport_type = 0x0400,
-    // Control messages between two reads from the socket, such as key updates. A client could send thousands of them at
-    // once, and each costs ten microseconds.
+    control_message_argument = 16,
+    content_handshake = 22,
+    message_header_bytes = 4,
+    // Control messages, such as key updates, for each MiB of received data. Each costs ten microseconds.
     control_messages_max = 32,
+    control_messages_period = 1 << 20,
 };
 
 // Encrypted bytes. The memory is freed whenever the buffer is empty, since there may be thousands of idle connections.
@@ -39,6 +42,11 @@ struct leasehold_tls_session {
     unsigned long error;
     int is_closed;
     int control_messages;
+    // The plaintext that was received since the control messages were last forgotten, in bytes.
+    size_t received;
+    leasehold_tls_message_check check;
+    // The result of the check that has refused a message, or zero.
+    int32_t refusal;
 };
 
 static size_t count_of(const buffer *buffer) { return buffer->end - buffer->start; }
@@ -116,7 +124,21 @@ BIO_METHOD *leasehold_session_transport_create(void) {
 
 // MARK: Sessions
 
-leasehold_tls_session *leasehold_tls_session_create(const leasehold_tls_context *context) {
+// OpenSSL calls this with a complete message in its own buffer, before it decodes it. The function cannot return an
+// error. So it overwrites a refused message with lengths that exceed it, and OpenSSL ends the handshake with an alert.
+static void check_message(
+    int is_sent, int version, int content, const void *bytes, size_t count, SSL *raw, void *argument) {
+    (void)version;
+    (void)raw;
+    leasehold_tls_session *session = argument;
+    if (is_sent || content != content_handshake || count < message_header_bytes) return;
+    if (session->refusal == 0) session->refusal = session->check(bytes, count);
+    if (session->refusal == 0) return;
+    memset((uint8_t *)(uintptr_t)bytes + message_header_bytes, 0xFF, count - message_header_bytes);
+}
+
+leasehold_tls_session *leasehold_tls_session_create(
+    const leasehold_tls_context *context, leasehold_tls_message_check check) {
     leasehold_tls_session *session = calloc(1, sizeof *session);
     if (session == NULL) return NULL;
     session->raw = openssl.SSL_new(leasehold_tls_context_raw(context));
@@ -128,6 +150,9 @@ leasehold_tls_session *leasehold_tls_session_create(const leasehold_tls_context 
     openssl.BIO_set_data(transport, session);
     openssl.BIO_set_init(transport, 1);
     openssl.SSL_set_bio(session->raw, transport, transport);
+    session->check = check;
+    openssl.SSL_set_msg_callback(session->raw, check_message);
+    openssl.SSL_ctrl(session->raw, control_message_argument, 0, session);
     if (leasehold_tls_context_accepts(context)) {
         openssl.SSL_set_accept_state(session->raw);
     } else {
@@ -149,7 +174,6 @@ void *leasehold_tls_input_reserve(leasehold_tls_session *session, size_t count) 
 
 void leasehold_tls_input_commit(leasehold_tls_session *session, size_t count) {
     session->input.end += count;
-    session->control_messages = 0;
     consume(&session->input, 0);
 }
 
@@ -181,15 +205,22 @@ static int32_t interpret(leasehold_tls_session *session, int result) {
 int32_t leasehold_tls_handshake(leasehold_tls_session *session) {
     openssl.ERR_clear_error();
     int result = openssl.SSL_do_handshake(session->raw);
-    return result == 1 ? 1 : interpret(session, result);
+    int32_t outcome = result == 1 ? 1 : interpret(session, result);
+    return session->refusal != 0 ? leasehold_tls_failed : outcome;
 }
+
+int32_t leasehold_tls_refusal(const leasehold_tls_session *session) { return session->refusal; }
 
 long leasehold_tls_read(leasehold_tls_session *session, void *bytes, size_t count) {
     if (session->is_closed) return session->error != 0 ? leasehold_tls_failed : leasehold_tls_closed;
     while (session->control_messages <= control_messages_max) {
         openssl.ERR_clear_error();
         int result = openssl.SSL_read(session->raw, bytes, count > INT_MAX ? INT_MAX : (int)count);
-        if (result > 0) return result;
+        if (result > 0) {
+            session->received += (size_t)result;
+            if (session->received >= control_messages_period) session->received = session->control_messages = 0;
+            return result;
+        }
         int32_t outcome = interpret(session, result);
         if (outcome != leasehold_tls_blocked || count_of(&session->input) == 0) return outcome;
         // OpenSSL has handled a control message. Data may follow it.

@@ -96,7 +96,12 @@ enum {
     leasehold_tls_failed = -2,
 };
 
-leasehold_tls_session *leasehold_tls_session_create(const leasehold_tls_context *context);
+// Sees each handshake message of the other side, with its header, before OpenSSL decodes it. A result other than zero
+// ends the handshake.
+typedef int32_t (*leasehold_tls_message_check)(const void *message, size_t count);
+
+leasehold_tls_session *leasehold_tls_session_create(
+    const leasehold_tls_context *context, leasehold_tls_message_check check);
 void leasehold_tls_session_free(leasehold_tls_session *session);
 
 // Encrypted bytes from the other side: write at most `count` bytes to the returned memory, then commit them. Returns NULL
@@ -111,6 +116,8 @@ void leasehold_tls_output_consume(leasehold_tls_session *session, size_t count);
 
 // Continues the handshake. Returns 1 when it is complete, else one of the values above.
 int32_t leasehold_tls_handshake(leasehold_tls_session *session);
+// The result of the check that has refused a message, or zero.
+int32_t leasehold_tls_refusal(const leasehold_tls_session *session);
 // Returns the number of bytes, or one of the values above.
 long leasehold_tls_read(leasehold_tls_session *session, void *buffer, size_t count);
 // Encrypts all of the bytes. Returns their number, or one of the values above.

@@ -30,6 +30,8 @@ public import LeaseholdBase
     private var firstByte: UInt8?
     /// How the connection has ended.
     private var end: Decryption?
+    /// Nil after the handshake.
+    private var sizeLimit: HandshakeSizeLimit? = HandshakeSizeLimit()
 
     /// The first byte of a TLS record with a handshake message, and of one with an alert.
     private static let firstBytes: [UInt8] = [0x16, 0x15]
@@ -43,7 +45,11 @@ public import LeaseholdBase
 
     /// Creates a session. Nil if there is no memory.
     init?(_ context: TLSContext) {
-        guard let created = unsafe leasehold_tls_session_create(context.raw) else { return nil }
+        let created = unsafe leasehold_tls_session_create(context.raw) { start, count in
+            let message = unsafe UnsafeRawBufferPointer(start: start, count: count)
+            return unsafe HandshakeMessage.refusal(of: message.bytes)?.rawValue ?? 0
+        }
+        guard let created = unsafe created else { return nil }
         unsafe raw = created
         self.context = context
     }
@@ -77,6 +83,8 @@ public import LeaseholdBase
 
     private func commit(_ count: Int, at start: UnsafeMutableRawPointer) {
         if count > 0, firstByte == nil { firstByte = unsafe start.load(as: UInt8.self) }
+        let added = unsafe UnsafeRawBufferPointer(start: start, count: count)
+        unsafe sizeLimit?.add(added.bytes)
         unsafe leasehold_tls_input_commit(raw, count)
     }
 
@@ -108,8 +116,11 @@ public import LeaseholdBase
 
     /// Continues the handshake. One call takes up to a millisecond of processor time, or several with large keys.
     func continueHandshake() -> Handshake {
+        if sizeLimit?.isExceeded == true { return .failed(.violation("the handshake is too large")) }
         switch unsafe leasehold_tls_handshake(raw) {
-        case 1: return .done
+        case 1:
+            sizeLimit = nil
+            return .done
         case Int32(leasehold_tls_blocked): return .needsInput
         case Int32(leasehold_tls_closed): return .failed(.refused("it has closed the connection"))
         default: return .failed(failure())
@@ -151,6 +162,7 @@ public import LeaseholdBase
     func close() { unsafe leasehold_tls_close(raw) }
 
     private func failure() -> TLSFailure {
+        if let refusal = unsafe MessageRefusal(rawValue: leasehold_tls_refusal(raw)) { return refusal.failure }
         var alert: Int32 = -1
         var isCertificate = false
         let reason = unsafe textFromC { buffer, capacity in

@@ -39,6 +39,7 @@ def attacks(stage):
         expired_node(cluster, line, end)
     expect_equal(line.value(None, "release", "kept", "--claim", tenure["claim"])["released"], True, "release")
     no_secrets(cluster, folder)
+    no_libraries_beside_the_program(stage)
 
 
 def disturb(stage, cluster, folder, identity):
@@ -105,19 +106,18 @@ def expensive_certificates(stage, cluster, folder):
     with open(f"{other}/admin-ana/tls.crt", encoding="utf-8") as file:
         own = file.read()
     times = {}
-    for count, expected in ((0, "authentication"), (2, "authentication"), (20, "closed")):
+    for count, expected in ((0, "authentication"), (1, "closed"), (20, "closed")):
         with open(f"{stranger}/tls.crt", "w", encoding="utf-8") as file:
             file.write(own + "".join(fake_authority(f"CA {index}", f"CA {index + 1}") for index in range(count)))
         began = boot_time()
         for _ in range(20):
             expect_equal(refusal(lambda: Connection(address, tls=stranger)), expected, f"refusal with {count} fake CAs")
         times[count] = boot_time() - began
-    # An explanation would need a signature check with the key of the stranger.
     status, _, error = processes.run(
         ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=a", "-keyout", f"{stranger}/tls.key",
          "-out", f"{stranger}/tls.crt"], 20)
     expect_equal(status, 0, f"exit status of openssl req ({error})")
-    expect_equal(refusal(lambda: Connection(address, tls=stranger)), "closed", "refusal of an unknown RSA key")
+    expect_equal(refusal(lambda: Connection(address, tls=stranger)), "authentication", "refusal of an unknown RSA key")
     say(f"20 refusals of a stranger take {milliseconds(times[0])}, and with 80 KB of fake CAs {milliseconds(times[20])}")
 
 
@@ -285,6 +285,15 @@ def no_secrets(cluster, folder):
             with open(f"{directory}/{name}", "rb") as file:
                 content = file.read()
             expect(b"PRIVATE KEY" not in content and not any(key in content for key in keys), f"{name} contains a key")
+
+
+def no_libraries_beside_the_program(stage):
+    """The loader never looks in the folder of the program, where another user may be able to create files."""
+    command = [stage.binary, "cert", "create", f"{stage.directory}/loaded", "--nodes", "1", "--admin", "ana"]
+    _, _, trace = processes.run(command, 20, env=os.environ | {"LD_DEBUG": "libs"})
+    tried = {os.path.dirname(line.partition("trying file=")[2]) for line in trace.splitlines() if "trying file=" in line}
+    expect("libssl.so" in trace and tried, "the loader has not reported its search")
+    expect(os.path.dirname(os.path.realpath(stage.binary)) not in tried, "the loader searches the folder of the program")
 
 
 attacks.seconds = 180

@@ -83,7 +83,7 @@ def ask_together(connection, requests, kind=wire.REQUEST):
 
 
 def expensive_key_shares(cluster, folder):
-    """No port accepts a finite-field key share. The node would compute it in its loop, before it knows the caller."""
+    """No port accepts a finite-field key share. The node would compute it before it knows the caller."""
     node, identity = cluster.nodes[1], f"{folder}/node-2"
     for address, protocol in (
             (node.client_address, "leasehold-client"), (node.peer_address, "leasehold-peer"), (node.http_address, "http/1.1")):
@@ -93,7 +93,12 @@ def expensive_key_shares(cluster, folder):
                  f"{identity}/tls.crt", "-key", f"{identity}/tls.key"], 20, env=os.environ | {"OPENSSL_CONF": "/dev/null"})
             expect_equal("New, TLSv1.3" in output, accepted, f"whether the port for {protocol} accepts {group}")
             expect(accepted or re.search(r"SSL alert number \d+", error), f"no alert refuses {group}: {error}")
-    say("all ports refuse ffdhe8192, and accept X25519 and P-256")
+        for groups, chosen in (("P-384:X25519", "X25519"), ("P-384:P-256", "secp384r1")):
+            _, output, _ = processes.run(
+                ["openssl", "s_client", "-connect", address, "-groups", groups, "-alpn", protocol, "-cert",
+                 f"{identity}/tls.crt", "-key", f"{identity}/tls.key"], 20, env=os.environ | {"OPENSSL_CONF": "/dev/null"})
+            expect(re.search(f"Temp Key: .*{chosen}", output), f"the port for {protocol} has not chosen {chosen} of {groups}")
+    say("all ports refuse ffdhe8192, accept P-256 and P-384, and prefer X25519")
 
 
 def forwarded_reads(cluster, folder):

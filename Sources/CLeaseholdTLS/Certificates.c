@@ -95,9 +95,13 @@ void leasehold_certificate_issuer(const leasehold_certificate *certificate, char
     write_name(openssl.X509_get_issuer_name(raw_certificate(certificate)), buffer, capacity);
 }
 
-int32_t leasehold_certificate_is_self_issued(const leasehold_certificate *certificate) {
-    const X509 *raw = raw_certificate(certificate);
-    return openssl.X509_NAME_cmp(openssl.X509_get_subject_name(raw), openssl.X509_get_issuer_name(raw)) == 0;
+int32_t leasehold_certificate_key_hash(const leasehold_certificate *certificate, uint8_t *hash) {
+    // Not the point alone: on a curve with another generator, anybody knows its private key (CVE-2020-0601).
+    unsigned char *bytes = NULL;
+    int count = openssl.i2d_X509_PUBKEY(openssl.X509_get_X509_PUBKEY(raw_certificate(certificate)), &bytes);
+    int32_t result = count > 0 ? leasehold_sha256(bytes, (size_t)count, hash) : -1;
+    if (bytes != NULL) openssl.CRYPTO_free(bytes, __FILE__, __LINE__);
+    return result;
 }
 
 static void visit_common_name(

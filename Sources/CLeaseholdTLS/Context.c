@@ -80,6 +80,8 @@ static int check_hello(SSL *session, int *alert, void *context) {
 
 static int add_authorities(SSL_CTX *context, const leasehold_tls_options *options, char *reason, size_t capacity) {
     X509_STORE *store = openssl.SSL_CTX_get_cert_store(context);
+    // A chain ends at the first certificate of ca.crt, which may be an intermediate CA (X509_V_FLAG_PARTIAL_CHAIN).
+    openssl.X509_STORE_set_flags(store, 0x80000);
     int32_t index = 0, is_malformed = 0;
     for (; index < certificates_max; index += 1) {
         leasehold_certificate *authority =

@@ -21,6 +21,7 @@ typedef struct x509_store_ctx_st X509_STORE_CTX;
 typedef struct X509_name_st X509_NAME;
 typedef struct X509_name_entry_st X509_NAME_ENTRY;
 typedef struct X509_extension_st X509_EXTENSION;
+typedef struct X509_pubkey_st X509_PUBKEY;
 typedef struct X509_req_st X509_REQ;
 typedef struct X509_crl_st X509_CRL;
 typedef struct v3_ext_ctx X509V3_CTX;
@@ -51,6 +52,7 @@ typedef int pem_password_cb(char *buffer, int size, int is_written, void *contex
     F(int, SSL_CTX_check_private_key, (const SSL_CTX *))                                                               \
     F(X509_STORE *, SSL_CTX_get_cert_store, (const SSL_CTX *))                                                         \
     F(int, X509_STORE_add_cert, (X509_STORE *, X509 *))                                                                \
+    F(int, X509_STORE_set_flags, (X509_STORE *, unsigned long))                                                        \
     F(void, SSL_CTX_set_verify, (SSL_CTX *, int, int (*)(int, X509_STORE_CTX *)))                                      \
     F(void, SSL_CTX_set_cert_verify_callback, (SSL_CTX *, int (*)(X509_STORE_CTX *, void *), void *))                  \
     F(int, SSL_CTX_set_alpn_protos, (SSL_CTX *, const unsigned char *, unsigned))                                      \
@@ -106,6 +108,8 @@ typedef int pem_password_cb(char *buffer, int size, int is_written, void *contex
     F(void, X509_STORE_CTX_set_error, (X509_STORE_CTX *, int))                                                         \
     F(const char *, X509_verify_cert_error_string, (long))                                                             \
     F(void, X509_free, (X509 *))                                                                                       \
+    F(X509_PUBKEY *, X509_get_X509_PUBKEY, (const X509 *))                                                             \
+    F(int, i2d_X509_PUBKEY, (const X509_PUBKEY *, unsigned char **))                                                   \
     F(int, X509_up_ref, (X509 *))                                                                                      \
     F(void *, X509_get_ext_d2i, (const X509 *, int, int *, int *))                                                     \
     F(int, OPENSSL_sk_num, (const OPENSSL_STACK *))                                                                    \
@@ -119,7 +123,6 @@ typedef int pem_password_cb(char *buffer, int size, int is_written, void *contex
     F(X509_NAME *, X509_get_subject_name, (const X509 *))                                                              \
     F(X509_NAME *, X509_get_issuer_name, (const X509 *))                                                               \
     F(char *, X509_NAME_oneline, (const X509_NAME *, char *, int))                                                     \
-    F(int, X509_NAME_cmp, (const X509_NAME *, const X509_NAME *))                                                      \
     F(int, X509_NAME_get_index_by_NID, (const X509_NAME *, int, int))                                                  \
     F(X509_NAME_ENTRY *, X509_NAME_get_entry, (const X509_NAME *, int))                                                \
     F(ASN1_STRING *, X509_NAME_ENTRY_get_data, (const X509_NAME_ENTRY *))                                              \

@@ -73,7 +73,8 @@ extension FuzzTarget {
 
     /// Only a Leasehold CA makes nodes, administrators and clients.
     private static func checkPrincipals(_ own: Certificate, _ authority: Certificate, _ company: Certificate) {
-        if let principal = try? Certificate.principal(ofVerified: [own, authority]) {
+        if let principal = try? Certificate.principal(ofVerified: [own, authority], authorityKeys: [authority.keyHash])
+        {
             switch principal.kind {
             case .node, .client, .administrator:
                 let name = Array("leasehold:".utf8) + principal.bytes
@@ -81,7 +82,7 @@ extension FuzzTarget {
             case .anonymous, .other: require(false, "a Leasehold CA does not make \(principal)")
             }
         }
-        if let principal = try? Certificate.principal(ofVerified: [own, company]) {
+        if let principal = try? Certificate.principal(ofVerified: [own, company], authorityKeys: [authority.keyHash]) {
             require(principal.kind == .other, "another CA does not make \(principal)")
         }
     }

@@ -28,6 +28,7 @@ def tls_context(folder, protocol="leasehold-client"):
     """The TLS settings of a client with the identity in a certificate folder."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(f"{folder}/ca.crt")
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     if os.path.exists(f"{folder}/tls.crt"):
         context.load_cert_chain(f"{folder}/tls.crt", f"{folder}/tls.key")
     if protocol:

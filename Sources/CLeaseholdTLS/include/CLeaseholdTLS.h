@@ -39,7 +39,8 @@ int32_t leasehold_certificate_validity(const leasehold_certificate *certificate,
 // Writes the subject or the issuer for people, with escaped control characters.
 void leasehold_certificate_subject(const leasehold_certificate *certificate, char *buffer, size_t capacity);
 void leasehold_certificate_issuer(const leasehold_certificate *certificate, char *buffer, size_t capacity);
-int32_t leasehold_certificate_is_self_issued(const leasehold_certificate *certificate);
+// Writes the SHA-256 hash of the public key, with its algorithm and parameters. Returns 0, or -1.
+int32_t leasehold_certificate_key_hash(const leasehold_certificate *certificate, uint8_t *hash);
 // Visits the common name and the alternative names. The bytes are not null-terminated and may contain anything.
 void leasehold_certificate_names(
     const leasehold_certificate *certificate, void *context,

@@ -13,24 +13,30 @@ extension Certificate {
     /// The longest verified chain of another CA, including the CA.
     static var maxChainLength: Int { 4 }
 
-    /// Whether this is the certificate of a Leasehold CA: self-signed, with the URI `leasehold:authority`.
+    /// Whether the certificate has the URI `leasehold:authority`. In `ca.crt`, that makes it a Leasehold CA.
     ///
     /// Only such a CA can issue certificates for nodes, administrators and clients, and it must sign them directly.
-    /// Otherwise any company CA whose users choose their own names could create administrators.
-    public var isLeaseholdAuthority: Bool { isSelfIssued && uris.contains { $0.elementsEqual(Self.authorityURI.utf8) } }
+    /// Otherwise any company CA whose users choose their own names could create administrators. In a chain that the other
+    /// side has sent, the URI proves nothing: any other CA below the same root can issue it.
+    public var hasAuthorityURI: Bool { uris.contains { $0.elementsEqual(Self.authorityURI.utf8) } }
 
     /// Returns the principal that a verified chain identifies.
-    /// - Parameter chain: The verified certificates. The owner's comes first, the trusted CA last.
-    public static func principal(ofVerified chain: [Certificate]) throws(UnclearIdentity) -> Principal {
-        guard let own = chain.first, let root = chain.last, chain.count <= maxChainLength else {
+    /// - Parameters:
+    ///   - chain: The verified certificates. The owner's comes first, the trusted CA last.
+    ///   - authorityKeys: The ``keyHash`` of each Leasehold CA in `ca.crt`.
+    public static func principal(
+        ofVerified chain: [Certificate], authorityKeys: [[UInt8]]
+    ) throws(UnclearIdentity) -> Principal {
+        guard let own = chain.first, chain.count <= maxChainLength else {
             throw UnclearIdentity(description: "its chain has more than \(maxChainLength) certificates")
         }
-        guard !root.isLeaseholdAuthority || chain.count == 2 else {
+        let authority = chain.firstIndex { authorityKeys.contains($0.keyHash) }
+        guard authority == nil || authority == 1 else {
             throw UnclearIdentity(description: "the Leasehold CA has not signed it directly")
         }
         do throws(CertificateNameError) {
             return try Principal(
-                certificateURIs: own.uris, commonName: own.commonName, isFromLeaseholdCA: root.isLeaseholdAuthority)
+                certificateURIs: own.uris, commonName: own.commonName, isFromLeaseholdCA: authority != nil)
         } catch { throw UnclearIdentity(description: "\(error)") }
     }
 }

@@ -7,8 +7,8 @@ public struct Certificate: Hashable, Sendable {
     public let subject: String
     /// The issuer's distinguished name, for people.
     public let issuer: String
-    /// Whether subject and issuer are the same.
-    public let isSelfIssued: Bool
+    /// The SHA-256 hash of the owner's public key.
+    public let keyHash: [UInt8]
     /// The owner's common name. It may contain any bytes.
     public internal(set) var commonName: [UInt8]?
     /// The URIs among the alternative names. They may contain any bytes.
@@ -35,7 +35,7 @@ public struct Certificate: Hashable, Sendable {
                 throw .invalidFile(path: path, reason: reason)
             }
             guard let certificate = unsafe Certificate(owning: next) else {
-                throw .invalidFile(path: path, reason: "a certificate has an invalid time")
+                throw .invalidFile(path: path, reason: "a certificate has an invalid time or key")
             }
             found.append(certificate)
         }
@@ -51,7 +51,7 @@ public struct Certificate: Hashable, Sendable {
         return index < 0 ? nil : Int(index)
     }
 
-    /// Reads a certificate of OpenSSL, and frees it. Nil if its period of validity is malformed.
+    /// Reads a certificate of OpenSSL, and frees it. Nil if its period of validity or its key is malformed.
     init?(owning raw: OpaquePointer) {
         defer { unsafe leasehold_certificate_free(raw) }
         var (from, until): (Int64, Int64) = (0, 0)
@@ -60,7 +60,9 @@ public struct Certificate: Hashable, Sendable {
         validUntil = Self.wallTime(until)
         subject = unsafe textFromC { unsafe leasehold_certificate_subject(raw, $0, $1) }
         issuer = unsafe textFromC { unsafe leasehold_certificate_issuer(raw, $0, $1) }
-        isSelfIssued = unsafe leasehold_certificate_is_self_issued(raw) != 0
+        var hash = [UInt8](repeating: 0, count: 32)
+        guard unsafe leasehold_certificate_key_hash(raw, &hash) == 0 else { return nil }
+        keyHash = hash
         var names: [(kind: Int32, bytes: [UInt8])] = []
         unsafe withUnsafeMutablePointer(to: &names) { pointer in
             unsafe leasehold_certificate_names(raw, UnsafeMutableRawPointer(pointer)) { context, kind, bytes, count in
@@ -82,15 +84,18 @@ public struct Certificate: Hashable, Sendable {
 
     /// Creates a certificate's description, for tests of the rules for identities.
     init(
-        subject: String = "", isSelfIssued: Bool = false, commonName: String? = nil, uris: [[UInt8]] = []
+        subject: String = "", keyHash: [UInt8] = [], commonName: String? = nil, uris: [[UInt8]] = []
     ) {
         self.subject = subject
         issuer = ""
-        self.isSelfIssued = isSelfIssued
+        self.keyHash = keyHash
         self.commonName = commonName.map { Array($0.utf8) }
         self.uris = uris
         (validFrom, validUntil) = (.zero, WallTime(.max))
     }
+
+    /// The period in which it is valid.
+    public var validity: CertificateValidity { CertificateValidity(from: validFrom, until: validUntil) }
 
     private static func wallTime(_ seconds: Int64) -> WallTime {
         // The type covers the years from 1970 to 2554. Certificates may be valid for longer.

@@ -24,8 +24,10 @@ public enum TLSProtocol: String, Sendable {
 
     let raw: OpaquePointer
     let protocolName: TLSProtocol
+    /// The hashes of the keys of the Leasehold CAs in `ca.crt`.
+    public let authorityKeys: [[UInt8]]
     /// Whether one of the trusted CAs is a Leasehold CA. Then only its nodes are accepted, whatever their host name.
-    public let trustsLeaseholdAuthority: Bool
+    public var trustsLeaseholdAuthority: Bool { !authorityKeys.isEmpty }
     /// The owner's certificate. Nil if it has none.
     public let certificate: Certificate?
 
@@ -35,7 +37,7 @@ public enum TLSProtocol: String, Sendable {
         protocolName = name
         let authorities = try Certificate.parse(
             folder.authorities, path: "\(folder.path)/\(CertificateFolder.authoritiesName)")
-        trustsLeaseholdAuthority = authorities.contains(where: \.isLeaseholdAuthority)
+        authorityKeys = authorities.filter(\.hasAuthorityURI).map(\.keyHash)
         certificate =
             folder.certificates.isEmpty
             ? nil

@@ -210,7 +210,7 @@ extension TLSSession {
         guard unsafe leasehold_tls_has_protocol(raw) != 0 || context.protocolName == .http else {
             return .unproved("the client has named no protocol (ALPN); this port is for leasehold clients or nodes")
         }
-        do throws(UnclearIdentity) { return .verified(try Certificate.principal(ofVerified: verifiedChain())) } catch {
+        do throws(UnclearIdentity) { return .verified(try verifiedPrincipal()) } catch {
             return .unproved("the certificate \(certificate.subject) does not say who its owner is: \(error)")
         }
     }
@@ -232,7 +232,7 @@ extension TLSSession {
             return .untrusted("it is not for \(host)")
         }
         let principal: Principal
-        do throws(UnclearIdentity) { principal = try Certificate.principal(ofVerified: verifiedChain()) } catch {
+        do throws(UnclearIdentity) { principal = try verifiedPrincipal() } catch {
             return .untrusted("\(error)")
         }
         guard case .node(let found) = principal.kind else {
@@ -244,7 +244,12 @@ extension TLSSession {
         return nil
     }
 
-    private func verifiedChain() -> [Certificate] {
+    private func verifiedPrincipal() throws(UnclearIdentity) -> Principal {
+        try Certificate.principal(ofVerified: verifiedChain(), authorityKeys: context.authorityKeys)
+    }
+
+    /// The certificates from that of the other side to the trusted CA. Empty if they are not valid.
+    func verifiedChain() -> [Certificate] {
         var chain: [Certificate] = []
         while chain.count <= Certificate.maxChainLength,
             let next = unsafe leasehold_tls_verified_certificate(raw, Int32(chain.count)),

@@ -378,6 +378,8 @@ def _load_context(folder: str) -> ssl.SSLContext:
         context = ssl.create_default_context(cafile=authority)
     except OSError as failure:
         raise _file_error(authority, failure, "a certificate") from None
+    # The CA may be an intermediate. This is `ssl.VERIFY_X509_PARTIAL_CHAIN`, which Python 3.9 lacks.
+    context.verify_flags |= 0x80000
     try:
         if os.path.exists(certificate):
             # Without a password, OpenSSL would ask for one at the terminal.

@@ -136,8 +136,16 @@ package struct AuthorityFolder: Sendable {
 
     /// Gives each identity a new key and certificate with the same names. After ``addNextAuthority()``, the next CA signs
     /// them, and from then on all others.
-    package func renew(lifetime: Int?) throws(CommandError) -> [SignedIdentity] {
-        let identities = try identities()
+    /// - Parameter addedHosts: Returns the host names and addresses that an identity gets in addition.
+    package func renew(
+        lifetime: Int?, addedHosts: (CertificateIdentity) throws(CommandError) -> [String] = { _ in [] }
+    ) throws(CommandError) -> [SignedIdentity] {
+        // All names are checked before the first file changes.
+        let identities = try identities().map { (signed) throws(CommandError) in
+            let old = signed.identity
+            let identity = try CertificateIdentity(old.kind, old.name, hosts: old.hosts + addedHosts(old))
+            return (path: signed.path, identity: identity)
+        }
         if (try? FileSystem.kind(of: "\(path)/\(Self.nextKeyName)")) == .file {
             do throws(SystemError) {
                 try FileSystem.rename("\(path)/\(Self.nextKeyName)", to: "\(path)/\(Self.keyName)")

@@ -28,7 +28,7 @@ extension Subcommand {
         let count = try arguments.integer("nodes", in: 1...9) ?? 3
         var identities: [CertificateIdentity] = []
         for id in 1...count {
-            identities.append(try CertificateIdentity(.node, "\(id)", hosts: arguments.hosts(of: id)))
+            identities.append(try CertificateIdentity(.node, "\(id)", hosts: arguments.hosts(of: "node/\(id)")))
         }
         identities.append(try CertificateIdentity(.admin, arguments.text("admin") ?? "admin"))
         let folder = try AuthorityFolder.create(arguments.positionals[0], identities, lifetime: arguments.lifetime())
@@ -77,7 +77,7 @@ extension Subcommand {
             summary: summary, details: details, prerequisite: "after leasehold cert create certs", example: example
         ) { (arguments) throws(CommandError) -> Int32 in
             let name = arguments.positionals[1]
-            let identity = try CertificateIdentity(kind, name, hosts: arguments.hosts(of: Int(name)))
+            let identity = try CertificateIdentity(kind, name, hosts: arguments.hosts(of: "\(kind.rawValue)/\(name)"))
             let folder = try AuthorityFolder(arguments.positionals[0]).issue(identity, lifetime: arguments.lifetime())
             try arguments.output.write(
                 .object([("principal", .string(identity.principal)), ("folder", .string(folder))])
@@ -91,7 +91,10 @@ extension Subcommand {
         name: "cert list", parameters: [.required("DIR")],
         summary: "Show identities and when their certificates expire.",
         details:
-            "DIR is the folder of cert create, or of one identity. Exits with 1 if a certificate expires within 30 days.",
+            """
+            DIR is the folder of cert create, or of one identity. Exits with 1 if a certificate has less than a quarter of its
+            lifetime and less than 30 days left.
+            """,
         prerequisite: "after leasehold cert create certs", example: "leasehold cert list certs"
     ) { (arguments) throws(CommandError) -> Int32 in
         let path = arguments.positionals[0]
@@ -99,17 +102,30 @@ extension Subcommand {
         let identities = isIdentity ? [try SignedIdentity(at: path)] : try AuthorityFolder(path).identities()
         try write(identities, to: arguments.output)
         let now = SystemClocks.wall
-        return identities.contains { $0.remaining(at: now) <= SignedIdentity.warningTime } ? 1 : 0
+        return identities.contains { $0.certificate.validity.warningsDue(at: now) > 0 } ? 1 : 0
     }
 
     /// Replaces all certificates.
     static let certRenew = Subcommand(
-        name: "cert renew", parameters: [.required("DIR")], flags: [.days],
+        name: "cert renew", parameters: [.required("DIR")],
+        flags: [
+            .value(
+                "host", "A,B",
+                "add host names and addresses to all nodes; 2=NAME to node 2, client/web=NAME to a client"),
+            .days,
+        ],
         summary: "Replace the certificates and keys of all identities.",
         details: "The names stay. Copy the folders to their machines: running nodes and programs notice the new files.",
         prerequisite: "after leasehold cert create certs", example: "leasehold cert renew certs"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let identities = try AuthorityFolder(arguments.positionals[0]).renew(lifetime: arguments.lifetime())
+        let (folder, hosts) = (try AuthorityFolder(arguments.positionals[0]), try arguments.hosts())
+        let principals = try folder.identities().map(\.identity.principal)
+        for case (let owner?, _) in hosts where !principals.contains(owner) {
+            throw CommandError(.usage, "--host names \(owner), which has no certificate in \(folder.path)")
+        }
+        let identities = try folder.renew(lifetime: arguments.lifetime()) { identity in
+            hosts.filter { $0.owner == identity.principal || ($0.owner == nil && identity.kind == .node) }.map(\.host)
+        }
         try write(identities, to: arguments.output)
         return 0
     }
@@ -167,15 +183,21 @@ extension Subcommand {
 }
 
 extension Arguments {
-    /// The hosts in `--host` for everybody, and those for this node.
-    fileprivate func hosts(of node: Int?) throws(CommandError) -> [String] {
-        var hosts: [String] = []
+    /// The hosts in `--host` for everybody, and those for this principal.
+    fileprivate func hosts(of principal: String) throws(CommandError) -> [String] {
+        try hosts().filter { $0.owner == nil || $0.owner == principal }.map(\.host)
+    }
+
+    /// The hosts in `--host`, each with the principal that it is limited to.
+    fileprivate func hosts() throws(CommandError) -> [(owner: String?, host: String)] {
+        var hosts: [(owner: String?, host: String)] = []
         for item in (text("host") ?? "").split(separator: ",", omittingEmptySubsequences: text("host") == nil) {
             let parts = item.split(separator: "=", maxSplits: 1).map(String.init)
-            guard let last = parts.last, parts.count == 1 || Int(parts[0]) != nil else {
+            let owner = parts.count == 2 ? Int(parts[0]).map { "node/\($0)" } ?? parts[0] : nil
+            guard let host = parts.last, owner.map({ Principal($0)?.kind ?? .other }) != .other else {
                 throw CommandError(.usage, "--host takes a list such as leases.example.com,2=10.0.0.2")
             }
-            if parts.count == 1 || Int(parts[0]) == node { hosts.append(last) }
+            hosts.append((owner, host))
         }
         return hosts
     }

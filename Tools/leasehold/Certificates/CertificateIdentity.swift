@@ -31,7 +31,7 @@ package struct CertificateIdentity: Hashable, Sendable {
         self.name = name
         // Everyone can reach a node of their own machine.
         let local = kind == .node ? ["localhost", "127.0.0.1", "::1"] : []
-        self.hosts = local + hosts.filter { !local.contains($0) }
+        self.hosts = hosts.reduce(local) { $0.contains($1) ? $0 : $0 + [$1] }
     }
 
     /// The identity of a certificate, for its renewal.
@@ -81,9 +81,6 @@ package struct SignedIdentity: Sendable {
     package let identity: CertificateIdentity
     /// The certificate.
     package let certificate: Certificate
-
-    /// When a certificate counts as about to expire.
-    package static let warningTime: Nanoseconds = .seconds(30 * 86_400)
 
     /// Reads the folder of an identity.
     init(at path: String) throws(CommandError) {

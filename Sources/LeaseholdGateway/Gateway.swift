@@ -11,12 +11,12 @@ package import LeaseholdSystem
 package struct Gateway: ~Copyable {
     private var core: GatewayCore
     private let driver: SocketDriver
-    private var folder: CertificateFolder?
-    private var nextReload = MonotonicTime.never
+    private let currentCredentials: (@Sendable () -> HTTPCredentials)?
+    private var nextReload = MonotonicTime.zero
 
     /// The listener's tag.
     private static var tag: Int { 0 }
-    /// How often the certificate files are read.
+    /// How often the credentials are replaced with the current ones.
     private static var reloadInterval: Nanoseconds { .seconds(1) }
     /// How long a stopping gateway waits until the acquires of its callers are cancelled.
     private static var stopTimeout: Nanoseconds { .seconds(1) }
@@ -26,20 +26,16 @@ package struct Gateway: ~Copyable {
         let listener = try Self.openListener(configuration.endpoint)
         var security: ListenerSecurity?
         var credentials: DialCredentials?
-        if let path = configuration.certificateFolder {
-            do throws(TLSError) {
-                let files = try CertificateFolder(path)
-                (folder, nextReload) = (files, .zero)
-                security = ListenerSecurity(
-                    context: try TLSContext(files, .accepting, .http), acceptsPlaintext: false, lane: .clients,
-                    maxHandshakes: 1_024)
-                credentials = try DialCredentials(folder: path)
-            } catch { throw .tls(error) }
+        if let first = configuration.credentials?() {
+            security = ListenerSecurity(
+                context: first.accepting, acceptsPlaintext: false, lane: .clients, maxHandshakes: 1_024)
+            credentials = DialCredentials(first.dialing)
         }
         let settings = configuration.settings
         let client = try Self.makeClient(settings)
         driver = SocketDriver(try Self.makeLoop(configuration, listener, security, credentials), configuration)
         core = GatewayCore(settings, client: client, driver: driver)
+        currentCredentials = configuration.credentials
     }
 
     private static func openListener(_ endpoint: Endpoint) throws(GatewayError) -> Listener {
@@ -105,7 +101,7 @@ package struct Gateway: ~Copyable {
         case .received(let id): core.receive(id, now)
         case .closed(let id, _): core.end(id, now)
         // A listener without TLS recognizes HTTP by the first bytes.
-        case .unexpectedProtocol(let id, _, .http) where folder == nil: core.receive(id, now)
+        case .unexpectedProtocol(let id, _, .http) where currentCredentials == nil: core.receive(id, now)
         case .unexpectedProtocol(let id, _, let found):
             if found == .tls {
                 driver.send(UnexpectedProtocol.tlsNotSpokenAlert, to: id)
@@ -121,14 +117,11 @@ package struct Gateway: ~Copyable {
         }
     }
 
-    /// Uses changed certificate files for new connections. Files that cannot be used are ignored: they may be in the
-    /// middle of a change, and the node reports them.
+    /// Uses the current credentials for new connections.
     private mutating func reloadCertificate(_ now: MonotonicTime) {
+        guard let current = currentCredentials?() else { return nextReload = .never }
         nextReload = now + Self.reloadInterval
-        guard let folder, let files = try? CertificateFolder(folder.path), files != folder,
-            let context = try? TLSContext(files, .accepting, .http)
-        else { return }
-        self.folder = files
-        driver.loop.loop.replaceContext(context, ofListener: Self.tag)
+        driver.loop.loop.replaceContext(current.accepting, ofListener: Self.tag)
+        driver.loop.credentials = DialCredentials(current.dialing)
     }
 }

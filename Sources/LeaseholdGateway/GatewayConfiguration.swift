@@ -23,8 +23,10 @@ package struct GatewayConfiguration: Sendable {
     package var cluster: [Endpoint]
     /// Nil for a gateway in a process of its own.
     package var node: Node?
-    /// The folder with the certificate that HTTP clients see. Nil: they connect without TLS.
-    package var certificateFolder: String?
+    /// Returns the current credentials. The thread of the gateway calls it once a second. Nil: no connection uses TLS.
+    package var credentials: (@Sendable () -> HTTPCredentials)?
+    /// Adds the metrics of a gateway in a process of its own.
+    package var writeMetrics: @Sendable (inout MetricsPage) -> Void = { _ in }
     /// Host names of this server, beside IP addresses and `localhost`.
     package var hosts: [String] = []
     /// The version of the program, for metrics.
@@ -58,7 +60,7 @@ package struct GatewayConfiguration: Sendable {
     /// The part that the core needs.
     var settings: GatewaySettings {
         let policy = HTTPOriginPolicy(
-            isEncrypted: certificateFolder != nil, knownHosts: hosts, trustedOrigin: trustedOrigin)
+            isEncrypted: credentials != nil, knownHosts: hosts, trustedOrigin: trustedOrigin)
         var settings = GatewaySettings(
             endpoints: cluster.map(\.description), policy: policy, version: version, describe: LeaseholdError.describe)
         (settings.isInNode, settings.isDirect, settings.requestTimeout) = (node != nil, isDirect, requestTimeout)
@@ -76,8 +78,6 @@ package struct GatewayConfiguration: Sendable {
 package enum GatewayError: Error, Sendable, CustomStringConvertible {
     /// The port could not be opened.
     case listen(ListenError)
-    /// The certificate cannot be used.
-    case tls(TLSError)
     /// A system call failed.
     case system(SystemError)
 
@@ -85,7 +85,6 @@ package enum GatewayError: Error, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .listen(let error): "\(error)"
-        case .tls(let error): "\(error)"
         case .system(let error): "\(error)"
         }
     }
@@ -95,7 +94,6 @@ package enum GatewayError: Error, Sendable, CustomStringConvertible {
         switch self {
         case .listen(.addressInUse): "address_in_use"
         case .listen, .system: "io_error"
-        case .tls(let error): error.code
         }
     }
 }

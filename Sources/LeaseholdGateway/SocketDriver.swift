@@ -96,6 +96,7 @@ final class SocketDriver: GatewayDriver {
 
     func processMetrics() -> MetricsPage {
         var page = configuration.node?.metrics() ?? MetricsPage()
+        configuration.writeMetrics(&page)
         CurrentProcess.writeMetrics(to: &page)
         return page
     }

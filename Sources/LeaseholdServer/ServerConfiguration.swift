@@ -12,8 +12,8 @@ public struct ServerConfiguration: Sendable {
     public var clientEndpoint: Endpoint
     /// The endpoint for other nodes.
     public var peerEndpoint: Endpoint
-    /// The folder with the node's certificate. Nil: the node does not use TLS.
-    public var certificateFolder: String?
+    /// The node's certificates. Nil: the node does not use TLS.
+    public var certificates: CertificateStore?
     /// Whether a node with a certificate also accepts connections without TLS, and opens them to nodes without it.
     public var acceptsPlaintext = false
     /// Whether a node without a certificate listens where other machines can connect.
@@ -28,6 +28,8 @@ public struct ServerConfiguration: Sendable {
     public var publishReadiness: (@Sendable (MonotonicTime) -> Void)?
     /// Called once a second with the node's metrics, on the node's thread. It must not block.
     public var publishMetrics: (@Sendable (MetricsPage) -> Void)?
+    /// Called with the credentials for the HTTP port after each check of the certificates. It must not block.
+    public var publishHTTPCredentials: (@Sendable (HTTPCredentials) -> Void)?
     /// Returns the callers that other threads have refused since the last call. Called like ``publishMetrics``, and
     /// only if that is set.
     public var takeRefusedCallers: (@Sendable () -> RefusedCallers)?

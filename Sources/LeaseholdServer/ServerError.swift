@@ -1,5 +1,5 @@
 internal import LeaseholdJournal
-public import LeaseholdSystem
+internal import LeaseholdSystem
 
 /// Why a node could not start, or why it has stopped without a request.
 public enum ServerError: Error, Sendable, CustomStringConvertible {
@@ -17,8 +17,6 @@ public enum ServerError: Error, Sendable, CustomStringConvertible {
     case ioError(String)
     /// A newer version has written the data.
     case notSupported(String)
-    /// The certificate folder cannot be used, or TLS is not available.
-    case tls(TLSError)
     /// A bug in this program.
     case internalError(String)
 
@@ -32,7 +30,6 @@ public enum ServerError: Error, Sendable, CustomStringConvertible {
         case .journalCorrupt: "journal_corrupt"
         case .ioError: "io_error"
         case .notSupported: "not_supported"
-        case .tls(let error): error.code
         case .internalError: "internal"
         }
     }
@@ -43,7 +40,6 @@ public enum ServerError: Error, Sendable, CustomStringConvertible {
         case .directoryLocked(let message), .addressInUse(let message), .wrongIdentity(let message),
             .ioError(let message), .notSupported(let message), .internalError(let message):
             message
-        case .tls(let error): error.description
         case .directoryReplaced(let message):
             "\(message). The node has stopped, so that no write is lost. Make sure that no other process uses the "
                 + "directory and that nothing deletes files in it, then start the node again. If the directory is gone, "

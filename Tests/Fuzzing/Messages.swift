@@ -257,7 +257,8 @@ extension MessageKind {
                 peerAddress: "b:2", digestHigh: 1, digestLow: 2, clock: .slow,
                 levels: CommandLevels(supported: 4, active: 3),
                 protection: ProtectionStatus(
-                    kind: .migration, certificateRemaining: .seconds(9), plaintextConnections: 3),
+                    kind: .migration, certificateRemaining: .seconds(9), plaintextConnections: 3,
+                    certificateRejection: "empty"),
                 members: [MemberStatus(node: NodeID(1), isVoter: true, peerAddress: "b:2", clientAddress: "a:1")])
         ]) { status in
             bytes { status.encode(into: &$0) }

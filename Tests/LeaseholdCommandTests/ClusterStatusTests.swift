@@ -20,7 +20,8 @@ struct ClusterStatusTests {
             staleness: staleness,
             timing: NodeTiming(heartbeat: .milliseconds(50), electionTimeout: .seconds(3)),
             protection: ProtectionStatus(
-                kind: .migration, certificateRemaining: .seconds(9 * 86_400), plaintextConnections: 3),
+                kind: .migration, certificateRemaining: .seconds(9 * 86_400), plaintextConnections: 3,
+                certificateExpiresSoon: true, certificateRejection: "tls.crt is empty"),
             isDiskLow: true,
             members: members.map {
                 MemberStatus(
@@ -38,23 +39,26 @@ struct ClusterStatusTests {
                 "pid": 4711, "client_address": "127.0.0.1:7401", "peer_address": "127.0.0.1:7501", \
                 "digest": "00000000000000ab00000000000000cd", "clock": "normal", "level": 1, "level_known": 2, \
                 "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000, "protection": "migration", \
-                "certificate_days": 9, "plaintext_connections": 3, "disk": "low"}, \
+                "certificate_days": 9, "certificate_expires_soon": true, "certificate_rejected": "tls.crt is empty", \
+                "plaintext_connections": 3, "disk": "low"}, \
                 {"id": 2, "role": "leader", "term": 7, "leader": 2, "last": 42, "commit": 40, "applied": 40, \
                 "pid": 4711, "client_address": "127.0.0.1:7402", "peer_address": "127.0.0.1:7502", \
                 "digest": "00000000000000ab00000000000000cd", "clock": "normal", "level": 1, "level_known": 2, \
                 "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000, "protection": "migration", \
-                "certificate_days": 9, "plaintext_connections": 3, "disk": "low"}, \
+                "certificate_days": 9, "certificate_expires_soon": true, "certificate_rejected": "tls.crt is empty", \
+                "plaintext_connections": 3, "disk": "low"}, \
                 {"id": 3, "role": "unreachable", "term": null, "leader": null, "last": null, "commit": null, \
                 "applied": null, "pid": null, "client_address": "127.0.0.1:7403", "peer_address": "127.0.0.1:7503", \
                 "digest": null, "clock": null, "level": null, "level_known": null, "staleness_ms": null, \
                 "heartbeat_ms": null, "election_timeout_ms": null, "protection": null, "certificate_days": null, \
-                "plaintext_connections": null, "disk": null}], \
+                "certificate_expires_soon": false, "certificate_rejected": null, "plaintext_connections": null, "disk": null}], \
                 "quarantine_ms": 0}
                 """)
         #expect(cluster.table.contains("unreachable"))
         let table = cluster.table
         #expect(table.contains("normal") && table.contains("1/2") && table.contains("50/3000 ms"))
-        #expect(table.contains("migration, 9 days, 3 plaintext"))
+        #expect(table.contains("migration, 9 days, expires soon, new files rejected, 3 plaintext"))
+        #expect(table.contains("node 2 keeps its old certificate: tls.crt is empty"))
         #expect(cluster.leader == NodeID(2))
         #expect(cluster.nodesFollowingLeader == 2)
         #expect(ClusterStatus([]) == nil)

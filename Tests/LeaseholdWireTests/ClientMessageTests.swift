@@ -130,6 +130,13 @@ struct ClientMessageTests {
         withoutProtection.encode(into: &bytes)
         let other = try NodeStatus(decoding: bytes.span.bytes)
         #expect(other == withoutProtection)
+        var rejecting = Self.status
+        rejecting.protection?.certificateExpiresSoon = true
+        rejecting.protection?.certificateRejection = "tls.crt is empty"
+        bytes.removeAll()
+        rejecting.encode(into: &bytes)
+        let third = try NodeStatus(decoding: bytes.span.bytes)
+        #expect(third == rejecting)
     }
 
     /// Optional fields are at the end, after their total size.

@@ -17,7 +17,7 @@ STATUS = ["cluster", "quorum", "leader", "nodes", "quarantine_ms"]
 NODE = [
     "id", "role", "term", "leader", "last", "commit", "applied", "pid", "client_address", "peer_address", "digest", "clock",
     "level", "level_known", "staleness_ms", "heartbeat_ms", "election_timeout_ms",
-    "protection", "certificate_days", "plaintext_connections", "disk",
+    "protection", "certificate_days", "certificate_expires_soon", "certificate_rejected", "plaintext_connections", "disk",
 ]
 BENCH = [
     "workload", "connections", "depth", "ops", "errors", "unknown", "seconds", "per_s", "p50_us", "p99_us", "p999_us",

@@ -74,9 +74,21 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'leasehold_certificate_expiry_timestamp_seconds{job="leasehold"}', values: 2593200x40}
+      # Five years, and one day.
+      - {series: 'leasehold_certificate_expiry_timestamp_seconds{job="leasehold", folder="tls"}', values: 2593200x40}
+      - {series: 'leasehold_certificate_lifetime_seconds{job="leasehold", folder="tls"}', values: 157680000x40}
+      - {series: 'leasehold_certificate_expiry_timestamp_seconds{job="leasehold", folder="http-tls"}', values: 22800x40}
+      - {series: 'leasehold_certificate_lifetime_seconds{job="leasehold", folder="http-tls"}', values: 86400x40}
     alert_rule_test: [{eval_time: 19m, alertname: LeaseholdCertificateExpires, exp_alerts: []}]
     promql_expr_test:
       - expr: count(ALERTS{alertname="LeaseholdCertificateExpires", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 2}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_certificate_rejected{job="leasehold", folder="tls"}', values: 0x19 1x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdCertificateRejected, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdCertificateRejected", alertstate="firing"})
         eval_time: 35m
         exp_samples: [{labels: "{}", value: 1}]

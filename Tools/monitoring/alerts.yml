@@ -59,9 +59,18 @@ groups:
           summary: "Requests are refused with {{ $labels.code }}."
           description: "Compare the load with leasehold settings and leasehold quota show."
       - alert: LeaseholdCertificateExpires
-        expr: leasehold_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        expr: >-
+          leasehold_certificate_expiry_timestamp_seconds - time()
+          < clamp_max(leasehold_certificate_lifetime_seconds / 4, 30 * 86400)
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires within 30 days."
-          description: "Run leasehold cert renew, and copy the folder to the node."
+          summary: "The certificate in --{{ $labels.folder }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          description: "Run leasehold cert renew and copy the folder to the node, or check the tool that renews it."
+      - alert: LeaseholdCertificateRejected
+        expr: leasehold_certificate_rejected == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not use the new files in --{{ $labels.folder }}."
+          description: "Do not restart it. leasehold status and the log event certificate_invalid show the reason."

@@ -46,7 +46,8 @@ package struct ClientLoop: ~Copyable {
     package private(set) var tlsFailure: TLSFailure?
 
     /// Nil: connect without TLS.
-    private var credentials: DialCredentials?
+    /// How new connections prove who the clients are. Nil: they do not use TLS.
+    package var credentials: DialCredentials?
     /// The secret that identifies the clients instead of a certificate, if there is one.
     private var bearerToken: BearerTokenFile?
     /// The sockets. The owner uses them for connections that it accepts itself.

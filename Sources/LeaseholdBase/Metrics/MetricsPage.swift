@@ -19,6 +19,12 @@ public struct MetricsPage: Sendable {
         addSample(name, label, value)
     }
 
+    /// Adds a gauge for each value of a label.
+    public mutating func addGauges(_ name: String, _ help: String, by label: String, _ values: [(String, UInt64)]) {
+        addHeader(name, "gauge", help)
+        for (labelValue, value) in values { addSample(name, (label, labelValue), value) }
+    }
+
     /// Adds a value that only rises while the process runs.
     public mutating func addCounter(_ name: String, _ help: String, _ value: some Numeric) {
         addHeader(name, "counter", help)

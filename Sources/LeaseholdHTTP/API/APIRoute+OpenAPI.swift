@@ -131,7 +131,8 @@ extension APIRoute {
         (
             "nodes",
             "id role term leader last commit applied pid client_address peer_address digest clock level level_known "
-                + "staleness_ms heartbeat_ms election_timeout_ms protection certificate_days plaintext_connections disk"
+                + "staleness_ms heartbeat_ms election_timeout_ms protection certificate_days certificate_expires_soon "
+                + "certificate_rejected plaintext_connections disk"
         ),
     ]
     private static let recordKeys = "name version created_version bytes ttl_ms content"
@@ -139,7 +140,9 @@ extension APIRoute {
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
         "plaintext_connections", "capacity", "waiter_count", "index", "bytes", "valid_ms_from_request",
     ]
-    private static let booleans = ["quorum", "released", "cancelled", "current", "ended", "succeeded"]
+    private static let booleans = [
+        "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon",
+    ]
     private static let alwaysPresent = ["name", "claim", "error", "message", "position", "event", "index", "capacity"]
 
     private static func objectSchema(_ keys: String) -> JSON {

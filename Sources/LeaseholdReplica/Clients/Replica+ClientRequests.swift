@@ -166,9 +166,10 @@ extension Replica {
             quarantine: machine.quarantineRemaining,
             timing: NodeTiming(heartbeat: configuration.heartbeat, electionTimeout: configuration.electionTimeout),
             protection: protection.map {
-                ProtectionStatus(
-                    kind: $0.kind, certificateRemaining: $0.certificateEnds.map { $0 - now.wall },
-                    plaintextConnections: UInt32(sessions.anonymousCount))
+                var status = $0.status
+                status.certificateRemaining = $0.certificateEnds.map { $0 - now.wall }
+                status.plaintextConnections = UInt32(sessions.anonymousCount)
+                return status
             },
             isDiskLow: journal.isDiskLow, readiness: readiness(at: now.monotonic),
             members: membership.members.map {

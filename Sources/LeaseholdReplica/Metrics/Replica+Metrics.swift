@@ -26,10 +26,5 @@ extension Replica {
             let age: Nanoseconds = now - snapshot.header.wallTime
             page.addGauge("leasehold_snapshot_age_seconds", "The age of the newest snapshot.", age.milliseconds / 1_000)
         }
-        if let end = protection?.certificateEnds {
-            page.addGauge(
-                "leasehold_certificate_expiry_timestamp_seconds", "When this node's certificate expires, in Unix time.",
-                end.rawValue / 1_000_000_000)
-        }
     }
 }

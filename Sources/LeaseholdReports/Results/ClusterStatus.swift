@@ -94,6 +94,8 @@ package struct ClusterStatus: Sendable {
             ("election_timeout_ms", .nullable(status?.timing.map { .number(UInt64($0.electionTimeout.milliseconds)) })),
             ("protection", .nullable(status?.protection?.kind.map { .string($0.name) })),
             ("certificate_days", .nullable(status?.protection?.certificateDays.map { .number($0) })),
+            ("certificate_expires_soon", .bool(status?.protection?.certificateExpiresSoon ?? false)),
+            ("certificate_rejected", .nullable(status?.protection?.certificateRejection.map(JSON.string))),
             ("plaintext_connections", .nullable(status?.protection.map { .number($0.plaintextConnections) })),
             ("disk", .nullable(status?.isDiskLow.map { .string($0 ? "low" : "normal") })),
         ])

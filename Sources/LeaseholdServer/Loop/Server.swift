@@ -19,15 +19,11 @@ public struct Server: ~Copyable {
     let knownPeers: KnownPeers?
     /// Nodes for which no connection attempt could be started.
     var failedDials: [NodeID] = []
-    /// The node's certificate. Nil without TLS.
-    var credentials: NodeCredentials?
+    /// The node's certificates. Nil without TLS.
+    var certificates: CertificateStore?
+    let publishHTTPCredentials: (@Sendable (HTTPCredentials) -> Void)?
     let acceptsPlaintext: Bool
     var nextCertificateCheck = MonotonicTime.zero
-    /// The last problem with changed files, and whether it was logged.
-    var certificateProblem: TLSError?
-    var isCertificateProblemLogged = false
-    /// The smallest number of days before the expiration for which a warning was logged.
-    var loggedExpiration: Int?
     /// Bearer tokens of new clients, which are hashed after all effects were performed.
     var bearerTokens: [(connection: ConnectionID, secret: [UInt8])] = []
     var refusalLog = RefusalLog()
@@ -68,14 +64,15 @@ public struct Server: ~Copyable {
 
     private init(
         _ loop: consuming ConnectionLoop, _ replica: consuming Replica, _ disk: consuming DiskDriver,
-        _ signals: consuming SignalQueue, _ credentials: NodeCredentials?, _ audit: AuditFile?,
+        _ signals: consuming SignalQueue, _ audit: AuditFile?,
         _ configuration: ServerConfiguration
     ) {
         self.loop = loop
         self.replica = replica
         self.disk = disk
         self.signals = signals
-        self.credentials = credentials
+        certificates = configuration.certificates
+        publishHTTPCredentials = configuration.publishHTTPCredentials
         self.audit = audit
         acceptsPlaintext = configuration.acceptsPlaintext
         knownPeers = configuration.knownPeers
@@ -83,11 +80,11 @@ public struct Server: ~Copyable {
         metricsReceiver = configuration.publishMetrics
         takeRefusedCallers = configuration.takeRefusedCallers
         signalPolicy = SignalPolicy(
-            hasTerminal: ControllingTerminal() != nil, canReload: credentials != nil || audit != nil)
+            hasTerminal: ControllingTerminal() != nil, canReload: certificates != nil || audit != nil)
     }
 
     private static func open(_ configuration: ServerConfiguration) throws(ServerError) -> Server {
-        let credentials = try credentials(configuration)
+        let certificates = configuration.certificates
         let lock = try lock(configuration.directory)
         // Open the ports before reading the journal, so that a conflict is reported at once.
         let clientListener = try listener(at: configuration.clientEndpoint)
@@ -111,26 +108,20 @@ public struct Server: ~Copyable {
             let acceptsPlaintext = configuration.acceptsPlaintext
             try loop.listen(
                 clientListener, tag: Tag.clients, maxConnections: maxClients,
-                security: security(of: Tag.clients, credentials, acceptsPlaintext: acceptsPlaintext))
+                security: security(of: Tag.clients, certificates, acceptsPlaintext: acceptsPlaintext))
             try loop.listen(
                 peerListener, tag: Tag.peers, limits: peerLimits, maxConnections: ReplicaLimits.peerConnections,
-                security: security(of: Tag.peers, credentials, acceptsPlaintext: acceptsPlaintext))
+                security: security(of: Tag.peers, certificates, acceptsPlaintext: acceptsPlaintext))
             try loop.watch(disk.wakeUp, tag: Tag.disk)
             try loop.watch(signals, tag: Tag.signals)
             if let knownPeers = configuration.knownPeers { try loop.watch(knownPeers.wakeUp, tag: Tag.knownPeers) }
-            var server = Server(loop, replica, disk, signals, credentials, audit, configuration)
+            var server = Server(loop, replica, disk, signals, audit, configuration)
             server.reportProtection(isUnprotected: configuration.isUnprotected)
-            if credentials != nil { CurrentProcess.disableCoreFiles() }
-            if let credentials, !credentials.isKeyPrivate {
-                let path = configuration.certificateFolder ?? ""
-                server.log.write(
-                    LogLine(.warning, "key_readable", "other users can read the key in \(path): use chmod 600"))
-            }
             server.log.write(
                 LogLine(
                     .info, "serving",
                     "node \(configuration.replica.id) clients \(configuration.clientEndpoint) peers "
-                        + "\(configuration.peerEndpoint) data \(configuration.directory)\(tlsNote(credentials))"))
+                        + "\(configuration.peerEndpoint) data \(configuration.directory)\(tlsNote(certificates))"))
             if maxClients < ReplicaLimits.clientConnections {
                 let message = "at most \(maxClients) clients can connect, because the limit for open files is too low"
                 server.log.write(LogLine(.warning, "few_descriptors", message))
@@ -145,16 +136,9 @@ public struct Server: ~Copyable {
         } catch { throw .ioError("\(error)") }
     }
 
-    private static func credentials(_ configuration: ServerConfiguration) throws(ServerError) -> NodeCredentials? {
-        guard let folder = configuration.certificateFolder else { return nil }
-        do throws(TLSError) {
-            return try NodeCredentials(folder, node: configuration.replica.id, now: SystemClocks.wall)
-        } catch { throw .tls(error) }
-    }
-
-    private static func tlsNote(_ credentials: NodeCredentials?) -> String {
-        guard let credentials, let version = try? TLSLibrary.load() else { return "" }
-        return " tls until \(calendarTime(credentials.certificate.validUntil, separator: "T"))Z with \(version)"
+    private static func tlsNote(_ certificates: CertificateStore?) -> String {
+        guard let certificates, let version = try? TLSLibrary.load() else { return "" }
+        return " tls until \(calendarTime(certificates.validUntil, separator: "T"))Z with \(version)"
     }
 
     private static func recover(
@@ -223,7 +207,9 @@ public struct Server: ~Copyable {
         replica.endTurn(now: SystemClocks.now)
         performEffects()
         while stopReason == nil {
-            do throws(SystemError) { try loop.wait(until: min(replica.deadline, nextMetrics), into: &events) } catch {
+            do throws(SystemError) {
+                try loop.wait(until: min(replica.deadline, nextMetrics, nextCertificateCheck), into: &events)
+            } catch {
                 throw .ioError("\(error)")
             }
             // Read the clock after receiving the data, so that no timestamp is older than its event.
@@ -254,6 +240,7 @@ public struct Server: ~Copyable {
         var page = MetricsPage()
         replica.writeMetrics(to: &page, now: now.wall)
         disk.writeMetrics(to: &page)
+        certificates?.writeMetrics(to: &page)
         metricsReceiver(page)
     }
 

@@ -9,14 +9,12 @@ extension Server {
     private static var maxClientHandshakes: Int { 1_024 }
     /// Less than all connections of the port. Otherwise strangers could fill it, and no node could connect.
     private static var maxPeerHandshakes: Int { ReplicaLimits.peerConnections / 2 }
-    /// The certificate's remaining days at which the node logs a warning.
-    private static var warningDays: [Int] { [1, 7, 30] }
 
     /// How a listener is protected. Nil without TLS.
     static func security(
-        of tag: Int, _ credentials: NodeCredentials?, acceptsPlaintext: Bool
+        of tag: Int, _ certificates: CertificateStore?, acceptsPlaintext: Bool
     ) -> ListenerSecurity? {
-        guard let credentials else { return nil }
+        guard let credentials = certificates?.node else { return nil }
         let isForClients = tag == Tag.clients
         return ListenerSecurity(
             context: isForClients ? credentials.clients : credentials.peers, acceptsPlaintext: acceptsPlaintext,
@@ -129,50 +127,26 @@ extension Server {
 
     /// Tells the replica how connections are protected, for the status.
     mutating func reportProtection(isUnprotected: Bool = false) {
-        if let credentials {
-            replica.protection = (acceptsPlaintext ? .migration : .tls, credentials.certificate.validUntil)
-        } else {
-            replica.protection = (isUnprotected ? .unprotected : .local, nil)
-        }
+        let kind: ConnectionProtection =
+            if certificates != nil { acceptsPlaintext ? .migration : .tls } else {
+                isUnprotected ? .unprotected : .local
+            }
+        let status = ProtectionStatus(
+            kind: kind, certificateRemaining: nil, plaintextConnections: 0,
+            certificateExpiresSoon: certificates?.expiresSoon(at: SystemClocks.wall) ?? false,
+            certificateRejection: certificates?.rejection?.description)
+        replica.protection = (status, certificates?.validUntil)
     }
 
     /// Loads changed certificates, and warns before they expire.
     mutating func checkCertificates(_ now: TimeReading) {
-        nextCertificateCheck = now.monotonic + NodeCredentials.checkInterval
-        guard credentials != nil else { return }
-        do throws(TLSError) {
-            if try credentials?.reload(now: now.wall) == true, let credentials {
-                loop.replaceContext(credentials.clients, ofListener: Tag.clients)
-                loop.replaceContext(credentials.peers, ofListener: Tag.peers)
-                let end = calendarTime(credentials.certificate.validUntil)
-                log.write(
-                    LogLine(.info, "certificate_loaded", "new connections use the new certificate, until \(end) UTC"))
-                loggedExpiration = nil
-                reportProtection()
-            }
-            certificateProblem = nil
-        } catch {
-            // The files may be in the middle of a change. A lasting problem is logged once.
-            if certificateProblem == error, !isCertificateProblemLogged {
-                log.write(LogLine(.error, "certificate_invalid", "\(error); the old certificate stays in use"))
-                isCertificateProblemLogged = true
-            }
-            if certificateProblem != error { (certificateProblem, isCertificateProblemLogged) = (error, false) }
-        }
-        warnBeforeExpiration(now)
-    }
-
-    private mutating func warnBeforeExpiration(_ now: TimeReading) {
-        guard let credentials else { return }
-        let days = credentials.remainingDays(now: now.wall)
-        guard let limit = Self.warningDays.first(where: { days < $0 }), limit < loggedExpiration ?? .max else { return }
-        loggedExpiration = limit
-        let end = calendarTime(credentials.certificate.validUntil)
-        log.write(
-            LogLine(
-                .warning, "certificate_expires",
-                "the certificate of this node expires at \(end) UTC: renew it with leasehold cert renew, and copy the folder "
-                    + "here; no restart is needed"))
+        for line in certificates?.check(now) ?? [] { log.write(line) }
+        guard let certificates, let contexts = certificates.node else { return nextCertificateCheck = .never }
+        nextCertificateCheck = now.monotonic + certificates.checkInterval
+        loop.replaceContext(contexts.clients, ofListener: Tag.clients)
+        loop.replaceContext(contexts.peers, ofListener: Tag.peers)
+        if let http = certificates.http { publishHTTPCredentials?(http) }
+        reportProtection()
     }
 }
 

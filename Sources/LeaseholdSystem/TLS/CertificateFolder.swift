@@ -43,6 +43,26 @@ public struct CertificateFolder: Hashable, Sendable {
         key = try Self.read(paths[1])
     }
 
+    /// Reads the folder of a certificate for HTTP clients. It needs no `ca.crt`, because public CAs deliver none.
+    public init(forHTTP path: String) throws(TLSError) {
+        self.path = path
+        let authoritiesPath = "\(path)/\(Self.authoritiesName)"
+        authorities = Self.isMissing(authoritiesPath) ? [] : try Self.read(authoritiesPath)
+        certificates = try Self.read("\(path)/\(Self.certificatesName)")
+        key = try Self.read("\(path)/\(Self.keyName)")
+    }
+
+    /// Returns a folder with the same certificate and key that trusts other CAs.
+    /// - Parameter authorities: Their certificates, in PEM format.
+    public func trusting(_ authorities: [UInt8]) -> CertificateFolder {
+        CertificateFolder(path: path, authorities: authorities, certificates: certificates, key: key)
+    }
+
+    /// Returns the error that names one of the files.
+    public func error(in name: String, _ reason: String) -> TLSError {
+        .invalidFile(path: "\(path)/\(name)", reason: reason)
+    }
+
     /// Creates a folder from the contents of its files.
     init(path: String, authorities: [UInt8], certificates: [UInt8], key: [UInt8]) {
         self.path = path

@@ -2,7 +2,8 @@ internal import LeaseholdBase
 
 /// The credentials of a client, from a certificate folder. They follow changes of its files.
 public struct DialCredentials: Sendable {
-    private var folder: CertificateFolder
+    /// Nil if the owner replaces the credentials.
+    private var folder: CertificateFolder?
     private var context: TLSContext
     private var checkedAt = SystemClocks.monotonic
     /// How long the files are not read again. Hundreds of clients may connect at once.
@@ -10,22 +11,38 @@ public struct DialCredentials: Sendable {
 
     /// Loads OpenSSL and the folder. The folder of a client without a certificate contains only `ca.crt`.
     public init(folder path: String) throws(TLSError) {
-        folder = try CertificateFolder(path, needsCertificate: false)
-        context = try TLSContext(folder, .dialing, .client)
+        let files = try CertificateFolder(path, needsCertificate: false)
+        (folder, context) = (files, try TLSContext(files, .dialing, .client))
     }
+
+    /// Creates credentials that never change.
+    public init(_ context: TLSContext) { self.context = context }
 
     /// Returns the security of the next connection. Reads the files, unless it did in the last second, and loads them if
     /// they have changed. Files that cannot be used are ignored: they may be in the middle of a change.
     /// - Parameter node: The ID of the node that must answer. Nil: any node.
     public mutating func nextConnection(to node: UInt64? = nil) -> DialSecurity {
         let now = SystemClocks.monotonic
-        guard now - checkedAt >= Self.checkInterval else { return DialSecurity(context: context, node: node) }
+        guard let folder, now - checkedAt >= Self.checkInterval else {
+            return DialSecurity(context: context, node: node)
+        }
         checkedAt = now
         if let files = try? CertificateFolder(folder.path, needsCertificate: false), files != folder,
             let changed = try? TLSContext(files, .dialing, .client)
         {
-            (folder, context) = (files, changed)
+            (self.folder, context) = (files, changed)
         }
         return DialSecurity(context: context, node: node)
     }
+}
+
+/// The credentials of a process that serves HTTP.
+public struct HTTPCredentials: Sendable {
+    /// For accepted connections of HTTP clients.
+    public var accepting: TLSContext
+    /// For connections to the client ports of the nodes.
+    public var dialing: TLSContext
+
+    /// Creates an instance from its fields.
+    public init(accepting: TLSContext, dialing: TLSContext) { (self.accepting, self.dialing) = (accepting, dialing) }
 }

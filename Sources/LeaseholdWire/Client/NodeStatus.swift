@@ -145,7 +145,7 @@ public struct NodeStatus: Hashable, Sendable {
     /// Whether the node knows a leader and has a recent state. Then the cluster has a quorum.
     public var isUpToDate: Bool { leader != nil && (staleness ?? .zero) <= Self.maxStaleness }
 
-    /// The size of all optional fields in bytes.
+    /// The size of all optional fields in bytes, without texts.
     package static let optionalFieldBytes = 1 + CommandLevels.byteCount + 4 + 8 + 8 + ProtectionStatus.byteCount + 2
 
     /// The digest as 32 hexadecimal digits.

@@ -26,29 +26,41 @@ public enum ConnectionProtection: UInt8, Hashable, Sendable, CaseIterable {
 public struct ProtectionStatus: Hashable, Sendable {
     /// The kind of protection. Nil if this build does not know it.
     public var kind: ConnectionProtection?
-    /// How long the node's certificate is still valid. Nil without one.
+    /// How long all certificates of the node are still valid. Nil without one.
     public var certificateRemaining: Nanoseconds?
     /// How many clients and nodes are connected without TLS.
     public var plaintextConnections: UInt32
+    /// Whether a certificate of the node is near the end of its lifetime.
+    public var certificateExpiresSoon: Bool
+    /// Why the node does not use the files that are now in a certificate folder. At most 512 bytes are sent.
+    public var certificateRejection: String?
 
     /// Memberwise initializer.
-    public init(kind: ConnectionProtection?, certificateRemaining: Nanoseconds?, plaintextConnections: UInt32) {
+    public init(
+        kind: ConnectionProtection?, certificateRemaining: Nanoseconds?, plaintextConnections: UInt32,
+        certificateExpiresSoon: Bool = false, certificateRejection: String? = nil
+    ) {
         self.kind = kind
         self.certificateRemaining = certificateRemaining
         self.plaintextConnections = plaintextConnections
+        self.certificateExpiresSoon = certificateExpiresSoon
+        self.certificateRejection = certificateRejection
     }
 
     /// A node that reports nothing.
     static let unknown = ProtectionStatus(kind: nil, certificateRemaining: nil, plaintextConnections: 0)
 
-    /// The encoded size in bytes.
-    static let byteCount = 1 + 1 + 8 + 4
+    /// The encoded size in bytes, without the text of a rejection.
+    static let byteCount = 1 + 1 + 8 + 4 + 1 + 2
+    private static let maxRejectionBytes = 512
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(kind?.rawValue ?? 0)
         bytes.append(flag: certificateRemaining != nil)
         bytes.append(nanoseconds: max(certificateRemaining ?? .zero, .zero))
         bytes.append(uint32: plaintextConnections)
+        bytes.append(flag: certificateExpiresSoon)
+        bytes.append(longText: certificateRejection ?? "", upTo: Self.maxRejectionBytes)
     }
 
     init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
@@ -57,5 +69,8 @@ public struct ProtectionStatus: Hashable, Sendable {
         let remaining = try reader.nanoseconds()
         certificateRemaining = hasCertificate ? remaining : nil
         plaintextConnections = try reader.uint32()
+        certificateExpiresSoon = try reader.flag()
+        let rejection = try reader.longText(upTo: Self.maxRejectionBytes)
+        certificateRejection = rejection.isEmpty ? nil : rejection
     }
 }

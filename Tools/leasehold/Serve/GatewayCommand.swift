@@ -1,5 +1,7 @@
 internal import CommandLineToolkit
+internal import LeaseholdBase
 internal import LeaseholdGateway
+internal import LeaseholdReplica
 internal import LeaseholdServer
 internal import LeaseholdSystem
 
@@ -9,6 +11,7 @@ extension Subcommand {
         name: "gateway",
         flags: [
             .value("listen-http", "ADDRESS", "the address for HTTP clients"), .httpHost, .httpCORS, .httpDirect,
+            .httpTLS,
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
         ] + Flag.client.filter { $0.name != Flag.bearerTokenFile.name },
         summary: "Serve HTTP clients of a cluster, as serve --listen-http does inside a node.",
@@ -24,12 +27,10 @@ extension Subcommand {
         }
         let cluster = try arguments.endpoints()
         var configuration = GatewayConfiguration(endpoint: endpoint, cluster: cluster, version: Dispatcher.version)
-        configuration.certificateFolder = DialCredentials.folder
         configuration.requestTimeout = try arguments.timeout()
         configuration.hosts = httpHosts(arguments, cluster + [endpoint])
         configuration.trustedOrigin = try trustedOrigin(arguments)
         configuration.isDirect = arguments.has(Flag.httpDirect.name)
-        warnAboutUncoveredHosts(arguments, endpoint.isAdvertisable ? endpoint : nil)
         let refusalLog = Monitor(RefusalLog())
         configuration.reportRefusal = { address, reason in
             let message = "\(RefusedCaller(address: address, reason: reason))"
@@ -37,9 +38,19 @@ extension Subcommand {
             EventLogWriter().write(line)
         }
         configuration.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
-        if configuration.certificateFolder == nil { _ = try isUnprotected([endpoint], arguments) }
-        // The process has a private key, and sees bearer tokens.
-        if configuration.certificateFolder != nil { CurrentProcess.disableCoreFiles() }
+        let addresses = endpoint.isAdvertisable ? [endpoint] : []
+        if let loaded = try loadCertificates(node: nil, httpAddresses: addresses, arguments) {
+            let certificates = Monitor(loaded)
+            configuration.writeMetrics = { page in certificates.withLock { $0 }.writeMetrics(to: &page) }
+            configuration.credentials = loaded.http.map { first in
+                { @Sendable in
+                    for line in certificates.withLock({ $0.check(SystemClocks.now) }) { EventLogWriter().write(line) }
+                    return certificates.withLock { $0.http } ?? first
+                }
+            }
+        } else {
+            _ = try isUnprotected([endpoint], arguments)
+        }
         var gateway: Gateway
         do throws(GatewayError) { gateway = try Gateway(configuration) } catch { throw CommandError(error) }
         do throws(SystemError) {

@@ -21,6 +21,11 @@ struct HTTPThread {
         http.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
         configuration.reservedDescriptors = http.neededDescriptors
         http.node = Self.observe(&configuration)
+        if let first = configuration.certificates?.http {
+            let credentials = Monitor(first)
+            configuration.publishHTTPCredentials = { current in credentials.withLock { $0 = current } }
+            http.credentials = { credentials.withLock { $0 } }
+        }
         let refused = Monitor(RefusedCallers())
         http.reportRefusal = { address, reason in
             refused.withLock { $0.add(RefusedCaller(address: address, reason: reason)) }
@@ -95,7 +100,7 @@ extension Subcommand {
         for node: ServerConfiguration, _ arguments: Arguments
     ) throws(CommandError) -> GatewayConfiguration? {
         guard let endpoint = try arguments.endpoint("listen-http") else {
-            for flag in [Flag.httpHost, .httpCORS, .httpDirect]
+            for flag in [Flag.httpHost, .httpCORS, .httpDirect, .httpTLS]
             where arguments.text(flag.name) != nil || arguments.has(flag.name) {
                 throw CommandError(.usage, "--\(flag.name) needs --listen-http")
             }
@@ -109,26 +114,8 @@ extension Subcommand {
             endpoint: endpoint, cluster: [own].compactMap { $0 } + others, version: Dispatcher.version)
         http.trustedOrigin = try trustedOrigin(arguments)
         http.isDirect = arguments.has(Flag.httpDirect.name)
-        http.certificateFolder = node.certificateFolder
         http.hosts = httpHosts(arguments, listed + [endpoint])
-        // A wildcard address stands for the address under which clients know the node.
-        let advertised = node.replica.listed.first { $0.id == node.replica.id }.flatMap { Endpoint($0.clientAddress) }
-        warnAboutUncoveredHosts(arguments, endpoint.isAdvertisable ? endpoint : advertised)
         return http
-    }
-
-    /// Warns if HTTP clients will refuse the certificate, because it lacks a host in `--http-host` or in the endpoint.
-    static func warnAboutUncoveredHosts(_ arguments: Arguments, _ endpoint: Endpoint?) {
-        // Opening the port reports files that cannot be used.
-        guard let path = DialCredentials.folder, let folder = try? CertificateFolder(path),
-            let certificate = try? Certificate.parse(folder.certificates, path: path).first
-        else { return }
-        let missing = httpHosts(arguments, endpoint.map { [$0] } ?? []).filter { !certificate.covers(host: $0) }
-        guard !missing.isEmpty else { return }
-        let message =
-            "the certificate in \(path) is not for \(missing.joined(separator: ", ")), so HTTP clients will refuse it "
-            + "there: make one with --host"
-        EventLogWriter().write(LogLine(.warning, "certificate_lacks_host", message))
     }
 
     /// The origin in `--http-cors`; nil without it.
@@ -163,6 +150,10 @@ extension Flag {
     /// The operator's promise that a connection belongs to one client.
     static let httpDirect = Flag.boolean(
         "http-direct", "no proxy is in front: a Kubernetes Lease is free at once when its holder releases it")
+    /// A certificate that only HTTP clients see.
+    static let httpTLS = Flag.value(
+        "http-tls", "DIR",
+        "with --tls: the folder with another certificate for HTTP clients, such as one of a public CA")
     /// Another site whose pages may use the server.
     static let httpCORS = Flag.value(
         "http-cors", "ORIGIN", "let pages of this origin send requests with a bearer token (default: none)")

@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseholdBase
 internal import LeaseholdReplica
 internal import LeaseholdServer
 internal import LeaseholdSystem
@@ -9,24 +10,53 @@ extension Subcommand {
     static func setSecurity(
         of configuration: inout ServerConfiguration, _ arguments: Arguments
     ) throws(CommandError) {
-        configuration.certificateFolder = DialCredentials.folder
         if let text = arguments.text("plaintext") {
-            guard text == "accept", configuration.certificateFolder != nil else {
+            guard text == "accept", DialCredentials.folder != nil else {
                 throw CommandError(.usage, "--plaintext accept is for nodes with --tls DIR")
             }
             configuration.acceptsPlaintext = true
         }
-        if configuration.certificateFolder != nil {
+        if DialCredentials.folder != nil {
             guard !arguments.has("insecure") else {
                 throw CommandError(
                     .usage,
                     "--insecure is for nodes without --tls and LEASE_TLS; to accept both, use --plaintext accept")
             }
-            return
         }
-        let endpoints = [configuration.clientEndpoint, configuration.peerEndpoint]
+        let (id, http) = (configuration.replica.id, try arguments.endpoint("listen-http"))
+        // A wildcard address stands for the address under which clients know the node.
+        let advertised = configuration.replica.listed.first { $0.id == id }.flatMap { Endpoint($0.clientAddress) }
+        let httpAddresses = http.map { [$0.isAdvertisable ? $0 : advertised].compactMap { $0 } }
+        configuration.certificates = try loadCertificates(node: id, httpAddresses: httpAddresses, arguments)
+        guard configuration.certificates == nil else { return }
         configuration.isUnprotected = try isUnprotected(
-            endpoints + [try arguments.endpoint("listen-http")].compactMap { $0 }, arguments)
+            [configuration.clientEndpoint, configuration.peerEndpoint, http].compactMap { $0 }, arguments)
+    }
+
+    /// Loads the folders in `--tls` and `--http-tls`, and logs the warnings about them. Nil without TLS.
+    /// - Parameters:
+    ///   - node: The ID of the node. Nil for a gateway.
+    ///   - httpAddresses: The addresses that HTTP clients use, beside `--http-host`. Nil if the process serves no HTTP.
+    static func loadCertificates(
+        node: NodeID?, httpAddresses: [Endpoint]?, _ arguments: Arguments
+    ) throws(CommandError) -> CertificateStore? {
+        let httpFolder = arguments.text(Flag.httpTLS.name)
+        guard let folder = DialCredentials.folder else {
+            if httpFolder == nil { return nil }
+            throw CommandError(.usage, "--http-tls needs --tls DIR, whose CAs identify the callers")
+        }
+        var configuration = CertificateStore.Configuration(folder: folder, node: node)
+        if let httpAddresses {
+            // Public CAs do not sign internal addresses.
+            configuration.httpHosts = httpHosts(arguments, httpFolder == nil ? httpAddresses : [])
+            configuration.httpFolder = httpFolder
+        }
+        // The process has a private key, and sees bearer tokens.
+        CurrentProcess.disableCoreFiles()
+        let store: CertificateStore
+        do throws(TLSError) { store = try CertificateStore(configuration) } catch { throw CommandError(error) }
+        for line in store.initialWarnings { EventLogWriter().write(line) }
+        return store
     }
 
     /// Whether other machines can connect without TLS. Throws unless `--insecure` allows it, and logs a warning if it does.

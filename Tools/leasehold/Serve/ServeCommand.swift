@@ -14,7 +14,7 @@ extension Subcommand {
             .value("listen-client", "ADDRESS", "the address for clients"),
             .value("listen-peer", "ADDRESS", "the address for other nodes"),
             .value("listen-http", "ADDRESS", "the address for HTTP clients (default: no HTTP)"), .httpHost, .httpCORS,
-            .httpDirect,
+            .httpDirect, .httpTLS,
             .value("cluster", "1=PEER/CLIENT,2=…", "all nodes of a new cluster, including this one"),
             .value("join", "ADDRESS", "instead of --cluster: join the cluster with this client address"),
             .value("expect-cluster", "ID", "belong only to the cluster with this ID, and never bootstrap a new one"),

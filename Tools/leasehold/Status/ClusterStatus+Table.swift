@@ -24,7 +24,10 @@ extension ClusterStatus {
             quarantineRemaining > .zero
             ? "\nno leases are granted for another \(formatRemaining(quarantineRemaining)): the cluster was "
                 + "restored from a backup; see leasehold quarantine end --help\n" : ""
-        return "cluster \(cluster)\n\n" + table.text + notice
+        let rejections = nodes.compactMap { node in
+            node.status?.protection?.certificateRejection.map { "\nnode \(node.id) keeps its old certificate: \($0)\n" }
+        }
+        return "cluster \(cluster)\n\n" + table.text + notice + rejections.joined()
     }
 
     /// The level in force and, after a slash, the level that the node supports if that is higher.
@@ -38,12 +41,18 @@ extension ClusterStatus {
         status?.timing.map { "\($0.heartbeat.milliseconds)/\($0.electionTimeout.milliseconds) ms" } ?? ""
     }
 
-    /// The kind of protection, with the days until the certificate expires and, during a migration, the connections
+    /// The kind of protection, with the time until the certificate expires and, during a migration, the connections
     /// without TLS.
     private func protection(_ status: NodeStatus?) -> String {
         guard let protection = status?.protection, let kind = protection.kind else { return "" }
-        let days = protection.certificateDays.map { ", \($0) days" } ?? ""
-        return kind.name + days + (kind == .migration ? ", \(protection.plaintextConnections) plaintext" : "")
+        var parts = [kind.name]
+        if let days = protection.certificateDays, let remaining = protection.certificateRemaining {
+            parts.append(days > 1 ? "\(days) days" : formatRemaining(remaining))
+        }
+        if protection.certificateExpiresSoon { parts.append("expires soon") }
+        if protection.certificateRejection != nil { parts.append("new files rejected") }
+        if kind == .migration { parts.append("\(protection.plaintextConnections) plaintext") }
+        return parts.joined(separator: ", ")
     }
 
     private func text(_ value: (some CustomStringConvertible)?) -> String { value?.description ?? "" }

@@ -1,0 +1,63 @@
+import LeaseholdBase
+import Testing
+
+@testable import LeaseholdSystem
+
+/// What a process checks before it uses its own certificate.
+struct CertificateVerificationTests {
+    private func expectRefusal(_ words: String, _ verify: () throws -> CertificateValidity) {
+        let error = #expect(throws: TLSError.self) { try verify() }
+        #expect(error?.description.contains(words) == true, "\(String(describing: error))")
+    }
+
+    @Test func nodeIsVerifiedAsItsPeersWill() throws {
+        let (authority, company) = (try TestAuthority(), try TestAuthority(uri: nil, name: "company"))
+        _ = try authority.node(1).verify(asNode: 1)
+        let (uri, both) = ("leasehold:node/1", authority.issued.certificate + company.issued.certificate)
+        for (words, folder) in [
+            ("this is node 1", try authority.node(2)),
+            ("purpose", try authority.folder(uri, role: .client)),
+            ("this machine's clock", try authority.folder(uri, role: .server, lifetime: .seconds(-60))),
+            ("this machine's clock", try authority.folder(uri, role: .server, age: .seconds(-600))),
+            ("no CA in the ca.crt", try company.node(1).trusting(authority.issued.certificate)),
+            ("must sign it directly", try company.node(1).trusting(both)),
+            ("ca.crt cannot be used", try company.node(1)),
+        ] { expectRefusal(words) { try folder.verify(asNode: 1) } }
+    }
+
+    @Test func clientNeedsNoPermissionToServe() throws {
+        let (authority, other) = (try TestAuthority(), try TestAuthority(name: "other"))
+        let client = try authority.folder("leasehold:client/gateway")
+        _ = try client.verifyAsClient()
+        expectRefusal("HTTP clients would refuse") { try client.verifyAsHTTPServer() }
+        expectRefusal("nodes would refuse") { try client.trusting(other.issued.certificate).verifyAsClient() }
+    }
+
+    @Test func certificateForHTTPNeedsNoAuthority() throws {
+        let (issuer, other) = (try TestAuthority(uri: nil), try TestAuthority(name: "other"))
+        let server = try issuer.folder(nil, role: .server)
+        _ = try server.trusting([]).verifyAsHTTPServer()
+        for (words, folder) in [
+            ("no CA in the ca.crt", server.trusting(other.issued.certificate)),
+            ("purpose", try issuer.folder(nil, role: .client).trusting([])),
+            ("this machine's clock", try issuer.folder(nil, role: .server, lifetime: .seconds(-60)).trusting([])),
+        ] { expectRefusal(words) { try folder.verifyAsHTTPServer() } }
+    }
+
+    @Test func validityEndsWithTheAuthority() throws {
+        let authority = try TestAuthority()
+        let node = try authority.folder("leasehold:node/1", role: .server, lifetime: .seconds(9 * 86_400))
+        #expect(try node.verify(asNode: 1) == Certificate.parse(authority.issued.certificate, path: "")[0].validity)
+    }
+
+    /// The lifetime, and the remaining times of the three warnings, in minutes.
+    @Test(arguments: [(1_440, [360, 120, 30]), (2_628_000, [43_200, 10_080, 1_440])] as [(Int64, [Int64])])
+    func warningsAreRelativeToTheLifetime(lifetime: Int64, remaining: [Int64]) {
+        let validity = CertificateValidity(from: .zero, until: WallTime.zero + .seconds(lifetime * 60))
+        for (earlier, minutes) in remaining.enumerated() {
+            let time = validity.until - .seconds(minutes * 60)
+            #expect(validity.warningsDue(at: time) == earlier)
+            #expect(validity.warningsDue(at: time + .seconds(1)) == earlier + 1)
+        }
+    }
+}

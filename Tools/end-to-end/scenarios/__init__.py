@@ -1,11 +1,11 @@
 """All scenarios by name, in the order of a complete run."""
 from scenarios import (
-    all_killed, attacks, audit, backups, bad_input, commands, consul, consul_electors, data_directory, disk, distant,
-    examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd, http_identities, http_libraries,
-    http_mistakes, insiders, kills, kubernetes, kubernetes_electors, kubernetes_timing, live_page, lossy, members,
-    monitoring, moving, never_early, node_faults, openapi, outages, patroni, proxies, python_client, queue, records,
-    reinstall, rights, rolling, schedule, security, security_guide, slow_name, snapshots, soak, stopped_leader,
-    swift_server, syncs, tokens, trouble, under_lease, watching)
+    all_killed, attacks, audit, backups, bad_input, commands, company_certificates, consul, consul_electors,
+    data_directory, disk, distant, examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd,
+    http_identities, http_libraries, http_mistakes, insiders, kills, kubernetes, kubernetes_electors, kubernetes_timing,
+    live_page, lossy, members, monitoring, moving, never_early, node_faults, openapi, outages, patroni, proxies,
+    python_client, queue, records, reinstall, rights, rolling, schedule, security, security_guide, slow_name, snapshots,
+    soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -48,6 +48,7 @@ SCENARIOS = {
     "security": security.security,
     "security-guide": security_guide.security_guide,
     "certificates": security.certificates,
+    "company-certificates": company_certificates.company_certificates,
     "tls-migration": security.migration,
     "attacks": attacks.attacks,
     "forgeries": forgeries.forgeries,

@@ -45,18 +45,20 @@ def secure(plain, host, identity, protocol="leasehold-client"):
 class Connection:
     """One connection to one node, without retries.
 
-    With `tls`, a certificate folder, it is encrypted. With `token`, a bearer token identifies the client.
+    With `tls`, a certificate folder, it is encrypted. With `token`, a bearer token identifies the client. `source` is
+    the address of this side.
     """
 
     def __init__(
-            self, address, instance=None, greet=True, timeout=2.0, tls=None, protocol="leasehold-client", token=None):
+            self, address, instance=None, greet=True, timeout=2.0, tls=None, protocol="leasehold-client", token=None,
+            source=None):
         self.instance = instance or random.getrandbits(63) | 1
         self.received = bytearray()
         self.correlation = 0
         self.sent_at = None
         self.welcome = None
         host, port = address.rsplit(":", 1)
-        self.socket = socket.create_connection((host, int(port)), timeout)
+        self.socket = socket.create_connection((host, int(port)), timeout, source and (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
             self.socket = secure(self.socket, host, tls, protocol)

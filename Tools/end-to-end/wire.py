@@ -9,9 +9,12 @@ FORWARDED_REQUEST = 16
 CLIENT_HELLO, WELCOME, AUTHENTICATE, REQUEST, ANSWER, PING, PONG, LEADER, PUSH = 32, 33, 34, 35, 36, 37, 38, 39, 40
 #: A request that a follower may forward to the leader.
 FORWARDABLE_REQUEST = 42
+PUSH_ACKNOWLEDGEMENT = 41
 
-COMMAND, GET, LIST, STATUS, SETTINGS, MEMBERS, WATCH, QUEUE = 1, 2, 3, 4, 5, 8, 12, 14
+COMMAND, GET, LIST, STATUS, SETTINGS, MEMBERS, TOKEN, WATCH, QUEUE = 1, 2, 3, 4, 5, 8, 10, 12, 14
 OUTCOME, LEASE, PAGE, STATUS_ANSWER, SETTINGS_ANSWER, NOT_LEADER, REFUSED, UNKNOWN, DECLINED = range(1, 10)
+#: The kinds of disruption budgets that count members.
+MAX_UNAVAILABLE, MIN_AVAILABLE = 1, 3
 
 FRAME_BYTES_MAX = 1 << 20
 HEADER_BYTES = 16
@@ -134,6 +137,10 @@ def queue_body(name):
     return struct.pack("<H", len(name)) + name + bytes(2)
 
 
+def token_body(name, token):
+    return struct.pack("<QH", token, len(name)) + name + bytes(2)
+
+
 def watch_body(prefix):
     """Encodes a watch of the new events of all leases with a prefix."""
     return struct.pack("<BH", 2, len(prefix)) + prefix + struct.pack("<BQI", 0, 0, 0) + bytes(2)
@@ -146,11 +153,13 @@ def _head(kind, instance, sequence, newest_seen, format_number=1, lowest=None, p
 
 
 def acquire(instance, sequence, newest_seen, name, ttl_ns, holder=b"end-to-end", value=b"", capacity=1, wait=0,
-            lock_delay=0, format_number=1, kind=1, principal=b""):
+            lock_delay=0, format_number=1, kind=1, principal=b"", budget=None):
+    """Encodes an acquire. A budget is its kind, its amount, the claim of a member or zero, and the name of the service."""
+    budget_kind, amount, member, service = budget or (0, 0, 0, b"")
     return (
         _head(kind, instance, sequence, newest_seen, format_number, principal=principal)
-        + struct.pack("<QQQIBHHI", ttl_ns, wait, lock_delay, capacity, 0, len(name), len(holder), len(value))
-        + name + holder + value
+        + struct.pack("<QQQIBHHI", ttl_ns, wait, lock_delay, capacity, budget_kind, len(name), len(holder), len(value))
+        + name + holder + value + (struct.pack("<IQH", amount, member, len(service)) + service if budget else b"")
     )
 
 
@@ -255,7 +264,8 @@ def read_status_of_claim(reader):
 
 
 def read_error(reader):
-    error = {"code": ERRORS[reader.number(1)]}
+    number = reader.number(1)
+    error = {"code": ERRORS.get(number, str(number))}
     if error["code"] == "ttl_out_of_range":
         reader.slice(16)
     elif error["code"] == "held":

@@ -1,7 +1,10 @@
 """Holds a lease once with Leasehold's Python client. It has the output of `elector.go`.
 
     lease.py ENDPOINTS NAME TTL
+
+LEASE_TLS can name a certificate folder.
 """
+import os
 import signal
 import sys
 import time
@@ -16,7 +19,7 @@ def report(event):
 endpoints, name, ttl = sys.argv[1:]
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
 report("ready")
-with leasehold.Client(endpoints).lease(name, ttl=float(ttl), wait=None) as lease:
+with leasehold.Client(endpoints, tls=os.environ.get("LEASE_TLS")).lease(name, ttl=float(ttl), wait=None) as lease:
     try:
         report("started")
         lease.lost.wait()

@@ -5,7 +5,7 @@ from scenarios import (
     http_identities, http_libraries, http_mistakes, insiders, kills, kubernetes, kubernetes_electors, kubernetes_timing,
     live_page, lossy, members, monitoring, moving, never_early, node_faults, openapi, outages, patroni, proxies,
     python_client, queue, records, reinstall, rights, rolling, schedule, security, security_guide, slow_name, snapshots,
-    soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, watching)
+    soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, victims, watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -79,5 +79,7 @@ LONG_SCENARIOS = {
     "consul-electors": consul_electors.consul_electors,
     "patroni": patroni.patroni,
     "node-faults": node_faults.node_faults,
+    "victims": victims.victims,
+    "victims-full": victims.victims_full,
     "openapi": openapi.openapi,
 }

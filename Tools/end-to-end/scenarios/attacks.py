@@ -9,6 +9,7 @@ import ssl
 import threading
 
 import processes
+from certificates import der
 from client import Closed, Connection, ConnectionRefusedByNode, secure
 from cluster import Cluster
 from command_line import CommandLine
@@ -56,16 +57,6 @@ def disturb(stage, cluster, folder, identity):
 
 
 # Certificates that nobody could sign, in DER (X.690)
-
-def der(tag, *parts):
-    """Encodes a value."""
-    content = b"".join(parts)
-    length = len(content)
-    if length < 128:
-        return bytes([tag, length]) + content
-    size = (length.bit_length() + 7) // 8
-    return bytes([tag, 128 | size]) + length.to_bytes(size, "big") + content
-
 
 def fake_authority(name, issuer):
     """A CA with an RSA key of 16,384 bits, in PEM format. Key and signature are random."""

@@ -3,11 +3,12 @@ import pathlib
 import shutil
 
 import processes
+from certificates import der
 from client import Connection, ConnectionRefusedByNode
 from cluster import Cluster
 from command_line import CommandLine
 from proof import Contradiction, expect, expect_equal, say, wait_for
-from scenarios.attacks import Impostor, der
+from scenarios.attacks import Impostor
 from scenarios.security import add, create
 
 AUTHORITY = "basicConstraints=critical,CA:TRUE"

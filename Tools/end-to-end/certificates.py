@@ -1,0 +1,34 @@
+"""Builds certificates that no CA would issue."""
+import itertools
+import ssl
+
+
+def der(tag, *parts):
+    """Encodes a value."""
+    content = b"".join(parts)
+    length = len(content)
+    if length < 128:
+        return bytes([tag, length]) + content
+    size = (length.bit_length() + 7) // 8
+    return bytes([tag, 128 | size]) + length.to_bytes(size, "big") + content
+
+
+def slow_certificate():
+    """A certificate whose key is a compressed point on an explicit curve. Decoding it takes a fifth of a second."""
+
+    def integer(value):
+        return der(2, value.to_bytes(value.bit_length() // 8 + 1, "big"))
+
+    def identifier(digits):
+        return der(6, bytes.fromhex("2a8648ce3d" + digits))
+
+    # The time for a modular square root grows with the square of the number of factors 2 in the prime minus 1.
+    prime = next(odd for odd in itertools.count((1 << 648) + 1, 1 << 649) if pow(3, odd - 1, odd) == 1)
+    x = next(x for x in itertools.count(1) if pow(x**3 + x + 1, prime // 2, prime) == 1)
+    point = b"\2" + x.to_bytes((prime.bit_length() + 7) // 8, "big")
+    field, coefficients = der(0x30, identifier("0101"), integer(prime)), der(0x30, der(4, b"\1") * 2)
+    curve = der(0x30, integer(1), field, coefficients, der(4, point), integer(7), integer(1))
+    key = der(0x30, der(0x30, identifier("0201"), curve), der(3, b"\0" + point))
+    algorithm, validity = der(0x30, identifier("040302")), der(0x30, der(0x17, b"260101000000Z") * 2)
+    content = der(0x30, integer(1), algorithm, der(0x30), validity, der(0x30), key)
+    return ssl.DER_cert_to_PEM_cert(der(0x30, content, algorithm, der(3, b"\0")))

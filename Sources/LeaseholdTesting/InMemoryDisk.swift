@@ -3,7 +3,7 @@ internal import LeaseholdJournal
 
 /// A disk in memory. It never fails, and its files last as long as the test.
 struct InMemoryDisk: Disk {
-    private var files: [String: [UInt8]] = [:]
+    private var files: [[UInt8]: [UInt8]] = [:]
     /// The names of open files.
     private var names: [FileID: String] = [:]
 
@@ -11,7 +11,7 @@ struct InMemoryDisk: Disk {
 
     func list(_ directory: String) throws(DiskError) -> [String] {
         let prefix = directory.isEmpty ? "" : directory + "/"
-        return files.keys.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
+        return files.keys.compactMap { String(decoding: $0, as: UTF8.self).removingPrefix(prefix) }
             .filter { !$0.contains("/") }.sorted()
     }
 
@@ -21,32 +21,32 @@ struct InMemoryDisk: Disk {
         bytes += try content(of: file).dropFirst(offset).prefix(count)
     }
 
-    mutating func create(_ file: String) throws(DiskError) { files[file] = [] }
+    mutating func create(_ file: String) throws(DiskError) { files[text: file] = [] }
 
     mutating func write(_ file: String, at offset: Int, _ bytes: RawSpan) throws(DiskError) {
         // The content is removed and stored again, so that the write does not copy the whole file.
-        guard var content = files.removeValue(forKey: file) else { throw DiskError(.notFound) }
+        guard var content = files[text: file].take() else { throw DiskError(.notFound) }
         let end = offset + bytes.byteCount
         if content.count < end { content += [UInt8](repeating: 0, count: end - content.count) }
         for index in 0..<bytes.byteCount { content[offset + index] = bytes[index] }
-        files[file] = content
+        files[text: file] = content
     }
 
     func sync(_ file: String) throws(DiskError) {}
 
     mutating func rename(_ file: String, to name: String) throws(DiskError) {
-        guard let content = files.removeValue(forKey: file) else { throw DiskError(.notFound) }
-        files[name] = content
+        guard let content = files[text: file].take() else { throw DiskError(.notFound) }
+        files[text: name] = content
     }
 
-    mutating func remove(_ file: String) throws(DiskError) { files[file] = nil }
+    mutating func remove(_ file: String) throws(DiskError) { files[text: file] = nil }
 
     func makeDirectory(_ directory: String) throws(DiskError) {}
 
     func syncDirectory(_ directory: String) throws(DiskError) {}
 
     private func content(of file: String) throws(DiskError) -> [UInt8] {
-        guard let content = files[file] else { throw DiskError(.notFound) }
+        guard let content = files[text: file] else { throw DiskError(.notFound) }
         return content
     }
 

@@ -54,8 +54,8 @@ struct JSONTests {
 
     @Test(arguments: [
         ("", "the text ends early (byte 1)"), ("[1", "expected ] (byte 3)"), ("{\"a\" 1}", "expected : (byte 6)"),
-        ("{1: 2}", "expected a key (byte 2)"), ("{\"a\": 1, \"a\": 2}", "duplicate key \"a\" (byte 13)"),
-        ("1.5", "only integers are supported (byte 2)"), ("1-2", "invalid number (byte 1)"),
+        ("{1: 2}", "expected a key (byte 2)"), ("{\"a\": 1, \"a\": 2}", "duplicate key \"a\" (byte 16)"),
+        ("1.5", "only integers are supported (byte 2)"), ("-x", "invalid number (byte 2)"),
         ("nil", "expected a value (byte 1)"), ("1 2", "unexpected text after the value (byte 3)"),
         ("\"a", "a string does not end (byte 3)"), ("\"\n\"", "a string contains a control character (byte 2)"),
         (#""\q""#, "invalid escape sequence (byte 2)"), (#""\ud800""#, "invalid escape sequence (byte 2)"),

@@ -29,6 +29,11 @@ struct RightsFileTests {
         #expect(shown.rules == rules && shown.version == 1 && file.version == nil)
     }
 
+    @Test(arguments: ["\r\n", "\r"]) func fileFromAnotherSystemHasTheSameRules(end: String) throws {
+        let file = try RightsFile("\u{FEFF}# version 7 of the rules\(end)client/a hold jobs/ \(end)", path: "rules")
+        #expect(file.rules == [RightsRule(principal: "client/a", right: .hold, prefix: "jobs/")] && file.version == 7)
+    }
+
     @Test(arguments: [
         ("client/a", "line 1: a rule needs"), ("# x\nclient/a write x", "line 2: a right is read, hold or manage"),
         ("client/*a hold", "* only at their end"), ("worker hold jobs/", "did you mean client/worker?"),

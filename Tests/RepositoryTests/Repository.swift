@@ -26,6 +26,21 @@ enum Repository {
     static func text(_ path: String) throws -> String {
         try String(contentsOf: root.appending(path: path), encoding: .utf8)
     }
+
+    /// Runs a program in the root folder, and returns the lines of its output. Throws if the program fails.
+    static func output(of program: String, _ arguments: [String]) throws -> [Substring] {
+        let process = Process()
+        let output = Pipe()
+        process.executableURL = URL(filePath: program)
+        process.arguments = arguments
+        process.currentDirectoryURL = root
+        process.standardOutput = output
+        try process.run()
+        let bytes = output.fileHandleForReading.readDataToEndOfFile()
+        process.waitUntilExit()
+        guard process.terminationStatus == 0 else { throw CocoaError(.executableLoad) }
+        return String(decoding: bytes, as: UTF8.self).split(separator: "\n")
+    }
 }
 
 /// A Swift file without comments and the contents of string literals.

@@ -31,15 +31,6 @@ struct SymbolTests {
     }
 
     private func undefinedSymbols(of objects: [String]) throws -> [String] {
-        let process = Process()
-        let output = Pipe()
-        process.executableURL = URL(filePath: Self.listing)
-        process.arguments = ["-u", "-j"] + objects.map { Repository.root.appending(path: $0).path() }
-        process.standardOutput = output
-        process.standardError = FileHandle.nullDevice
-        try process.run()
-        let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
-        process.waitUntilExit()
-        return text.split(separator: "\n").map { $0.trimmingCharacters(in: .whitespaces) }
+        try Repository.output(of: Self.listing, ["-u", "-j"] + objects).map { $0.trimmingCharacters(in: .whitespaces) }
     }
 }

@@ -4,15 +4,15 @@ package import LeaseholdBase
 package struct Arguments: Sendable {
     /// Positional arguments. The command's own name is among them until the command has been found.
     package internal(set) var positionals: [String] = []
-    private var values: [String: String] = [:]
+    private var values: [[UInt8]: String] = [:]
     /// All values of repeatable flags.
-    private var repeatedValues: [String: [String]] = [:]
-    private var switches: Set<String> = []
+    private var repeatedValues: [[UInt8]: [String]] = [:]
+    private var switches: [String] = []
     /// The command after `--`, for a command that runs another one. It may not be valid UTF-8.
     package private(set) var commandLine: [[UInt8]] = []
     /// Flags in the order of the command line, so that the first wrong one is reported.
     private(set) var flagOrder: [String] = []
-    private var rawValues: [String: [UInt8]] = [:]
+    private var rawValues: [[UInt8]: [UInt8]] = [:]
     /// The index of the argument that is, or ends with, the value of ``binaryFlag``.
     private var binaryValueIndex: Int?
 
@@ -50,7 +50,7 @@ package struct Arguments: Sendable {
             }
             // A negative number is a positional argument. It is probably out of range, which the command reports
             // better.
-            guard word.hasPrefix("-"), let second = word.dropFirst().first, !("0"..."9").contains(second) else {
+            guard word.hasPrefix("-"), word.utf8.dropFirst().first?.isDigit == false else {
                 positionals.append(word)
                 continue
             }
@@ -68,32 +68,33 @@ package struct Arguments: Sendable {
     private mutating func parseFlag(
         _ word: String, _ flags: [Flag], _ suggestions: [Flag], _ raw: [[UInt8]], _ rest: inout ArraySlice<String>
     ) throws(CommandError) {
-        let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-        let name = String(parts[0].dropFirst(2))
-        guard word.hasPrefix("--"), let flag = flags.first(where: { $0.name == name }) else {
-            throw .unknownFlag(String(parts[0]), suggestions)
+        let parts = word.split(at: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        guard let name = parts[0].removingPrefix("--"), let flag = flags.first(where: { $0.name == name }) else {
+            throw .unknownFlag(parts[0], suggestions)
         }
-        guard values[name] == nil || flag.isRepeatable, !switches.contains(name) else {
+        guard values[text: name] == nil || flag.isRepeatable, !switches.contains(name) else {
             throw CommandError(.usage, "--\(name) is given twice")
         }
         flagOrder.append(name)
         defer {
             if name == Self.binaryFlag { binaryValueIndex = rest.startIndex - 1 }
-            if flag.isRepeatable, let value = values[name] { repeatedValues[name, default: []].append(value) }
+            if flag.isRepeatable, let value = values[text: name] {
+                repeatedValues[Array(name.utf8), default: []].append(value)
+            }
         }
         guard let placeholder = flag.placeholder else {
             guard parts.count == 1 else { throw CommandError(.usage, "--\(name) takes no value") }
-            switches.insert(name)
+            switches.append(name)
             return
         }
         if parts.count == 2 {
-            values[name] = String(parts[1])
+            values[text: name] = parts[1]
             if raw.indices.contains(rest.startIndex - 1) {
-                rawValues[name] = Array(raw[rest.startIndex - 1].drop { $0 != UInt8(ascii: "=") }.dropFirst())
+                rawValues[text: name] = Array(raw[rest.startIndex - 1].drop { $0 != UInt8(ascii: "=") }.dropFirst())
             }
         } else if let next = rest.first, !next.hasPrefix("--") {
-            values[name] = rest.removeFirst()
-            if raw.indices.contains(rest.startIndex - 1) { rawValues[name] = raw[rest.startIndex - 1] }
+            values[text: name] = rest.removeFirst()
+            if raw.indices.contains(rest.startIndex - 1) { rawValues[text: name] = raw[rest.startIndex - 1] }
         } else {
             throw CommandError(.usage, "--\(name) needs a value: --\(name) \(placeholder)")
         }
@@ -104,8 +105,7 @@ package struct Arguments: Sendable {
         switch word {
         case "-h": "--help"
         case "-o": "--output"
-        case let joined where joined.hasPrefix("-o="): "--output=" + joined.dropFirst(3)
-        default: word
+        default: word.removingPrefix("-o=").map { "--output=" + $0 } ?? word
         }
     }
 
@@ -113,18 +113,20 @@ package struct Arguments: Sendable {
     package func has(_ name: String) -> Bool { switches.contains(name) }
 
     /// A flag's value; nil if the flag was not given.
-    package func text(_ name: String) -> String? { values[name] }
+    package func text(_ name: String) -> String? { values[text: name] }
 
     /// The values of a repeatable flag, in their order.
-    package func texts(_ name: String) -> [String] { repeatedValues[name] ?? [] }
+    package func texts(_ name: String) -> [String] { repeatedValues[text: name] ?? [] }
 
     /// A flag's value as its original bytes, which may not be valid UTF-8; nil if the flag was not given.
-    package func bytes(_ name: String) -> [UInt8]? { rawValues[name] ?? values[name].map { Array($0.utf8) } }
+    package func bytes(_ name: String) -> [UInt8]? {
+        rawValues[text: name] ?? values[text: name].map { Array($0.utf8) }
+    }
 
     /// The value of a required flag.
     /// - Parameter advice: Where to find the value.
     package func required(_ name: String, advice: String = "") throws(CommandError) -> String {
-        guard let value = values[name] else {
+        guard let value = values[text: name] else {
             throw CommandError(.usage, "--\(name) is missing" + (advice.isEmpty ? "" : "; \(advice)"))
         }
         return value
@@ -132,7 +134,7 @@ package struct Arguments: Sendable {
 
     /// The value of an integer flag within a range.
     package func integer(_ name: String, in range: ClosedRange<Int>) throws(CommandError) -> Int? {
-        guard let text = values[name] else { return nil }
+        guard let text = values[text: name] else { return nil }
         guard let value = Int(text), !text.hasPrefix("+"), range.contains(value) else {
             throw CommandError(
                 .usage,
@@ -143,7 +145,7 @@ package struct Arguments: Sendable {
 
     /// The value of a flag that takes a duration.
     package func duration(_ name: String) throws(CommandError) -> Nanoseconds? {
-        guard let text = values[name] else { return nil }
+        guard let text = values[text: name] else { return nil }
         guard let value = parseDuration(text) else {
             throw CommandError(.usage, "--\(name) takes a duration such as 500ms, 1.5s, 1m30s or 7d, not '\(text)'")
         }

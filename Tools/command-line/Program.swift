@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// A program with subcommands. Parses the command line and formats the help.
 package struct Program: Sendable {
     /// What a command line asks for.
@@ -158,13 +160,13 @@ extension Program {
         return group.count == 1 ? help(for: first) : "Commands:\n" + formatColumns(group.map { ($0.name, $0.summary) })
     }
 
-    private func indented(_ text: String) -> String { text.split(separator: "\n").map { "  \($0)\n" }.joined() }
+    private func indented(_ text: String) -> String { text.split(at: "\n").map { "  \($0)\n" }.joined() }
 }
 
 /// Formats two aligned columns, indented by two spaces.
 package func formatColumns(_ rows: [(String, String)]) -> String {
-    let width = rows.reduce(0) { max($0, $1.0.count) }
+    let width = rows.reduce(0) { max($0, $1.0.displayWidth) }
     return rows.map { left, right in
-        "  " + left + String(repeating: " ", count: width - left.count) + "  " + right + "\n"
+        "  " + left + String(repeating: " ", count: width - left.displayWidth) + "  " + right + "\n"
     }.joined()
 }

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// A command-line flag.
 package struct Flag: Sendable {
     /// The name without dashes.
@@ -91,5 +93,5 @@ package struct Subcommand: Sendable {
     }
 
     /// The words of the name.
-    package var words: [String] { name.split(separator: " ").map(String.init) }
+    package var words: [String] { name.split(at: " ") }
 }

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// The edit distance of two words: insertions, deletions, substitutions and swaps of neighbouring letters.
 package func editDistance(_ left: String, _ right: String) -> Int {
     let from = Array(left.unicodeScalars)
@@ -21,9 +23,9 @@ package func editDistance(_ left: String, _ right: String) -> Int {
 /// The name closest to a mistyped word; nil if none is similar.
 package func closestMatch(to word: String, among names: [String]) -> String? {
     // Up to a third of the letters may differ, and always one.
-    let limit = max(1, word.count / 3)
+    let limit = max(1, word.utf8.count / 3)
     let scored = names.map { name in
-        (name: name, distance: name.hasPrefix(word) && word.count >= 2 ? 0 : editDistance(word, name))
+        (name: name, distance: name.hasPrefix(word) && word.utf8.count >= 2 ? 0 : editDistance(word, name))
     }
     guard let best = scored.min(by: { $0.distance < $1.distance }), best.distance <= limit else { return nil }
     return best.name

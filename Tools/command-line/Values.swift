@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// Quotes text so that a shell reads it as one word.
 package func shellQuoted(_ text: String) -> String {
     let isPlain = text.unicodeScalars.allSatisfy { scalar in
@@ -6,5 +8,5 @@ package func shellQuoted(_ text: String) -> String {
                 || "/._-=:,@%+".unicodeScalars.contains(scalar))
     }
     if isPlain && !text.isEmpty { return text }
-    return "'" + text.split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''") + "'"
+    return "'" + text.replacingEach("'", with: "'\\''") + "'"
 }

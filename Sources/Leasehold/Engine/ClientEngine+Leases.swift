@@ -28,7 +28,7 @@ extension ClientEngine {
             releaseUnused(tenure, now)
             return .failure(.unknown(call.isAbandoned ? .cancelled : .stopped))
         }
-        if use == .unscoped, acquire.capacity == 1 { unscopedTenures[tenure.name] = tenure }
+        if use == .unscoped, acquire.capacity == 1 { unscopedTenures[text: tenure.name] = tenure }
         return .success(.acquired(tenure))
     }
 
@@ -36,7 +36,7 @@ extension ClientEngine {
     ///
     /// This cannot be an error: the task that acquired a lease may have passed it to another one, which releases it.
     mutating func warnIfHeldByThisClient(_ name: String) {
-        guard let tenure = unscopedTenures.removeValue(forKey: name),
+        guard let tenure = unscopedTenures[text: name].take(),
             tenure.withValidity({ validity, _ in validity.endReason == nil && !validity.isDropped })
         else { return }
         thread.callbackQueue.notify(.waitingForOwnLease(name: name, token: tenure.token))
@@ -60,7 +60,7 @@ extension ClientEngine {
             if isFirst, let work = tenure.work { thread.callbackQueue.run(work.cancel) }
         case .expired: endLostTenure(tenure, .expiredLocally, now)
         case .lost(let reason):
-            if unscopedTenures[name] === tenure { unscopedTenures[name] = nil }
+            if unscopedTenures[text: name] === tenure { unscopedTenures[text: name] = nil }
             endLostTenure(tenure, reason, now)
         }
     }

@@ -46,7 +46,7 @@ struct ClientEngine: ~Copyable {
     var watches: [OpenWatch] = []
     var tenures = TenureRegistry<SharedTenure>()
     /// Exclusive leases from `acquire` by name, until a warning has reported that this client waits for them.
-    var unscopedTenures: [String: SharedTenure] = [:]
+    var unscopedTenures: [[UInt8]: SharedTenure] = [:]
     var cancelledBodies: [CancelledBody] = []
     /// Whether the client was drained or stopped.
     var isDraining = false

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 extension LeaseClient.Event: CustomStringConvertible {
     /// A stable name for logs and metrics, such as `lease_lost`.
     public var name: String {
@@ -40,8 +42,10 @@ extension LeaseClient.Event: CustomStringConvertible {
         }
     }
 
-    /// A sentence for people.
-    public var description: String {
+    /// A sentence for people, on one line. Controls in names are escaped.
+    public var description: String { printable(sentence) }
+
+    private var sentence: String {
         switch self {
         case .acquired(let name, let token): "acquired lease '\(name)' with token \(token)"
         case .acquireFailed(let name, let error, let delay):

@@ -131,9 +131,9 @@
     /// Parses the ID of an existing cluster: 32 hexadecimal digits, not all zero.
     package init?(parsing text: String) {
         guard text.utf8.count == 32, text.utf8.allSatisfy({ hexadecimalDigit($0) != nil }),
-            let high = UInt64(text.prefix(16), radix: 16), let low = UInt64(text.suffix(16), radix: 16), high | low != 0
+            let value = UInt128(text, radix: 16), value != 0
         else { return nil }
-        self.init(high: high, low: low)
+        self.init(high: UInt64(value >> 64), low: UInt64(truncatingIfNeeded: value))
     }
 
     /// The ID before the bootstrap.
@@ -143,10 +143,11 @@
     public var description: String { hexadecimal(high) + hexadecimal(low) }
 }
 
-/// Returns the number as 16 hexadecimal digits.
-public func hexadecimal(_ value: UInt64) -> String {
-    let digits = String(value, radix: 16)
-    return String(repeating: "0", count: 16 - digits.utf8.count) + digits
+/// Returns the last hexadecimal digits of a number, with leading zeros.
+/// - Parameter digits: From 1 to 16.
+public func hexadecimal(_ value: UInt64, digits: Int = 16) -> String {
+    let text = String(value & (.max >> UInt64(64 - 4 * digits)), radix: 16)
+    return String(repeating: "0", count: digits - text.utf8.count) + text
 }
 
 /// The value of a hexadecimal digit in ASCII. Nil for any other byte.

@@ -20,8 +20,14 @@ extension JSON {
 private struct Parser {
     private let bytes: ArraySlice<UInt8>
     private var position: Int
+    /// The bytes of the current string.
+    private var content: [UInt8] = []
     private static let maxDepth = 8
+    /// A number below this has room for another digit.
+    private static let integerLimit = Int128.max / 10
+    /// Up to this number of keys, comparing each pair is faster than sorting them.
     private static let maxComparedKeys = 16
+    private static let words = [("null", JSON.null), ("true", .bool(true)), ("false", .bool(false))]
 
     init(_ bytes: ArraySlice<UInt8>) {
         self.bytes = bytes
@@ -75,8 +81,7 @@ private struct Parser {
     }
 
     private mutating func parseWord() throws(JSON.SyntaxError) -> JSON {
-        for (word, value) in [("null", JSON.null), ("true", .bool(true)), ("false", .bool(false))]
-        where bytes[position...].starts(with: word.utf8) {
+        for (word, value) in Self.words where bytes[position...].starts(with: word.utf8) {
             position += word.utf8.count
             return value
         }
@@ -84,20 +89,24 @@ private struct Parser {
     }
 
     private mutating func parseInteger() throws(JSON.SyntaxError) -> Int128 {
-        let digits = bytes[position...].prefix { byte in
-            byte == UInt8(ascii: "-") || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
+        let isNegative = consume("-")
+        let start = position
+        var number: Int128 = 0
+        while let byte = peek(), byte.isDigit {
+            guard number < Self.integerLimit else { throw error("invalid number") }
+            number = number &* 10 &+ Int128(byte - UInt8(ascii: "0"))
+            position += 1
         }
-        guard let number = Int128(String(decoding: digits, as: UTF8.self)) else { throw error("invalid number") }
-        position = digits.endIndex
-        if let byte = peek(), [UInt8(ascii: "."), UInt8(ascii: "e"), UInt8(ascii: "E")].contains(byte) {
+        guard position > start else { throw error("invalid number") }
+        if peek() == UInt8(ascii: ".") || peek()?.asciiLowercased == UInt8(ascii: "e") {
             throw error("only integers are supported")
         }
-        return number
+        return isNegative ? -number : number
     }
 
     private mutating func parseString() throws(JSON.SyntaxError) -> String {
         position += 1
-        var content: [UInt8] = []
+        content.removeAll(keepingCapacity: true)
         while let byte = peek() {
             switch byte {
             case UInt8(ascii: "\""):
@@ -106,7 +115,7 @@ private struct Parser {
                 }
                 position += 1
                 return text
-            case UInt8(ascii: "\\"): content += try parseEscape()
+            case UInt8(ascii: "\\"): UTF8.encode(try parseEscape()) { content.append($0) }
             case 0..<0x20: throw error("a string contains a control character")
             default:
                 content.append(byte)
@@ -117,7 +126,7 @@ private struct Parser {
     }
 
     /// Parses an escape sequence, or two for a character outside the basic plane.
-    private mutating func parseEscape() throws(JSON.SyntaxError) -> [UInt8] {
+    private mutating func parseEscape() throws(JSON.SyntaxError) -> Unicode.Scalar {
         var (length, scalar): (Int, Unicode.Scalar?) = (2, nil)
         switch bytes[position...].dropFirst().first {
         case UInt8(ascii: "\""): scalar = "\""
@@ -140,7 +149,7 @@ private struct Parser {
         }
         guard let scalar else { throw error("invalid escape sequence") }
         position += length
-        return Array(String(scalar).utf8)
+        return scalar
     }
 
     /// The code unit of an escape sequence such as `\u00e9` at an index. Nil if there is none.
@@ -167,21 +176,25 @@ private struct Parser {
     private mutating func parseObject(_ depth: Int) throws(JSON.SyntaxError) -> [JSON.Member] {
         position += 1
         var members: [JSON.Member] = []
-        // The keys, once there are too many to look at each of them.
-        var keys: Set<String> = []
         if consume("}") { return members }
         repeat {
             guard next == UInt8(ascii: "\"") else { throw error("expected a key") }
             let key = try parseString()
-            if members.count == Self.maxComparedKeys { for member in members { keys.insert(member.key) } }
-            let isDuplicate =
-                members.count < Self.maxComparedKeys
-                ? members.contains { $0.key == key } : !keys.insert(key).inserted
-            guard !isDuplicate else { throw error("duplicate key \"\(key)\"") }
             try expect(":")
             members.append((key, try parseValue(depth: depth + 1)))
         } while consume(",")
+        if let key = Self.duplicateKey(in: members) { throw error("duplicate key \"\(key)\"") }
         try expect("}")
         return members
+    }
+
+    /// - Complexity: O(n log n) comparisons.
+    private static func duplicateKey(in members: [JSON.Member]) -> String? {
+        guard members.count > maxComparedKeys else {
+            return members.indices.first { index in members[..<index].contains { $0.key == members[index].key } }
+                .map { members[$0].key }
+        }
+        let keys = members.map(\.key).sorted()
+        return keys.indices.dropFirst().first { keys[$0 - 1] == keys[$0] }.map { keys[$0] }
     }
 }

@@ -1,5 +1,5 @@
 /// A JSON value. Objects keep the order of their keys.
-package indirect enum JSON: Sendable {
+package enum JSON: Sendable {
     /// A member of an object.
     package typealias Member = (key: String, value: JSON)
 
@@ -32,59 +32,48 @@ package indirect enum JSON: Sendable {
     /// Appends the JSON text on one line.
     /// - Parameter isCompact: Leaves out the spaces, for large files.
     package func write(to text: inout String, isCompact: Bool = false) {
-        let (comma, colon) = isCompact ? (",", ":") : (", ", ": ")
+        var bytes: [UInt8] = []
+        write(to: &bytes, isCompact: isCompact)
+        text += String(decoding: bytes, as: UTF8.self)
+    }
+
+    /// Appends the JSON text on one line, in UTF-8.
+    package func write(to bytes: inout [UInt8], isCompact: Bool = false) {
+        func append(separator: Unicode.Scalar) {
+            bytes.append(UInt8(ascii: separator))
+            if !isCompact { bytes.append(UInt8(ascii: " ")) }
+        }
         switch self {
-        case .null: text += "null"
-        case .bool(let value): text += value ? "true" : "false"
-        case .integer(let value): text += Int64(exactly: value).map { String($0) } ?? String(value)
-        case .thousandths(let value): text += Self.decimal(value)
-        case .string(let value): Self.writeString(value, to: &text)
+        case .null: bytes += "null".utf8
+        case .bool(let value): bytes += (value ? "true" : "false").utf8
+        case .integer(let value): bytes += (Int64(exactly: value).map { String($0) } ?? String(value)).utf8
+        case .thousandths(let value): bytes += Self.decimal(value).utf8
+        case .string(let value): bytes.append(jsonString: value)
         case .array(let values):
-            text += "["
+            bytes.append(UInt8(ascii: "["))
             for (index, value) in values.enumerated() {
-                if index > 0 { text += comma }
-                value.write(to: &text, isCompact: isCompact)
+                if index > 0 { append(separator: ",") }
+                value.write(to: &bytes, isCompact: isCompact)
             }
-            text += "]"
+            bytes.append(UInt8(ascii: "]"))
         case .object(let members):
-            text += "{"
+            bytes.append(UInt8(ascii: "{"))
             for (index, member) in members.enumerated() {
-                if index > 0 { text += comma }
-                Self.writeString(member.key, to: &text)
-                text += colon
-                member.value.write(to: &text, isCompact: isCompact)
+                if index > 0 { append(separator: ",") }
+                bytes.append(jsonString: member.key)
+                append(separator: ":")
+                member.value.write(to: &bytes, isCompact: isCompact)
             }
-            text += "}"
+            bytes.append(UInt8(ascii: "}"))
         }
     }
 
     /// Formats thousandths with at least one decimal place: `1.5` for 1500.
     private static func decimal(_ thousandths: Int64) -> String {
         let magnitude = thousandths.magnitude
-        var decimals = String(magnitude % 1000 + 1000).dropFirst()
-        while decimals.count > 1, decimals.hasSuffix("0") { decimals = decimals.dropLast() }
-        return (thousandths < 0 ? "-" : "") + "\(magnitude / 1000).\(decimals)"
-    }
-
-    private static func writeString(_ value: String, to text: inout String) {
-        text += "\""
-        for scalar in value.unicodeScalars {
-            switch scalar {
-            case "\"": text += "\\\""
-            case "\\": text += "\\\\"
-            case "\n": text += "\\n"
-            case "\r": text += "\\r"
-            case "\t": text += "\\t"
-            default:
-                if scalar.value < 0x20 || scalar.value == 0x7F {
-                    let digits = String(scalar.value, radix: 16)
-                    text += "\\u" + String(repeating: "0", count: 4 - digits.count) + digits
-                } else {
-                    text.unicodeScalars.append(scalar)
-                }
-            }
-        }
-        text += "\""
+        var decimals = String(magnitude % 1000 + 1000).utf8.dropFirst()
+        while decimals.count > 1, decimals.last == UInt8(ascii: "0") { decimals = decimals.dropLast() }
+        return (thousandths < 0 ? "-" : "") + "\(magnitude / 1000)." + String(decoding: decimals, as: UTF8.self)
     }
 }
 
@@ -110,14 +99,14 @@ extension JSON {
     package func merging(_ patch: JSON) -> JSON {
         guard case .object(let changes) = patch else { return patch }
         var members: [Member] = if case .object(let members) = self { members } else { [] }
-        // Never iterated.
-        var positions = Dictionary(members.enumerated().map { ($1.key, $0) }) { first, _ in first }
+        // A patch has no duplicate keys, so only the original members are looked up. Never iterated.
+        let positions = Dictionary(members.enumerated().map { (Array($1.key.utf8), $0) }) { first, _ in first }
         for (key, change) in changes {
-            if positions[key] == nil {
-                positions[key] = members.count
-                members.append((key, .null))
+            if let position = positions[text: key] {
+                members[position].value = members[position].value.merging(change)
+            } else {
+                members.append((key, JSON.null.merging(change)))
             }
-            if let position = positions[key] { members[position].value = members[position].value.merging(change) }
         }
         return .object(members.filter { if case .null = $0.value { false } else { true } })
     }

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// A connection that was opened, lost or not established, for events and metrics.
 public struct ConnectionChange: Hashable, Sendable {
     /// What has changed.

@@ -37,7 +37,7 @@ package struct APIParameter: Sendable {
     }
 
     /// Whether the parameter is a field of the header. Only their names begin with a capital letter.
-    var isField: Bool { name.first?.isUppercase == true }
+    var isField: Bool { name.utf8.first != name.utf8.first?.asciiLowercased }
 
     /// The JSON schema of the values.
     var schema: JSON {
@@ -95,7 +95,7 @@ struct APIArguments {
                 throw .usage("\(route.path) takes its parameters in the query")
             }
             let fields = route.parameters.filter(\.isField).compactMap { parameter in
-                request.value(of: parameter.name.lowercased()).map { (name: parameter.name, value: $0) }
+                request.value(of: parameter.name.asciiLowercased).map { (name: parameter.name, value: $0) }
             }
             values = (query + fields).map { ($0.name, .string($0.value)) }
         }

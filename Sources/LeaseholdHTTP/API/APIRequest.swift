@@ -199,11 +199,11 @@ package enum APIRequest: Hashable, Sendable {
                 .preconditionRequired, "version_required",
                 "send If-Match with the version that this write replaces, or If-None-Match: * for a new record; "
                     + "If-Match: * accepts that a late write undoes a newer one")
-        case (nil, nil), ("*", nil): break
-        case (nil, "*"): write.version = 0
+        case (nil, nil), ("*"?, nil): break
+        case (nil, "*"?): write.version = 0
         case (let tag?, nil):
-            let digits = tag.hasPrefix("\"") && tag.hasSuffix("\"") ? tag.dropFirst().dropLast() : tag[...]
-            write.version = digits.first?.isNumber == true ? UInt64(digits) : nil
+            let digits = tag.removingPrefix("\"")?.removingSuffix("\"") ?? tag
+            write.version = digits.utf8.first?.isDigit == true ? UInt64(digits) : nil
             if write.version == nil { throw .usage("If-Match takes one version from ETag, not \(tag)") }
         default: throw .usage("give either If-Match, or If-None-Match: *")
         }

@@ -31,7 +31,7 @@ extension APIRoute {
         var paths: [JSON.Member] = []
         for route in all where !paths.contains(where: { $0.key == route.template }) {
             let operations = all.filter { $0.template == route.template }
-            paths.append((route.template, .object(operations.map { ($0.method.rawValue.lowercased(), $0.openAPI) })))
+            paths.append((route.template, .object(operations.map { ($0.method.rawValue.asciiLowercased, $0.openAPI) })))
         }
         return paths
     }
@@ -146,7 +146,7 @@ extension APIRoute {
     private static let alwaysPresent = ["name", "claim", "error", "message", "position", "event", "index", "capacity"]
 
     private static func objectSchema(_ keys: String) -> JSON {
-        let names = keys.split(separator: " ").map(String.init)
+        let names = keys.split(at: " ")
         return .object([
             ("type", .string("object")), ("required", .array(names.map(JSON.string))),
             ("properties", .object(names.map { ($0, schema(of: $0, beside: names)) })),

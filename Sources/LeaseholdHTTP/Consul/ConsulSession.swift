@@ -48,7 +48,7 @@ package struct ConsulSession: Sendable {
             members = found
         }
         for (key, value) in members {
-            switch (lowercaseText(key), value) {
+            switch (key.asciiLowercased, value) {
             case (_, .null): break
             case ("name", .string(let text)): name = text
             case ("node", .string(let text)): if !text.isEmpty { node = text }
@@ -102,7 +102,7 @@ package struct ConsulSession: Sendable {
 
     /// The ID of the session with a lease name.
     static func id(of leaseName: String) -> String {
-        String(leaseName.dropFirst(ReservedNamespace.sessionPrefix.count))
+        leaseName.removingPrefix(ReservedNamespace.sessionPrefix) ?? ""
     }
 
     /// The value of the claim.

@@ -21,7 +21,7 @@ package enum KubernetesRequest: Sendable {
             return
         }
         let (namespace, name) = try Self.target(of: path)
-        let isTable = request.value(of: "accept")?.split(separator: ";").contains("as=Table") == true
+        let isTable = request.value(of: "accept")?.split(at: ";").contains("as=Table") == true
         let format = isTable ? ObjectFormat.table(includesObjects: query["includeObject"] == "Object") : .objects
         switch (method, namespace, name) {
         case (.get, let namespace?, let name?) where !query.isTrue("watch"):
@@ -89,9 +89,9 @@ package struct ObjectQuery: Sendable {
             continuation = nil
             return
         }
-        let parts = token.split(separator: ":", maxSplits: 1)
+        let parts = token.split(at: ":", maxSplits: 1)
         guard parts.count == 2, let version = UInt64(parts[0]) else { throw .usage("the continue token is not valid") }
-        continuation = (version, String(parts[1]))
+        continuation = (version, parts[1])
     }
 
     /// The read of the records after a name.
@@ -128,7 +128,7 @@ package struct ObjectWrite: Sendable {
         isDryRun = query["dryRun"] != nil
         let isStrict = query["fieldValidation"] == "Strict"
         // The Python client sends JSON without a media type.
-        let mediaType = request.value(of: "content-type").map { lowercaseText(String($0.prefix { $0 != ";" })) }
+        let mediaType = request.value(of: "content-type").map { $0.prefix(before: ";").asciiLowercased }
         let isProtobuf = mediaType == "application/vnd.kubernetes.protobuf"
         let supported =
             request.method == .patch
@@ -174,6 +174,6 @@ package struct ObjectWrite: Sendable {
 extension HTTPQuery {
     /// Whether a parameter is true by the rule of Kubernetes: present, and neither `0` nor `false`.
     fileprivate func isTrue(_ name: String) -> Bool {
-        self[name].map { $0 != "0" && lowercaseText($0) != "false" } ?? false
+        self[name].map { $0 != "0" && $0.asciiLowercased != "false" } ?? false
     }
 }

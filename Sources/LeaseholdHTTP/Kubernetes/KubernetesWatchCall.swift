@@ -10,7 +10,7 @@ struct KubernetesWatchCall: HTTPCall {
     /// The client has everything up to this index.
     private var version: UInt64
     /// Objects of which the client knows that their labels do not match. Never iterated.
-    private var excluded: Set<String> = []
+    private var excluded: Set<[UInt8]> = []
     private var endsAt = MonotonicTime.never
 
     private static let bookmarkInterval = Nanoseconds.seconds(60)
@@ -82,7 +82,7 @@ struct KubernetesWatchCall: HTTPCall {
     }
 
     private mutating func exclude(_ name: String) {
-        if excluded.count < Self.maxExcluded { excluded.insert(name) }
+        if excluded.count < Self.maxExcluded { excluded.insert(Array(name.utf8)) }
     }
 
     private mutating func setTimer(_ now: MonotonicTime) {
@@ -96,7 +96,7 @@ struct KubernetesWatchCall: HTTPCall {
         guard let object = LeaseObject(record, cluster: core.clusterID), query.selector.matchesFields(of: object) else {
             return ""
         }
-        let wasShown = excluded.remove(record.name) == nil && change != .created
+        let wasShown = excluded.remove(Array(record.name.utf8)) == nil && change != .created
         let matches = query.selector.matchesLabels(of: object)
         if !matches, change != .deleted { exclude(record.name) }
         let type: String

@@ -10,9 +10,9 @@ package struct ObjectName: Hashable, Sendable, CustomStringConvertible {
 
     /// The object of a lease `k8s/NAMESPACE/NAME`. Nil for other names.
     init?(leaseName: String) {
-        let parts = leaseName.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = leaseName.split(at: "/", omittingEmptySubsequences: false)
         guard parts.count == 3 else { return nil }
-        self.init(namespace: String(parts[1]), name: String(parts[2]))
+        self.init(namespace: parts[1], name: parts[2])
     }
 
     /// The name of the lease.
@@ -85,17 +85,15 @@ package struct LeaseObject: Hashable, Sendable {
     /// Checks the characters that Kubernetes allows. Others cannot be selected, or are directives of a strategic merge
     /// patch, such as `$patch`.
     func validateLabelsAndAnnotations() throws(HTTPError) {
-        func isPlain(_ text: some StringProtocol) -> Bool {
-            text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) }
-        }
         for pair in labels + annotations {
-            let parts = pair.key.split(separator: "/", omittingEmptySubsequences: false)
-            guard parts.count <= 2, parts.allSatisfy({ !$0.isEmpty && isPlain($0) }) else {
+            guard pair.key.isAlphanumeric(or: "-_./"), pair.key.utf8.count(where: { $0 == UInt8(ascii: "/") }) <= 1,
+                !pair.key.isEmpty, !pair.key.hasPrefix("/"), !pair.key.hasSuffix("/")
+            else {
                 throw .invalid(
                     "the key \"\(pair.key)\" must consist of letters, digits, '-', '_', '.' and at most one '/'")
             }
         }
-        if let label = labels.first(where: { !isPlain($0.value) }) {
+        if let label = labels.first(where: { !$0.value.isAlphanumeric(or: "-_.") }) {
             throw .invalid("the value of the label \"\(label.key)\" must consist of letters, digits, '-', '_' and '.'")
         }
     }
@@ -131,17 +129,16 @@ extension LeaseObject {
         (stored.name, stored.namespace, stored.uid, stored.resourceVersion) = ("", "", "", "")
         stored.token = FencingToken(0)
         if hasClaim { stored.holderIdentity = nil }
-        var text = ""
-        JSON.object([("metadata", stored.metadata), ("spec", stored.spec)]).write(to: &text, isCompact: true)
-        return Array(text.utf8)
+        var bytes: [UInt8] = []
+        JSON.object([("metadata", stored.metadata), ("spec", stored.spec)]).write(to: &bytes, isCompact: true)
+        return bytes
     }
 }
 
 /// Formats 128 bits like a UUID.
 func uuid(high: UInt64, low: UInt64) -> String {
-    var digits = (hexadecimal(high) + hexadecimal(low))[...]
-    return [8, 4, 4, 4, 12].map { count in
-        defer { digits = digits.dropFirst(count) }
-        return digits.prefix(count)
-    }.joined(separator: "-")
+    [
+        hexadecimal(high >> 32, digits: 8), hexadecimal(high >> 16, digits: 4), hexadecimal(high, digits: 4),
+        hexadecimal(low >> 48, digits: 4), hexadecimal(low, digits: 12),
+    ].joined(separator: "-")
 }

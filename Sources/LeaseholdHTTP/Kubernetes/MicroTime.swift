@@ -40,7 +40,7 @@ struct MicroTime: Hashable, Sendable {
         if zone == UInt8(ascii: "+") || zone == UInt8(ascii: "-") {
             guard let hours = number(2, 0...23, before: ":"), let minutes = number(2, 0...59) else { return nil }
             offset = (hours * 3_600 + minutes * 60) * (zone == UInt8(ascii: "+") ? 1 : -1)
-        } else if lowercase(zone) != UInt8(ascii: "z") {
+        } else if zone.asciiLowercased != UInt8(ascii: "z") {
             return nil
         }
         guard rest.isEmpty else { return nil }
@@ -52,7 +52,10 @@ struct MicroTime: Hashable, Sendable {
     }
 
     /// The time with six fraction digits, as Kubernetes requires.
-    var text: String { "\(wholeSeconds).\(String(microseconds % 1_000_000 + 1_000_000).dropFirst())Z" }
+    var text: String {
+        let decimals = String(microseconds % 1_000_000 + 1_000_000).utf8.dropFirst()
+        return "\(wholeSeconds).\(String(decoding: decimals, as: UTF8.self))Z"
+    }
 
     /// The time without a fraction, as in `creationTimestamp`.
     var textInSeconds: String { wholeSeconds + "Z" }

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// The fields of a protobuf message, as client-go sends them. Unknown fields are kept, and nobody asks for them.
 struct ProtobufMessage {
     private enum Value {
@@ -66,7 +68,9 @@ struct ProtobufMessage {
     }
 
     /// The last value of a message field.
-    func message(_ number: UInt64) throws(HTTPError) -> ProtobufMessage? { try messages(number).last }
+    func message(_ number: UInt64) throws(HTTPError) -> ProtobufMessage? {
+        try allBytes(number).last.map { (bytes) throws(HTTPError) in try ProtobufMessage(bytes) }
+    }
 
     /// All values of a message field.
     func messages(_ number: UInt64) throws(HTTPError) -> [ProtobufMessage] {

@@ -1,3 +1,4 @@
+internal import LeaseholdBase
 package import LeaseholdReports
 
 /// Why a request fails, with the status of the response.

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// Protects a cluster from web pages in the browser of a person who can reach it.
 ///
 /// On loopback a browser needs no login, and it adds client certificates by itself. So any page could send requests in the
@@ -12,9 +14,9 @@ package struct HTTPOriginPolicy: Sendable {
 
     /// Creates a policy.
     package init(isEncrypted: Bool, knownHosts: [String], trustedOrigin: String? = nil) {
-        self.trustedOrigin = trustedOrigin.map(lowercaseText)
+        self.trustedOrigin = trustedOrigin.map(\.asciiLowercased)
         self.isEncrypted = isEncrypted
-        self.knownHosts = knownHosts.map(lowercaseText)
+        self.knownHosts = knownHosts.map(\.asciiLowercased)
     }
 
     /// The other origin that may read the response to a request (CORS), if any.
@@ -29,7 +31,7 @@ package struct HTTPOriginPolicy: Sendable {
 
     /// Returns why a request is refused; nil if it is not.
     package func refusal(of request: HTTPRequest) -> HTTPError? {
-        let host = request.value(of: "host").map(lowercaseText)
+        let host = request.value(of: "host").map(\.asciiLowercased)
         if !isEncrypted, let host, !isKnown(host), !Self.hasBearerToken(request) {
             // A page can point a name of its own at this server, and would then count as the same origin.
             return HTTPError(
@@ -41,7 +43,7 @@ package struct HTTPOriginPolicy: Sendable {
         if let site = request.value(of: "sec-fetch-site") {
             return site == "same-origin" || site == "none" ? nil : Self.crossOrigin
         }
-        guard let origin = request.value(of: "origin").map(lowercaseText) else { return nil }
+        guard let origin = request.value(of: "origin").map(\.asciiLowercased) else { return nil }
         return host != nil && (origin == "http://\(host ?? "")" || origin == "https://\(host ?? "")")
             ? nil : Self.crossOrigin
     }
@@ -52,12 +54,12 @@ package struct HTTPOriginPolicy: Sendable {
 
     private func isKnown(_ host: String) -> Bool {
         if host.hasPrefix("[") { return true }
-        let name = String(host.prefix { $0 != ":" })
+        let name = host.prefix(before: ":")
         return name == "localhost" || knownHosts.contains(name) || Self.isIPv4(name)
     }
 
     private static func isIPv4(_ name: String) -> Bool {
-        let parts = name.split(separator: ".", omittingEmptySubsequences: false)
+        let parts = name.split(at: ".", omittingEmptySubsequences: false)
         return parts.count == 4
             && parts.allSatisfy { part in
                 part.utf8.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) } && UInt8(part) != nil

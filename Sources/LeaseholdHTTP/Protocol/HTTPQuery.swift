@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// The parameters in the target of a request.
 struct HTTPQuery {
     /// The names and values, in the order of the request.

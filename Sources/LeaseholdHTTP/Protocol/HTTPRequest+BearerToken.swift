@@ -1,3 +1,4 @@
+internal import LeaseholdBase
 internal import LeaseholdWire
 
 extension HTTPRequest {
@@ -7,7 +8,7 @@ extension HTTPRequest {
         var secret = value(of: "x-consul-token").map { Array($0.utf8) }
         if let field = value(of: "authorization")?.utf8 {
             let scheme = "bearer ".utf8
-            guard field.lazy.map(lowercase).starts(with: scheme) else { throw Self.notABearerToken }
+            guard field.lazy.map(\.asciiLowercased).starts(with: scheme) else { throw Self.notABearerToken }
             let token = Array(field.dropFirst(scheme.count).drop { $0 == UInt8(ascii: " ") })
             guard secret == nil || secret == token else { throw .usage("the request has two different bearer tokens") }
             secret = token

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// A complete request.
 package struct HTTPRequest: Sendable {
     /// A field of the header, as ranges of ``bytes``.
@@ -43,11 +45,6 @@ package struct HTTPRequest: Sendable {
     func count(of name: String) -> Int { fields.count { isNamed($0, name) } }
 
     private func isNamed(_ field: Field, _ name: String) -> Bool {
-        field.name.count == name.utf8.count && bytes[field.name].elementsEqual(name.utf8) { lowercase($0) == $1 }
+        field.name.count == name.utf8.count && bytes[field.name].elementsEqual(name.utf8) { $0.asciiLowercased == $1 }
     }
-}
-
-/// Converts an ASCII letter to lower case.
-func lowercase(_ byte: UInt8) -> UInt8 {
-    (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(byte) ? byte | 0x20 : byte
 }

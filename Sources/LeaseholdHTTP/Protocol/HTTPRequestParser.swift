@@ -193,7 +193,7 @@ extension HTTPRequestParser {
         let schemes = ["http://", "https://"]
         guard
             let scheme = schemes.first(where: {
-                request.bytes.prefix($0.utf8.count).map(lowercase).elementsEqual($0.utf8)
+                request.bytes.prefix($0.utf8.count).map(\.asciiLowercased).elementsEqual($0.utf8)
             })
         else { throw .malformed("the target must begin with a slash") }
         let start = scheme.utf8.count
@@ -234,7 +234,7 @@ extension HTTPRequestParser {
 
     /// Whether a byte can be part of a method or of the name of a field (RFC 9110, section 5.6.2).
     private func isTokenCharacter(_ byte: UInt8) -> Bool {
-        switch lowercase(byte) {
+        switch byte.asciiLowercased {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"): true
         default: "!#$%&'*+-.^_`|~".utf8.contains(byte)
         }
@@ -270,7 +270,7 @@ extension HTTPRequestParser {
     /// Decides how the body is delimited. Returns whether the client waits for permission to send it.
     private mutating func beginBody() throws(HTTPError) -> Bool {
         try checkHost()
-        let connection = request.value(of: "connection").map { lowercaseText($0) } ?? ""
+        let connection = request.value(of: "connection")?.asciiLowercased ?? ""
         // The connection of an HTTP/1.0 client is closed after the response.
         request.keepsConnection = request.isVersion11 && !connection.contains("close")
         let (lengths, codings) = (request.count(of: "content-length"), request.count(of: "transfer-encoding"))
@@ -278,7 +278,7 @@ extension HTTPRequestParser {
         phase = .body(remaining: 0)
         if let coding = request.value(of: "transfer-encoding") {
             guard request.isVersion11 else { throw .malformed("HTTP/1.0 has no Transfer-Encoding") }
-            guard lowercaseText(coding) == "chunked" else {
+            guard coding.asciiLowercased == "chunked" else {
                 throw HTTPError(.notImplemented, "not_supported", "the only Transfer-Encoding is chunked")
             }
             phase = .chunkLine
@@ -290,7 +290,7 @@ extension HTTPRequestParser {
             phase = .body(remaining: length)
         }
         guard let expectation = request.value(of: "expect"), request.isVersion11 else { return false }
-        guard lowercaseText(expectation) == "100-continue" else {
+        guard expectation.asciiLowercased == "100-continue" else {
             throw HTTPError(.expectationFailed, "not_supported", "the only expectation is 100-continue")
         }
         if case .body(remaining: 0) = phase { return false }
@@ -304,14 +304,12 @@ extension HTTPRequestParser {
         }
         guard let targetHost = request.targetHost else { return }
         let host = request.value(of: "host") ?? ""
-        guard request.bytes[targetHost].elementsEqual(host.utf8, by: { lowercase($0) == lowercase($1) }) else {
+        guard request.bytes[targetHost].elementsEqual(host.utf8, by: { $0.asciiLowercased == $1.asciiLowercased })
+        else {
             throw .malformed("the target names another host than the field Host")
         }
     }
 }
-
-/// Converts ASCII letters to lower case.
-func lowercaseText(_ text: String) -> String { String(decoding: text.utf8.map(lowercase), as: UTF8.self) }
 
 extension HTTPError {
     fileprivate static var lineTooLong: HTTPError {

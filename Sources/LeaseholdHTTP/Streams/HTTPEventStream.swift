@@ -11,7 +11,7 @@ package enum HTTPEventStream: Hashable, Sendable {
 
     /// Chooses the format that a client accepts.
     package init(accept: String?) {
-        self = accept.map { lowercaseText($0).contains("text/event-stream") } == true ? .serverSentEvents : .jsonLines
+        self = accept.map { $0.asciiLowercased.contains("text/event-stream") } == true ? .serverSentEvents : .jsonLines
     }
 
     private var mediaType: String {

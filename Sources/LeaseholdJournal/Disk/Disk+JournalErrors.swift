@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// The operations of ``Disk`` with errors that contain the operation and the file.
 extension Disk {
     mutating func journalSize(_ file: String) throws(JournalError) -> Int {

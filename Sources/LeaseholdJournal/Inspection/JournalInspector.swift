@@ -44,7 +44,7 @@ public struct JournalInspector: Sendable {
         for name in try disk.journalFiles().segments {
             do { cursors.append(try SegmentCursor(name, on: &disk)) } catch { pending.append(error) }
         }
-        cursors.sort { ($0.header.firstBatch, $0.name) < ($1.header.firstBatch, $1.name) }
+        cursors.sort { $0.precedes($1) }
         let first = cursors.first?.header.identity
         let node = owner?.node ?? first?.node ?? NodeID(0)
         let incarnation = owner?.incarnation ?? first?.incarnation ?? .unknown

@@ -39,7 +39,7 @@ extension Journal {
         let names = try disk.journalFiles()
         var cursors: [SegmentCursor] = []
         for name in names.segments { cursors.append(try SegmentCursor(name, on: &disk)) }
-        cursors.sort { ($0.header.firstBatch, $0.name) < ($1.header.firstBatch, $1.name) }
+        cursors.sort { $0.precedes($1) }
         guard let last = cursors.indices.last else {
             throw .corrupt(file: SegmentName.directory, offset: 0, reason: "there are no segments")
         }

@@ -185,3 +185,10 @@ struct SegmentCursor: Sendable {
         }
     }
 }
+
+extension SegmentCursor {
+    /// Whether this segment comes before another one in the journal.
+    func precedes(_ other: SegmentCursor) -> Bool {
+        header.firstBatch == other.header.firstBatch ? name < other.name : header.firstBatch < other.header.firstBatch
+    }
+}

@@ -178,9 +178,10 @@ extension Disk {
             throw .disk(error, call: "list", file: SegmentName.directory)
         }
         var files: [SnapshotFileEntry] = []
-        for name in names.sorted() where name.hasSuffix(SnapshotName.suffix) {
-            let digits = name.dropLast(SnapshotName.suffix.count)
-            guard digits.utf8.count == 16, let index = UInt64(digits, radix: 16) else { continue }
+        for name in names.sorted() {
+            guard let digits = name.removingSuffix(SnapshotName.suffix), digits.utf8.count == 16,
+                let index = UInt64(digits, radix: 16)
+            else { continue }
             files.append(SnapshotFileEntry(name: SegmentName.directory + "/" + name, index: LogIndex(index)))
         }
         return files

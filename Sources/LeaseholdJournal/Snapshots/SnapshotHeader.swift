@@ -83,7 +83,7 @@ public struct SnapshotHeader: Hashable, Sendable {
 
     /// A description with index, term, size and checksum.
     public var description: String {
-        "\(lastIndex) of term \(lastTerm), \(byteCount) bytes, checksum \(hexadecimal(UInt64(checksum)).suffix(8))"
+        "\(lastIndex) of term \(lastTerm), \(byteCount) bytes, checksum \(hexadecimal(UInt64(checksum), digits: 8))"
     }
 }
 

@@ -36,15 +36,7 @@ struct AuditLineWriter: Sendable {
     mutating func add(_ key: String, _ text: RawSpan) {
         guard text.byteCount > 0 else { return }
         addKey(key)
-        bytes.append(UInt8(ascii: "\""))
-        var copied = 0
-        for offset in 0..<text.byteCount where text[offset].needsEscape {
-            bytes.append(bytes: text.extracting(copied..<offset))
-            bytes.append(escaped: text[offset])
-            copied = offset + 1
-        }
-        bytes.append(bytes: text.extracting(copied..<text.byteCount))
-        bytes.append(UInt8(ascii: "\""))
+        bytes.append(jsonString: text)
     }
 
     /// Adds a text, unless it is empty.
@@ -76,22 +68,5 @@ struct AuditLineWriter: Sendable {
         bytes.append(contentsOf: key.utf8)
         bytes.append(UInt8(ascii: "\""))
         bytes.append(UInt8(ascii: ":"))
-    }
-}
-
-extension UInt8 {
-    /// Whether JSON does not allow this byte in a string.
-    fileprivate var needsEscape: Bool {
-        self < 0x20 || self == UInt8(ascii: "\"") || self == UInt8(ascii: "\\") || self == 0x7F
-    }
-}
-
-extension [UInt8] {
-    fileprivate mutating func append(escaped byte: UInt8) {
-        append(UInt8(ascii: "\\"))
-        if byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") { return append(byte) }
-        let digits = String(byte, radix: 16)
-        append(contentsOf: (digits.utf8.count == 1 ? "u000" : "u00").utf8)
-        append(contentsOf: digits.utf8)
     }
 }

@@ -195,7 +195,7 @@ struct Peers: Sendable {
             }
         }
         if let advertised = links[index].addresses.advertised,
-            advertised == (member.peerAddress, member.clientAddress)
+            member.hasAddresses(advertised)
         {
             links[index].addresses.advertised = nil
         }
@@ -239,8 +239,9 @@ struct Peers: Sendable {
     mutating func recordAdvertisedAddresses(_ hello: PeerHello, of member: Member, ownAddress: String) {
         guard let index = index(of: member.id) else { return }
         let advertised = (peer: hello.peerAddress, client: hello.clientAddress)
-        let isKnown = advertised.peer.isEmpty || advertised == (member.peerAddress, member.clientAddress)
-        if !isKnown, links[index].addresses.advertised.map({ $0 != advertised }) ?? true {
+        let isKnown = advertised.peer.isEmpty || member.hasAddresses(advertised)
+        let previous = links[index].addresses.advertised
+        if !isKnown, previous?.peer != advertised.peer || previous?.client != advertised.client {
             advertisedAddressesVersion += 1
         }
         links[index].addresses.advertised = isKnown ? nil : advertised

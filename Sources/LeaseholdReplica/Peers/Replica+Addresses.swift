@@ -43,7 +43,7 @@ extension Replica {
     mutating func logAddressChange() {
         let own = advertisedAddresses
         guard let member = raft.membership.member(configuration.id),
-            (member.peerAddress, member.clientAddress) != (own.peer, own.client)
+            !member.hasAddresses((own.peer, own.client))
         else { return }
         log(
             .info, "moved",

@@ -160,5 +160,5 @@ extension Membership {
     }
 
     /// The part after the last colon. For a Unix socket, the whole path.
-    private func port(of address: String) -> Substring { address.split(separator: ":").last ?? "" }
+    private func port(of address: String) -> String { address.split(at: ":").last ?? "" }
 }

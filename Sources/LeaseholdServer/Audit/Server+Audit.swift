@@ -42,6 +42,6 @@ extension Server {
 
     /// Audits that a caller was refused.
     mutating func auditRefusal(of caller: RefusedCaller) {
-        replica.auditRefusedConnection(from: String(caller.host), reason: caller.reason, count: caller.count)
+        replica.auditRefusedConnection(from: caller.host, reason: caller.reason, count: caller.count)
     }
 }

@@ -11,7 +11,8 @@ package struct EventLogWriter: Sendable {
     /// does not keep up, the line is dropped, because a terminal must not block a node.
     package func write(_ line: LogLine) {
         let time = Self.timestamp(SystemClocks.wall.rawValue)
-        StandardStream.error.writeNonblocking("\(time) \(line.level.rawValue) \(line.event) \(line.message)\n")
+        StandardStream.error.writeNonblocking(
+            "\(time) \(line.level.rawValue) \(line.event) \(printable(line.message))\n")
     }
 
     /// Formats a wall-clock time in nanoseconds as RFC 3339, in UTC with milliseconds.

@@ -107,7 +107,7 @@ public struct CertificateStore: Sendable {
                 dialing: try TLSContext(files, .dialing, .peer))
         }
         let shown = separate ?? files
-        if configuration.httpHosts != nil {
+        if case .some = configuration.httpHosts {
             // The CA of a separate certificate identifies no caller.
             next.http = HTTPCredentials(
                 accepting: try TLSContext(shown.trusting(files.authorities), .accepting, .http),

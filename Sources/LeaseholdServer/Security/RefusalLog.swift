@@ -34,7 +34,7 @@ public struct RefusedCaller: Sendable, CustomStringConvertible {
     public init(address: String, reason: String) { (self.address, self.reason) = (address, reason) }
 
     /// The address without its port, which differs for each connection.
-    var host: Substring { address.lastIndex(of: ":").map { address[..<$0] } ?? address[...] }
+    var host: String { address.split(atLast: ":")?.before ?? address }
 
     /// The message for the log, about a caller of the HTTP port.
     public var description: String { "refused the HTTP caller \(address): \(reason)" }

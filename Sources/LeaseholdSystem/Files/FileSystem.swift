@@ -1,4 +1,5 @@
 internal import CLeaseholdSystem
+internal import LeaseholdBase
 
 /// Operations on paths.
 public enum FileSystem {
@@ -37,15 +38,13 @@ public enum FileSystem {
                 }
             }
         }
-        return names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+        return names.sorted()
     }
 
     /// Creates a directory and its missing parents. Succeeds if the directory exists.
     public static func makeDirectory(_ path: String) throws(SystemError) {
         if try kind(of: path) == .directory { return }
-        if let slash = path.lastIndex(of: "/"), slash != path.startIndex {
-            try makeDirectory(String(path[..<slash]))
-        }
+        if let parent = path.split(atLast: "/")?.before, !parent.isEmpty { try makeDirectory(parent) }
         do {
             _ = try syscall(.mkdir) { unsafe leasehold_make_directory(path, 0o700) }
         } catch {

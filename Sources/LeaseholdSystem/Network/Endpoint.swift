@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// An address to listen at or connect to: `host:port`, `[v6]:port` or `unix:path`. A host name is resolved for each
 /// connection.
 public enum Endpoint: Hashable, Sendable, CustomStringConvertible {
@@ -8,30 +10,25 @@ public enum Endpoint: Hashable, Sendable, CustomStringConvertible {
 
     /// Parses the text form. Returns nil if it is invalid.
     public init?(_ text: String) {
-        if text.hasPrefix("unix:") {
-            let path = String(text.dropFirst(5))
+        if let path = text.removingPrefix("unix:") {
             // The path and its terminating null must fit into the 108 bytes of a socket address.
             guard !path.isEmpty, path.utf8.count < 108, !path.utf8.contains(0) else { return nil }
             self = .unixSocket(path: path)
             return
         }
-        guard let colon = text.lastIndex(of: ":") else { return nil }
-        let digits = text[text.index(after: colon)...]
-        guard !digits.isEmpty, digits.utf8.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }), let port = UInt16(digits) else {
-            return nil
-        }
-        var host = text[..<colon]
-        if host.hasPrefix("[") {
-            guard host.hasSuffix("]") else { return nil }
-            host = host.dropFirst().dropLast()
-            guard host.contains(":") else { return nil }
-        } else if host.contains(where: { $0 == ":" || $0 == "[" || $0 == "]" }) {
+        guard let (name, digits) = text.split(atLast: ":"), digits.utf8.allSatisfy(\.isDigit), let port = UInt16(digits)
+        else { return nil }
+        var host = name
+        if let bracketed = name.removingPrefix("[") {
+            guard let address = bracketed.removingSuffix("]"), address.contains(":") else { return nil }
+            host = address
+        } else if host.utf8.contains(where: ":[]".utf8.contains) {
             // An IPv6 address without brackets is ambiguous: its last part could be the port.
             return nil
         }
         guard !host.isEmpty, host.utf8.count <= 253, host.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F && $0 != 0x2F })
         else { return nil }
-        self = .internet(host: String(host), port: port)
+        self = .internet(host: host, port: port)
     }
 
     /// The text form.

@@ -1,4 +1,5 @@
 internal import CLeaseholdSystem
+internal import LeaseholdBase
 
 /// How a process ended.
 public enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
@@ -77,7 +78,7 @@ public struct ChildProcess: Hashable, Sendable {
             unsafe raw.input = options.input ?? -1
             unsafe raw.output = options.output ?? -1
             unsafe raw.error = options.error ?? -1
-            if options.environment != nil { unsafe raw.environment = UnsafePointer(environment.pointer) }
+            if case .some = options.environment { unsafe raw.environment = UnsafePointer(environment.pointer) }
             if options.directory != nil, let first = unsafe directory.pointer[0] {
                 unsafe raw.directory = UnsafePointer(first)
             }

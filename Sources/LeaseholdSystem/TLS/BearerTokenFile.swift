@@ -11,7 +11,7 @@ public struct BearerTokenFile: Sendable {
     private let path: String
     private var token: [UInt8]
 
-    /// Reads a token. Whitespace at its end is ignored.
+    /// Reads a token. A byte order mark, and whitespace at the end, are ignored.
     public init(_ path: String) throws(TLSError) {
         self.path = path
         token = try Self.read(path)
@@ -32,6 +32,7 @@ public struct BearerTokenFile: Sendable {
         guard bytes.count <= maxBytes else {
             throw .invalidFile(path: path, reason: "a bearer token has at most \(maxBytes) bytes")
         }
+        if bytes.starts(with: "\u{FEFF}".utf8) { bytes.removeFirst(3) }
         while let last = bytes.last, last <= 0x20 { bytes.removeLast() }
         guard !bytes.isEmpty, bytes.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
             throw .invalidFile(

@@ -108,8 +108,9 @@ public struct Certificate: Hashable, Sendable {
             Endpoint.internet(host: text, port: 1).numericAddress.map { unsafe withUnsafeBytes(of: $0.raw, Array.init) }
         }
         if let wanted = address(of: host) { return hosts.contains { address(of: $0) == wanted } }
-        let name = host.lowercased()
-        return hosts.contains { $0.lowercased() == name || $0.lowercased() == "*" + name.drop { $0 != "." } }
+        let name = host.asciiLowercased
+        let wildcard = "*" + (name.removingPrefix(name.prefix(before: ".")) ?? "")
+        return hosts.contains { $0.asciiLowercased == name || $0.asciiLowercased == wildcard }
     }
 
     private static func addressText(_ bytes: [UInt8]) -> String {

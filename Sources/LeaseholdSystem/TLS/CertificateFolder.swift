@@ -81,7 +81,7 @@ public struct CertificateFolder: Hashable, Sendable {
 
     /// The error for a misspelled path. It names the folders beside it.
     private static func missingFolder(_ path: String) -> TLSError {
-        let parents = path.split(separator: "/").dropLast().joined(separator: "/")
+        let parents = path.split(at: "/").dropLast().joined(separator: "/")
         let parent = path.hasPrefix("/") ? "/\(parents)" : parents.isEmpty ? "." : parents
         let others = identities(in: parent).joined(separator: ", ")
         return .invalidFile(

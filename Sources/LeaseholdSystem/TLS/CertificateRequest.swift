@@ -74,7 +74,7 @@ public struct CertificateRequest: Hashable, Sendable {
     ///   itself.
     public func issue(by authority: Issued? = nil) throws(TLSError) -> Issued {
         try TLSLibrary.load()
-        if let uri, !Self.isPlainName(String(uri.filter { $0 != ":" })) { throw .failed("'\(uri)' cannot be a URI") }
+        if let uri, !Self.isPlainName(uri.replacingEach(":", with: "")) { throw .failed("'\(uri)' cannot be a URI") }
         for host in hosts where !Self.isHost(host) {
             throw .failed("'\(host)' is neither a host name nor an IP address")
         }
@@ -86,7 +86,8 @@ public struct CertificateRequest: Hashable, Sendable {
         var (certificateCount, keyCount) = (certificate.count, key.count)
         var reason = [CChar](repeating: 0, count: Int(leasehold_tls_reason_max))
         let result = unsafe withCStrings([
-            String(commonName.prefix(64)), basicConstraints, keyUsage, extendedKeyUsage, names.joined(separator: ","),
+            String(decoding: commonName.utf8.prefix(64), as: UTF8.self), basicConstraints, keyUsage, extendedKeyUsage,
+            names.joined(separator: ","),
         ]) { texts in
             unsafe (authority?.certificate ?? []).withUnsafeBytes { issuer in
                 unsafe (authority?.key ?? []).withUnsafeBytes { issuerKey in

@@ -31,7 +31,7 @@ public import LeaseholdBase
 
     /// Parses the text form.
     public init?(_ text: String) {
-        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        let parts = text.split(at: ".", omittingEmptySubsequences: false)
         guard parts.count <= 2, let first = parts.first, let index = UInt64(first) else { return nil }
         self = .end(of: LogIndex(index))
         guard parts.count == 2 else { return }

@@ -19,3 +19,10 @@ public struct Member: Hashable, Sendable {
         self.incarnation = incarnation
     }
 }
+
+extension Member {
+    /// Whether the member has exactly these addresses.
+    package func hasAddresses(_ addresses: (peer: String, client: String)) -> Bool {
+        peerAddress == addresses.peer && clientAddress == addresses.client
+    }
+}

@@ -31,7 +31,7 @@ extension Membership {
             promoted.allSatisfy { voters.contains($0) } && removed.allSatisfy { member($0) == nil && $0 <= highestID }
                 && !(promoted.isEmpty && removed.isEmpty)
         case .setAddresses(let id, let peer, let client):
-            member(id).map { ($0.peerAddress, $0.clientAddress) == (peer, client) } ?? false
+            member(id)?.hasAddresses((peer, client)) ?? false
         }
     }
 
@@ -83,7 +83,7 @@ extension Membership {
 
     private func settingAddresses(of id: NodeID, peer: String, client: String) throws(MembershipRefusal) -> Membership {
         guard var member = member(id) else { throw .unknownMember(id) }
-        guard (member.peerAddress, member.clientAddress) != (peer, client) else { throw .unchanged }
+        guard !member.hasAddresses((peer, client)) else { throw .unchanged }
         try checkAddresses(peer: peer, client: client, of: id)
         (member.peerAddress, member.clientAddress) = (peer, client)
         return try validated(members.filter { $0.id != id } + [member], voters: voters, learners: learners)

@@ -53,6 +53,13 @@ struct AuditLogTests {
         #expect(AuditPosition(endOfFile: more, isWholeFile: false) == AuditPosition(index: 7, lineCount: 1))
     }
 
+    @Test func controlsAreEscaped() {
+        var lines = AuditLineWriter()
+        lines.begin()
+        lines.add("name", "\u{9B}2J\u{202E}é\"")
+        #expect(String(decoding: lines.bytes, as: UTF8.self) == #"{"name":"\u009b2J\u202eé\"""#)
+    }
+
     @Test func manyCallersShareALine() {
         var refusals = AuditedRefusals()
         var lines = AuditLineWriter()

@@ -9,7 +9,7 @@ import Testing
         let path = "\(directory.path)/token"
         func write(_ text: String) throws { try FileSystem.writeAll(Array(text.utf8), to: path) }
         #expect(throws: TLSError.self) { _ = try BearerTokenFile(path) }
-        try write("leasehold_first\r\n")
+        try write("\u{FEFF}leasehold_first\r\n")
         var token = try BearerTokenFile(path)
         #expect(token.nextConnection() == Array("leasehold_first".utf8))
         try write("leasehold_second")

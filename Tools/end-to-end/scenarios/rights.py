@@ -54,6 +54,7 @@ def rights(stage):
     lost_wait(stage, admin, worker)
     outdated_file(stage, admin)
     invalid_rules(stage, admin)
+    removal_of_all_rules(stage, admin)
     invalid_commands(stage, cluster, admin)
     failover(stage, cluster, admin, worker)
     restored(stage, cluster, admin, folder)
@@ -253,6 +254,17 @@ def invalid_rules(stage, admin):
     """Too many rules for one principal, and a star inside a pattern, are refused."""
     for text in ("".join(f"client/w* hold {number}/\n" for number in range(65)), "client/*/a hold jobs/\n"):
         admin.failure(64, "usage", "rights", "set", write_rules(stage, text), "--force")
+
+
+def removal_of_all_rules(stage, admin):
+    """A file from Windows keeps its rules, and only an explicit flag removes the last rule."""
+    rules = admin.value(None, "rights", "show")["rules"]
+    set_rules(stage, admin, "\ufeff" + admin.table("rights", "show").replace("\n", "\r\n"))
+    admin.failure(64, "usage", "rights", "set", write_rules(stage, "# nothing\n"), "--force")
+    expect_equal(admin.value(None, "rights", "show")["rules"], rules, "rules after the refusal")
+    set_rules(stage, admin, "", "--remove-all", "--force")
+    expect_equal(admin.value(None, "rights", "show")["rules"], [], "rules after the removal")
+    set_rules(stage, admin, RULES, "--force")
 
 
 def invalid_commands(stage, cluster, admin):

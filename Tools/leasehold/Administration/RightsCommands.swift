@@ -20,7 +20,8 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
         let rights = try session.readRights()
-        try arguments.output.write(rights.json) { rights.text }
+        // Escape sequences would change the rules when rights set reads this output.
+        try arguments.output.write(arguments.output.format == .table ? rights.text : rights.json.text + "\n")
         return 0
     }
 
@@ -28,8 +29,10 @@ extension Subcommand {
     static let rightsSet = Subcommand(
         name: "rights set",
         parameters: [.required("FILE")],
-        flags: [.boolean("force", "also if live holders lose their leases, which then end at their deadlines")]
-            + Flag.client,
+        flags: [
+            .boolean("force", "also if live holders lose their leases, which then end at their deadlines"),
+            .boolean("remove-all", "accept a file without rules, so that every client can hold all leases"),
+        ] + Flag.client,
         summary: "Replace the rules that say who has which right to which leases.",
         details: """
             Each line of the file has a principal, a right (read, hold or manage) and the beginning of the lease names.
@@ -38,7 +41,8 @@ extension Subcommand {
 
             Begin with the output of leasehold rights show. If the rules have changed since, the command refuses the file. A
             file without the line that names the version replaces the rules of any version. The command also refuses rules
-            that take their leases from live holders, and lists them, unless you give --force.
+            that take their leases from live holders, and lists them, unless you give --force. Without rules, every
+            client can hold all leases, so removing the last rule needs --remove-all.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rights set rules"
@@ -46,7 +50,10 @@ extension Subcommand {
         let path = arguments.positionals[0]
         let bytes: [UInt8]
         do { bytes = try FileSystem.readAll(path) } catch { throw CommandError(.ioError, "\(path): \(error)") }
-        let file = try RightsFile(String(decoding: bytes, as: UTF8.self), path: path)
+        guard let text = String(validating: bytes, as: UTF8.self) else {
+            throw CommandError(.usage, "\(path) is not valid UTF-8; save it with that encoding")
+        }
+        let file = try RightsFile(text, path: path)
         var session = try ClientSession(arguments)
         let current = try session.readRights()
         if let version = file.version, version != current.version {
@@ -55,6 +62,12 @@ extension Subcommand {
                 "nothing was done: \(path) was made from version \(version) of the rules, and they now have version "
                     + "\(current.version); run leasehold rights show, and make your changes to its output",
                 details: [("version", .decimalString(current.version))])
+        }
+        guard !file.rules.isEmpty || current.rules.isEmpty || arguments.has("remove-all") else {
+            throw CommandError(
+                .usage,
+                "nothing was done: \(path) has no rules, so every client could hold all leases; if that is intended, "
+                    + "give --remove-all")
         }
         // Without an identity, nobody can set rules, and the answer says so.
         if !arguments.has("force"), DialCredentials.folder != nil {

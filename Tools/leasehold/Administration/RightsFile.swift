@@ -12,13 +12,13 @@ package func parseRight(_ text: String) throws(CommandError) -> Right {
 
 /// Whether a pattern can match a principal: `client/…`, `admin/…`, `cn/…`, a URI, or everybody. Without its kind, the
 /// name of a client would match nobody, and the first such rule would lock out all clients.
-private func namesKind(_ pattern: Substring) -> Bool {
+private func namesKind(_ pattern: String) -> Bool {
     pattern == "*" || pattern.utf8.contains(UInt8(ascii: "/")) || pattern.utf8.contains(UInt8(ascii: ":"))
 }
 
 /// Checks that a principal can exist.
 package func parsePrincipal(_ text: String) throws(CommandError) -> String {
-    guard Principal(text) != nil, namesKind(text[...]) else {
+    guard Principal(text) != nil, namesKind(text) else {
         throw CommandError(.usage, "'\(text)' is no principal, such as client/worker or admin/ana")
     }
     return text
@@ -34,11 +34,11 @@ package struct RightsFile: Hashable, Sendable {
     /// Parses a file. Empty lines and lines that begin with # are ignored, except for the one that names the version.
     package init(_ text: String, path: String) throws(CommandError) {
         var rules: [RightsRule] = []
-        for (number, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
-            let words = line.split(maxSplits: 2) { $0 == " " || $0 == "\t" || $0 == "\r" }
+        for (number, line) in text.fileLines.enumerated() {
+            let words = Self.words(of: line)
             guard let principal = words.first, !principal.hasPrefix("#") else {
                 if words.count == 3, words[0] == "#", words[1] == "version",
-                    let number = words[2].split(separator: " ").first.flatMap({ UInt64($0) })
+                    let number = words[2].split(at: " ").first.flatMap({ UInt64($0) })
                 {
                     version = number
                 }
@@ -49,13 +49,11 @@ package struct RightsFile: Hashable, Sendable {
                 throw CommandError(
                     .usage, "\(location): a rule needs a principal, a right and the beginning of the lease names")
             }
-            var prefix = words.count > 2 ? words[2].drop { $0 == " " || $0 == "\t" } : ""
-            while let last = prefix.last, last == " " || last == "\t" || last == "\r" { prefix.removeLast() }
             let right: Right
-            do { right = try parseRight(String(words[1])) } catch {
+            do { right = try parseRight(words[1]) } catch {
                 throw CommandError(.usage, "\(location): \(error.message)")
             }
-            let rule = RightsRule(principal: String(principal), right: right, prefix: String(prefix))
+            let rule = RightsRule(principal: principal, right: right, prefix: words.count > 2 ? words[2] : "")
             guard rule.isValid else {
                 throw CommandError(
                     .usage,
@@ -75,6 +73,16 @@ package struct RightsFile: Hashable, Sendable {
                     + "\(Limits.rulesPerPrincipal) of them may match one principal")
         }
         self.rules = rules
+    }
+
+    /// The first two words of a line, and the rest without the blanks around it.
+    private static func words(of line: String) -> [String] {
+        func isBlank(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
+        var bytes = Array(line.utf8)
+        while bytes.last.map(isBlank) == true { bytes.removeLast() }
+        return bytes.split(maxSplits: 2, whereSeparator: isBlank).map {
+            String(decoding: $0.drop(while: isBlank), as: UTF8.self)
+        }
     }
 }
 
@@ -105,6 +113,6 @@ extension ClusterRights {
     /// The rules and blocks, in the form of a file.
     package var list: String {
         let lines = rules.map { "\($0.principal) \($0.right.name) \($0.prefix)" }
-        return (lines + blocked.map { "# blocked: \($0)" }).map { $0 + "\n" }.joined()
+        return (lines + blocked.map { "# blocked: \(printable($0))" }).map { $0 + "\n" }.joined()
     }
 }

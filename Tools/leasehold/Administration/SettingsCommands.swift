@@ -74,7 +74,7 @@ extension SettingKey {
     }
 
     fileprivate var jsonName: String {
-        name.split(separator: "-").joined(separator: "_") + (isDuration ? "_ms" : "")
+        name.replacingEach("-", with: "_") + (isDuration ? "_ms" : "")
     }
 
     fileprivate func json(_ value: UInt64) -> JSON { .number(isDuration ? value / 1_000_000 : value) }

@@ -148,11 +148,7 @@ extension Subcommand {
 
 /// Encodes bytes as Base64 for URLs (RFC 4648, without padding).
 package func base64ForURLs(_ bytes: [UInt8]) -> String {
-    var text = ""
-    for character in base64(bytes) where character != "=" {
-        text.append(character == "+" ? "-" : character == "/" ? "_" : character)
-    }
-    return text
+    base64(bytes).prefix(before: "=").replacingEach("+", with: "-").replacingEach("/", with: "_")
 }
 
 extension ClientSession {

@@ -29,7 +29,7 @@ package struct AcknowledgedHistory: Sendable {
         var highestToken = FencingToken(0)
     }
 
-    private var indexes: [String: Int] = [:]
+    private var indexes: [[UInt8]: Int] = [:]
     private var names: [Name] = []
     /// The number of lines.
     package private(set) var lines = 0
@@ -46,7 +46,7 @@ package struct AcknowledgedHistory: Sendable {
     package init() {}
 
     /// All lease names in the log.
-    package var allNames: [String] { Array(indexes.keys) }
+    package var allNames: [String] { indexes.keys.map { String(decoding: $0, as: UTF8.self) } }
 
     /// The number of lease names in the log.
     package var nameCount: Int { names.count }
@@ -70,9 +70,9 @@ package struct AcknowledgedHistory: Sendable {
     }
 
     private mutating func index(of name: String) -> Int {
-        if let index = indexes[name] { return index }
+        if let index = indexes[text: name] { return index }
         names.append(Name())
-        indexes[name] = names.count - 1
+        indexes[text: name] = names.count - 1
         return names.count - 1
     }
 
@@ -145,7 +145,7 @@ package struct AcknowledgedHistory: Sendable {
         _ name: String, isHeldBy holder: (claim: ClaimID, token: FencingToken)?, asked: MonotonicTime,
         answered: MonotonicTime
     ) -> String? {
-        guard let index = indexes[name], let tenure = names[index].tenure else { return nil }
+        guard let index = indexes[text: name], let tenure = names[index].tenure else { return nil }
         if let holder, holder.claim == tenure.claim {
             if holder.token != tenure.token {
                 return
@@ -169,14 +169,14 @@ package struct AcknowledgedHistory: Sendable {
 
     /// Whether a lease is certainly held at a time: it was neither released nor can it have expired.
     package func mustBeHeld(_ name: String, at now: MonotonicTime) -> Bool {
-        guard let index = indexes[name], let tenure = names[index].tenure else { return false }
+        guard let index = indexes[text: name], let tenure = names[index].tenure else { return false }
         return tenure.releaseSentAt == nil && now < tenure.heldUntil
     }
 
     /// The longest prefix of all names.
     package var commonPrefix: String {
         var common: [UInt8]?
-        for name in indexes.keys {
+        for name in allNames {
             guard let known = common else {
                 common = Array(name.utf8)
                 continue

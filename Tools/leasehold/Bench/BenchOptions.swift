@@ -84,7 +84,7 @@ package struct BenchOptions: Sendable {
     /// A random prefix, because leases of an earlier run may still be held.
     private static func freshPrefix() -> String {
         let random = (try? SystemRandom.next()) ?? SystemClocks.monotonic.rawValue
-        return "bench/\(hexadecimal(random).suffix(6))/"
+        return "bench/\(hexadecimal(random, digits: 6))/"
     }
 
     /// A lease name: the prefix and twelve digits.

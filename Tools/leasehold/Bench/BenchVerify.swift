@@ -68,7 +68,7 @@ extension ClientSession {
         _ history: AcknowledgedHistory, _ checked: inout Int
     ) throws(CommandError) -> String? {
         guard history.nameCount > 0 else { return nil }
-        let names = history.allNames.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+        let names = history.allNames.sorted()
         let prefix = history.commonPrefix
         var nameIndex = 0
         var after = ""

@@ -1,3 +1,4 @@
+internal import LeaseholdBase
 package import LeaseholdSystem
 
 /// A node's process on this machine, with everything that is needed to restart it.

@@ -89,13 +89,7 @@ package final class OperationLog: @unchecked Sendable {
         bytes.append(contentsOf: "{\"op\": \"".utf8)
         bytes.append(contentsOf: line.operation.rawValue.utf8)
         bytes.append(contentsOf: "\", \"name\": ".utf8)
-        if line.name.utf8.contains(where: { $0 < 0x20 || $0 == 0x22 || $0 == 0x5C || $0 == 0x7F }) {
-            bytes.append(contentsOf: JSON.string(line.name).text.utf8)
-        } else {
-            bytes.append(UInt8(ascii: "\""))
-            bytes.append(contentsOf: line.name.utf8)
-            bytes.append(UInt8(ascii: "\""))
-        }
+        bytes.append(jsonString: line.name)
         bytes.append(contentsOf: ", \"claim\": ".utf8)
         append(quoted: line.claim?.rawValue, to: &bytes)
         bytes.append(contentsOf: ", \"token\": ".utf8)

@@ -34,7 +34,7 @@ package struct AuthorityFolder: Sendable {
 
     private static func withoutSlash(_ path: String) -> String {
         var path = path
-        while path.count > 1, path.hasSuffix("/") { path.removeLast() }
+        while let shorter = path.removingSuffix("/"), !shorter.isEmpty { path = shorter }
         return path
     }
 
@@ -67,7 +67,7 @@ package struct AuthorityFolder: Sendable {
 
     private static func newAuthority() throws(CommandError) -> CertificateRequest.Issued {
         // Two CAs with the same name would be mistaken for one another.
-        let number = hexadecimal(try CommandError.randomBits()).prefix(8)
+        let number = hexadecimal(try CommandError.randomBits(), digits: 8)
         let request = CertificateRequest(
             role: .authority, uri: Certificate.authorityURI, commonName: "Leasehold CA \(number)",
             lifetime: .seconds(10 * 365 * 86_400))
@@ -205,13 +205,11 @@ package struct AuthorityFolder: Sendable {
 
     /// The certificates of a PEM file, each with its own text.
     private func pemBlocks(_ name: String) throws(CommandError) -> [[UInt8]] {
-        let end = "-----END CERTIFICATE-----"
-        let text = String(decoding: try read(name), as: UTF8.self)
         var blocks: [[UInt8]] = []
-        var rest = text[...]
-        while let range = rest.firstRange(of: end) {
-            blocks.append(Array((String(rest[..<range.upperBound]) + "\n").utf8))
-            rest = rest[range.upperBound...].drop(while: \.isNewline)
+        var block = ""
+        for line in String(decoding: try read(name), as: UTF8.self).fileLines where !line.isEmpty {
+            block += line + "\n"
+            if line.hasPrefix("-----END CERTIFICATE-----") { blocks.append(Array(exchange(&block, with: "").utf8)) }
         }
         return blocks
     }

@@ -191,8 +191,8 @@ extension Arguments {
     /// The hosts in `--host`, each with the principal that it is limited to.
     fileprivate func hosts() throws(CommandError) -> [(owner: String?, host: String)] {
         var hosts: [(owner: String?, host: String)] = []
-        for item in (text("host") ?? "").split(separator: ",", omittingEmptySubsequences: text("host") == nil) {
-            let parts = item.split(separator: "=", maxSplits: 1).map(String.init)
+        for item in (text("host") ?? "").split(at: ",", omittingEmptySubsequences: text("host") == nil) {
+            let parts = item.split(at: "=", maxSplits: 1)
             let owner = parts.count == 2 ? Int(parts[0]).map { "node/\($0)" } ?? parts[0] : nil
             guard let host = parts.last, owner.map({ Principal($0)?.kind ?? .other }) != .other else {
                 throw CommandError(.usage, "--host takes a list such as leases.example.com,2=10.0.0.2")
@@ -207,6 +207,6 @@ extension Arguments {
 
 /// Formats two aligned columns.
 private func formatRows(_ rows: [(String, String)]) -> String {
-    let width = rows.reduce(0) { max($0, $1.0.count) }
-    return rows.map { $0 + String(repeating: " ", count: width - $0.count) + "  " + $1 + "\n" }.joined()
+    let width = rows.reduce(0) { max($0, $1.0.displayWidth) }
+    return rows.map { $0 + String(repeating: " ", count: width - $0.displayWidth) + "  " + $1 + "\n" }.joined()
 }

@@ -38,7 +38,7 @@ package struct CertificateIdentity: Hashable, Sendable {
     init(_ certificate: Certificate, path: String) throws(CommandError) {
         let prefix = "leasehold:"
         let uri = certificate.uris.map { String(decoding: $0, as: UTF8.self) }.first { $0.hasPrefix(prefix) }
-        let parts = (uri ?? "").dropFirst(prefix.count).split(separator: "/", maxSplits: 1).map(String.init)
+        let parts = (uri?.removingPrefix(prefix) ?? "").split(at: "/", maxSplits: 1)
         guard parts.count == 2, let kind = Kind(rawValue: parts[0]) else {
             throw CommandError(.certificateInvalid, "\(path) contains no certificate that leasehold cert has made")
         }
@@ -51,7 +51,7 @@ package struct CertificateIdentity: Hashable, Sendable {
     package var principal: String { "\(kind.rawValue)/\(name)" }
 
     /// The name of its folder.
-    package var folderName: String { "\(kind.rawValue)-" + name.map { $0 == "/" ? "-" : String($0) }.joined() }
+    package var folderName: String { "\(kind.rawValue)-" + name.replacingEach("/", with: "-") }
 
     /// The certificate to create.
     /// - Parameters:

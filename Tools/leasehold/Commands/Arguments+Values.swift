@@ -59,10 +59,10 @@ extension Arguments {
 /// element is invalid.
 package func parseEndpoints(_ text: String) -> [Endpoint]? {
     var list: [Endpoint] = []
-    for element in text.split(separator: ",", omittingEmptySubsequences: false) {
-        if let port = UInt16(element), element.first != "+", case .internet(let host, _)? = list.last {
+    for element in text.split(at: ",", omittingEmptySubsequences: false) {
+        if let port = UInt16(element), !element.hasPrefix("+"), case .internet(let host, _)? = list.last {
             list.append(.internet(host: host, port: port))
-        } else if let endpoint = Endpoint(String(element)), isConcrete(endpoint) {
+        } else if let endpoint = Endpoint(element), isConcrete(endpoint) {
             list.append(endpoint)
         } else {
             return nil

@@ -1,4 +1,5 @@
 package import CommandLineToolkit
+internal import LeaseholdBase
 internal import LeaseholdSystem
 
 /// Runs the command lines of `leasehold`.
@@ -90,8 +91,8 @@ package struct Dispatcher: Sendable {
     private static func formatOfErrors(_ line: [String]) -> OutputFormat {
         for (index, word) in line.enumerated() {
             if word == "--" { break }
-            for prefix in ["-o=", "--output="] where word.hasPrefix(prefix) {
-                return OutputFormat(rawValue: String(word.dropFirst(prefix.count))) ?? .table
+            for prefix in ["-o=", "--output="] {
+                if let name = word.removingPrefix(prefix) { return OutputFormat(rawValue: name) ?? .table }
             }
             if word == "-o" || word == "--output", index + 1 < line.count {
                 return OutputFormat(rawValue: line[index + 1]) ?? .table

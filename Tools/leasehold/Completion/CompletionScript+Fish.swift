@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseholdBase
 
 extension CompletionScript {
     var fish: String {
@@ -67,6 +68,6 @@ extension CompletionScript {
 
     /// Quotes text for fish, where backslashes are special even in single quotes.
     private func fishQuoted(_ text: String) -> String {
-        "'" + text.map { $0 == "'" || $0 == "\\" ? "\\\($0)" : "\($0)" }.joined() + "'"
+        "'" + text.replacingEach("\\", with: "\\\\").replacingEach("'", with: "\\'") + "'"
     }
 }

@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseholdBase
 
 extension CompletionScript {
     var zsh: String {
@@ -61,7 +62,7 @@ extension CompletionScript {
     /// Formats candidates with their descriptions after a colon.
     private func described(_ candidates: [Candidate]) -> String {
         candidates.map { candidate in
-            let help = candidate.help.split(separator: ":", omittingEmptySubsequences: false).joined(separator: "\\:")
+            let help = candidate.help.replacingEach(":", with: "\\:")
             return shellQuoted(candidate.word + (help.isEmpty ? "" : ":\(help)"))
         }.joined(separator: " ")
     }

@@ -1,4 +1,5 @@
 package import CommandLineToolkit
+internal import LeaseholdBase
 
 /// Generates shell completion scripts from the commands.
 ///
@@ -43,7 +44,7 @@ package struct CompletionScript: Sendable {
     var subcommands: [Completions] {
         var next = [Completions(words: "", candidates: [])]
         for command in commands {
-            let words = command.name.split(separator: " ").map(String.init)
+            let words = command.name.split(at: " ")
             if words.count == 1 {
                 next[0].candidates.append(Candidate(word: words[0], help: command.summary))
             } else if let group = next.firstIndex(where: { $0.words == words[0] }) {
@@ -63,9 +64,9 @@ package struct CompletionScript: Sendable {
 
     /// All flags that take a value, without duplicates, sorted by name.
     var flagsWithValues: [Flag] {
-        var flags: [String: Flag] = [:]
+        var flags: [[UInt8]: Flag] = [:]
         for flag in Flag.common + commands.flatMap(\.flags) where flag.placeholder != nil {
-            if flags[flag.name]?.choices.isEmpty ?? true { flags[flag.name] = flag }
+            if flags[text: flag.name]?.choices.isEmpty ?? true { flags[text: flag.name] = flag }
         }
         return flags.values.sorted { $0.name < $1.name }
     }

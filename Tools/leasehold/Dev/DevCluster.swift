@@ -76,7 +76,9 @@ struct DevCluster: ~Copyable {
     }
 
     private func spawn(_ id: Int) throws(SystemError) -> ChildProcess {
-        let log = try File(plan.logFile(id), .replace)
+        // Replacing the file would follow a link.
+        try? FileSystem.remove(plan.logFile(id))
+        let log = try File(plan.logFile(id), .create)
         let nothing = try File("/dev/null", .read)
         var options = ChildProcess.Options(arguments: [executable] + plan.serveArguments(id))
         options.input = nothing.number
@@ -143,8 +145,7 @@ struct DevCluster: ~Copyable {
     /// The program's path as a user would type it here.
     private func displayPath(_ path: String) -> String {
         let here = CurrentProcess.workingDirectory + "/"
-        guard path.hasPrefix(here) else { return shellQuoted(path) }
-        let parts = path.dropFirst(here.count).split(separator: "/")
+        guard let parts = path.removingPrefix(here)?.split(at: "/") else { return shellQuoted(path) }
         // SwiftPM links .build/release to the folder of the platform.
         if parts.count == 4, parts[0] == ".build",
             let exists = try? FileSystem.kind(of: ".build/\(parts[2])/\(parts[3])"),

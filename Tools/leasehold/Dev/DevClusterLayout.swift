@@ -1,3 +1,4 @@
+internal import LeaseholdBase
 package import LeaseholdSystem
 
 /// The layout of a development cluster: number of nodes, ports and directories.
@@ -65,12 +66,13 @@ package struct DevClusterLayout: Hashable, Sendable {
 
     /// Parses a saved layout; nil if it is invalid.
     package static func parseRecord(_ text: String, directory: String) -> DevClusterLayout? {
-        var fields: [String: Int] = [:]
-        for line in text.split(separator: "\n") {
-            let parts = line.split(separator: "=")
-            if parts.count == 2 { fields[String(parts[0])] = Int(parts[1]) }
+        var fields: [[UInt8]: Int] = [:]
+        for line in text.fileLines {
+            let parts = line.split(at: "=")
+            if parts.count == 2 { fields[text: parts[0]] = Int(parts[1]) }
         }
-        guard let nodes = fields["nodes"], (1...nodesMax).contains(nodes), let basePort = fields["base_port"],
+        guard let nodes = fields[text: "nodes"], (1...nodesMax).contains(nodes),
+            let basePort = fields[text: "base_port"],
             (1...basePortMax).contains(basePort)
         else { return nil }
         return DevClusterLayout(nodes: nodes, basePort: basePort, directory: directory)

@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseholdBase
 internal import LeaseholdSystem
 
 extension Subcommand {
@@ -64,7 +65,7 @@ extension DevClusterLayout {
         }
         // The printed commands must work in any directory.
         if !path.hasPrefix("/") { path = "\(CurrentProcess.workingDirectory)/\(path)" }
-        while path.count > 1, path.hasSuffix("/") { path.removeLast() }
+        while let shorter = path.removingSuffix("/"), !shorter.isEmpty { path = shorter }
         return path
     }
 

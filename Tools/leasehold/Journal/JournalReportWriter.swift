@@ -18,8 +18,7 @@ package struct JournalReportWriter: Sendable {
         switch format {
         case .table: text = summary.table + "\n"
         case .json:
-            let object = JSON.object(summary.jsonFields).text
-            text = object.dropLast() + ", \"segments\": ["
+            text = Self.unclosedObject(summary.jsonFields) + ", \"segments\": ["
         case .jsonl: text = JSON.object([("kind", .string("summary"))] + summary.jsonFields).text + "\n"
         }
     }
@@ -73,7 +72,7 @@ package struct JournalReportWriter: Sendable {
     ) {
         switch format {
         case .table: text += tableText()
-        case .json: text += (isFirst ? "" : ", ") + JSON.object(members).text.dropLast() + ", \"\(list)\": ["
+        case .json: text += (isFirst ? "" : ", ") + Self.unclosedObject(members) + ", \"\(list)\": ["
         case .jsonl: text += JSON.object(members).text + "\n"
         }
     }
@@ -88,5 +87,10 @@ package struct JournalReportWriter: Sendable {
             isInSegment = false
             if format == .json { text += "]}" }
         }
+    }
+
+    /// A JSON object to which further members can be appended.
+    private static func unclosedObject(_ members: [JSON.Member]) -> String {
+        JSON.object(members).text.removingSuffix("}") ?? ""
     }
 }

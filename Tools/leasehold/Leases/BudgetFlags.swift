@@ -54,12 +54,12 @@ extension Arguments {
     /// A number or a percentage of members.
     private func amount(_ flag: String, upTo most: UInt8) throws(CommandError) -> BudgetRule.Amount? {
         guard let text = text(flag) else { return nil }
-        let digits = text.hasSuffix("%") ? text.dropLast() : text[...]
+        let digits = text.removingSuffix("%") ?? text
         guard !digits.isEmpty, digits.utf8.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }) else {
             throw CommandError(
                 .usage, "--\(flag) takes a number such as 1 or a percentage such as 25%, not '\(text)'")
         }
-        if digits.count < text.count {
+        if digits != text {
             guard let share = UInt8(digits), (1...most).contains(share) else {
                 throw CommandError(.budgetInvalid, "--\(flag) takes a percentage from 1% to \(most)%, not '\(text)'")
             }

@@ -1,4 +1,5 @@
 package import CommandLineToolkit
+internal import LeaseholdBase
 package import LeaseholdSystem
 
 /// The error codes of `leasehold`. Scripts depend on the codes and on their exit statuses.

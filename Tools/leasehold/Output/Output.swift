@@ -45,7 +45,9 @@ package struct Output: Sendable {
     /// Formats a result as ``write(_:done:details:table:)`` writes it.
     package func render(_ value: JSON, table: () -> String) -> String {
         switch format {
-        case .table: return table()
+        case .table:
+            // Tables escape their cells to align them. This covers the sentences around them.
+            return table().split(at: "\n", omittingEmptySubsequences: false).map(printable).joined(separator: "\n")
         case .json: return value.text + "\n"
         case .jsonl:
             guard case .array(let values) = value else { return value.text + "\n" }

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// A text table with headings in capitals and two spaces between columns.
 package struct Table: Sendable {
     /// One column.
@@ -29,7 +31,7 @@ package struct Table: Sendable {
     package var text: String {
         let headings = columns.map { $0.heading.uppercased() }
         let widths = columns.indices.map { column in
-            ([headings] + rows).reduce(0) { max($0, $1[column].count) }
+            ([headings] + rows).reduce(0) { max($0, $1[column].displayWidth) }
         }
         return ([headings] + rows).map { line($0, widths) + "\n" }.joined()
     }
@@ -37,7 +39,7 @@ package struct Table: Sendable {
     private func line(_ cells: [String], _ widths: [Int]) -> String {
         var text = ""
         for (column, cell) in cells.enumerated() {
-            let padding = String(repeating: " ", count: widths[column] - cell.count)
+            let padding = String(repeating: " ", count: widths[column] - cell.displayWidth)
             if column > 0 { text += "  " }
             if columns[column].isNumber {
                 text += padding + cell
@@ -51,23 +53,9 @@ package struct Table: Sendable {
 
 /// Formats the fields of a single object, one per line.
 package func fieldTable(_ members: [(key: String, value: String)]) -> String {
-    let width = members.reduce(0) { max($0, $1.key.count) }
+    let width = members.reduce(0) { max($0, $1.key.displayWidth) }
     return members.map { member in
-        let padding = String(repeating: " ", count: width - member.key.count)
+        let padding = String(repeating: " ", count: width - member.key.displayWidth)
         return member.key + padding + "  " + (member.value.isEmpty ? "-" : printable(member.value)) + "\n"
     }.joined()
-}
-
-/// Escapes control characters. A lease value can contain any bytes, and some of them control the terminal.
-package func printable(_ text: String) -> String {
-    var safe = ""
-    for scalar in text.unicodeScalars {
-        if scalar.value < 0x20 || (0x7F...0x9F).contains(scalar.value) {
-            let digits = String(scalar.value, radix: 16)
-            safe += "\\x" + (digits.count < 2 ? "0" : "") + digits
-        } else {
-            safe.unicodeScalars.append(scalar)
-        }
-    }
-    return safe
 }

@@ -51,8 +51,8 @@ struct GuardianArguments {
         self.grace = Nanoseconds(grace)
         sendsTerminateFirst = text[5] == "term"
         environment = text[6...].map { word in
-            let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            return (String(parts[0]), parts.count > 1 ? String(parts[1]) : "")
+            let parts = word.split(at: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            return (parts[0], parts.count > 1 ? parts[1] : "")
         }
         command = Array(words[(end + 1)...])
     }

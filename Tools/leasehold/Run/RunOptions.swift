@@ -56,7 +56,7 @@ struct RunOptions {
     {
         switch arguments.text("wait") {
         case nil: return defaultLimit
-        case "forever": return .forever
+        case "forever"?: return .forever
         case let text?:
             guard let time = parseDuration(text) else {
                 throw CommandError(.usage, "--wait takes a duration such as 30s or 5m, or forever, not '\(text)'")
@@ -67,8 +67,8 @@ struct RunOptions {
 
     private static func readsTerminateFirst(_ arguments: Arguments) throws(CommandError) -> Bool {
         switch arguments.text("on-lost") {
-        case nil, "term": return true
-        case "kill":
+        case nil, "term"?: return true
+        case "kill"?:
             guard arguments.text("grace") == nil else {
                 throw CommandError(.usage, "--grace is the time after TERM, which --on-lost kill does not send")
             }

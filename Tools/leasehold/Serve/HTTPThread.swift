@@ -121,8 +121,8 @@ extension Subcommand {
     /// The origin in `--http-cors`; nil without it.
     static func trustedOrigin(_ arguments: Arguments) throws(CommandError) -> String? {
         guard let origin = arguments.text(Flag.httpCORS.name) else { return nil }
-        let host = ["https://", "http://"].first { origin.hasPrefix($0) }.map { origin.dropFirst($0.count) } ?? ""
-        guard !host.isEmpty, host.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || ".-:[]".contains($0)) })
+        guard let host = origin.removingPrefix("https://") ?? origin.removingPrefix("http://"), !host.isEmpty,
+            host.isAlphanumeric(or: ".-:[]")
         else {
             throw CommandError(.usage, "--http-cors needs one origin without a path, such as https://ops.example.com")
         }
@@ -131,7 +131,7 @@ extension Subcommand {
 
     /// The host names in `--http-host` and in these endpoints.
     static func httpHosts(_ arguments: Arguments, _ endpoints: [Endpoint]) -> [String] {
-        let given = (arguments.text("http-host") ?? "").split(separator: ",").map(String.init)
+        let given = (arguments.text("http-host") ?? "").split(at: ",")
         return given
             + endpoints.compactMap { endpoint in
                 if case .internet(let host, _) = endpoint { host } else { nil }

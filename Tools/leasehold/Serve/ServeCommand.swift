@@ -173,9 +173,9 @@ extension Subcommand {
     /// Parses `1=PEER/CLIENT,2=PEER/CLIENT,…`.
     package static func parseClusterList(_ text: String) throws(CommandError) -> [ListedNode] {
         var listed: [ListedNode] = []
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let sides = part.split(separator: "=", maxSplits: 1).map(String.init)
-            let addresses = sides.last?.split(separator: "/", maxSplits: 1).map(String.init) ?? []
+        for part in text.split(at: ",", omittingEmptySubsequences: false) {
+            let sides = part.split(at: "=", maxSplits: 1)
+            let addresses = sides.last?.split(at: "/", maxSplits: 1) ?? []
             guard sides.count == 2, addresses.count == 2, let number = UInt32(sides[0]), number >= 1,
                 let peer = Endpoint(addresses[0]), let client = Endpoint(addresses[1]),
                 !listed.contains(where: { $0.id == NodeID(UInt64(number)) })

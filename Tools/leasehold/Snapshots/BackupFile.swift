@@ -103,8 +103,8 @@ package enum BackupFile {
 
     /// The directory that contains a path.
     package static func directory(of path: String) -> String {
-        guard let slash = path.lastIndex(of: "/") else { return "." }
-        return slash == path.startIndex ? "/" : String(path[..<slash])
+        guard let directory = path.split(atLast: "/")?.before else { return "." }
+        return directory.isEmpty ? "/" : directory
     }
 
     static func kind(of path: String) throws(CommandError) -> FileSystem.Kind {

@@ -68,5 +68,5 @@ package struct BackupReport {
         return fieldTable(rows) + "\n" + members.text
     }
 
-    private var checksum: String { String(hexadecimal(UInt64(id.checksum)).suffix(8)) }
+    private var checksum: String { hexadecimal(UInt64(id.checksum), digits: 8) }
 }

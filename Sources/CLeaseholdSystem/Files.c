@@ -71,6 +71,21 @@ int32_t leasehold_is_private(int32_t descriptor) {
     return fstat(descriptor, &status) == 0 && (status.st_mode & (S_IRGRP | S_IROTH)) == 0;
 }
 
+int32_t leasehold_ownership_of(const char *path, leasehold_ownership *ownership) {
+    struct stat status;
+    if (lstat(path, &status) < 0) return errno == ENOENT ? 0 : -errno;
+    *ownership = (leasehold_ownership){
+        .is_link = S_ISLNK(status.st_mode),
+        .is_own = status.st_uid == geteuid(),
+        .is_of_root = status.st_uid == 0,
+        .is_of_own_group = status.st_gid == getegid(),
+        .group_can_write = status.st_mode & S_IWGRP,
+        .all_can_write = status.st_mode & S_IWOTH,
+        .is_sticky = status.st_mode & S_ISVTX,
+    };
+    return 1;
+}
+
 int32_t leasehold_rename(const char *from, const char *to) { return (int32_t)checked(rename(from, to)); }
 
 int32_t leasehold_rename_at(int32_t directory, const char *from, const char *to) {

@@ -6,6 +6,7 @@
 
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -151,6 +152,12 @@ int32_t leasehold_truncate(int32_t descriptor, int64_t size);
 int64_t leasehold_size(int32_t descriptor);
 // Returns 1 if only the owner of an open file can read it, else 0.
 int32_t leasehold_is_private(int32_t descriptor);
+// Who controls an entry of a directory.
+typedef struct {
+    bool is_link, is_own, is_of_root, is_of_own_group, group_can_write, all_can_write, is_sticky;
+} leasehold_ownership;
+// Describes the entry at a path, without following a link. Returns 1, or 0 if it does not exist.
+int32_t leasehold_ownership_of(const char *path, leasehold_ownership *ownership);
 int32_t leasehold_rename(const char *from, const char *to);
 // Like leasehold_rename, but fails if the new name exists.
 int32_t leasehold_rename_without_replacing(const char *from, const char *to);

@@ -83,6 +83,7 @@ def commands(stage):
     documented(stage, line)
     examples(stage, line, dev)
     cluster = line.value(STATUS, "status")["cluster"]
+    shared_directory(stage, line)
     killed_child(line, dev)
     took = dev.stop()
     say(f"dev exited with 0 {milliseconds(took)} after SIGINT")
@@ -317,6 +318,15 @@ def benches(line):
         expect(result["ops"] > 0, f"bench {workload} did nothing: {result}")
         rates.append(f"{workload} {result['per_s']:.0f}/s")
     say("bench for a second each: " + ", ".join(rates))
+
+
+def shared_directory(stage, line):
+    """dev refuses a directory in which other users can place links."""
+    directory = f"{stage.directory}/shared"
+    os.mkdir(directory)
+    os.chmod(directory, 0o777)
+    line.failure(74, "io_error", "dev", "--data", directory)
+    expect_equal(os.listdir(directory), [], "files in the refused directory")
 
 
 def killed_child(line, dev):

@@ -19,14 +19,18 @@ extension Subcommand {
         details: """
             Each node is a separate process with its own data directory and real sockets, as in production. All nodes
             stop with this command, and the next start continues with their data. If a node ends early, the command
-            shows how to restart it. -o json applies only to errors.
+            shows how to restart it. It refuses directories that another user owns or can write to.
+            -o json applies only to errors.
             """,
-        example: "leasehold dev --nodes 5 --data /tmp/leasehold-five --base-port 7600"
+        example: "leasehold dev --nodes 5 --data leasehold-five --base-port 7600"
     ) { (arguments) throws(CommandError) -> Int32 in
         let directory = try DevClusterLayout.directory(arguments.text("data"))
+        try DevClusterLayout.requirePrivate(directory)
         do throws(SystemError) { try FileSystem.makeDirectory(directory) } catch {
             throw CommandError(.ioError, "\(directory): \(error)")
         }
+        // Another user may have created it first.
+        try DevClusterLayout.requirePrivate(directory)
         let lock: DirectoryLock
         do throws(DirectoryLockError) { lock = try DirectoryLock(directory) } catch {
             if case .alreadyLocked = error { throw CommandError(.directoryLocked, "\(error)") }
@@ -69,6 +73,19 @@ extension DevClusterLayout {
         return path
     }
 
+    /// Refuses a directory in which another user could place links or files.
+    static func requirePrivate(_ directory: String) throws(CommandError) {
+        let path: String?
+        do throws(SystemError) { path = try FileSystem.pathControlledByOthers(to: directory) } catch {
+            throw CommandError(.ioError, "\(directory): \(error)")
+        }
+        guard let path else { return }
+        throw CommandError(
+            .ioError,
+            "\(directory) is not safe: another user owns \(path), or can write to it; choose a new directory that only "
+                + "you control")
+    }
+
     /// The cluster to start: as requested, or as in the existing data. An existing cluster cannot change its size or
     /// addresses, because they are in its log.
     static func choose(nodes: Int?, basePort: Int?, directory: String) throws(CommandError) -> DevClusterLayout {
@@ -87,8 +104,10 @@ extension DevClusterLayout {
         let administrator = try CertificateIdentity(.admin, "dev")
         let identities = try ids.map { (id) throws(CommandError) in try CertificateIdentity(.node, "\(id)") }
         if (try? FileSystem.kind(of: folder)) == .missing {
+            try Self.requirePrivate(folder)
             _ = try AuthorityFolder.create(folder, identities + [administrator], lifetime: nil)
         }
+        try Self.requirePrivate(folder)
         let authority = try AuthorityFolder(folder)
         for identity in identities + [administrator]
         where (try? FileSystem.kind(of: "\(folder)/\(identity.folderName)")) != .directory {

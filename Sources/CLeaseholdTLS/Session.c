@@ -40,7 +40,7 @@ struct leasehold_tls_session {
     buffer input, output;
     // The first error of a call that has failed.
     unsigned long error;
-    int is_closed;
+    int is_established, is_closed;
     int control_messages;
     // The plaintext that was received since the control messages were last forgotten, in bytes.
     size_t received;
@@ -132,6 +132,7 @@ static void check_message(
     (void)raw;
     leasehold_tls_session *session = argument;
     if (is_sent || content != content_handshake || count < message_header_bytes) return;
+    if (session->is_established) session->control_messages += 1;
     if (session->refusal == 0) session->refusal = session->check(bytes, count);
     if (session->refusal == 0) return;
     memset((uint8_t *)(uintptr_t)bytes + message_header_bytes, 0xFF, count - message_header_bytes);
@@ -187,6 +188,10 @@ const void *leasehold_tls_output(const leasehold_tls_session *session, size_t *c
     return *count > 0 ? session->output.bytes + session->output.start : NULL;
 }
 
+size_t leasehold_tls_allocated(const leasehold_tls_session *session) {
+    return session->input.capacity + session->output.capacity;
+}
+
 void leasehold_tls_output_consume(leasehold_tls_session *session, size_t count) { consume(&session->output, count); }
 
 // Interprets the result of a call that has not succeeded. OpenSSL's queue of errors must have been empty before.
@@ -205,6 +210,7 @@ static int32_t interpret(leasehold_tls_session *session, int result) {
 int32_t leasehold_tls_handshake(leasehold_tls_session *session) {
     openssl.ERR_clear_error();
     int result = openssl.SSL_do_handshake(session->raw);
+    if (result == 1) session->is_established = 1;
     int32_t outcome = result == 1 ? 1 : interpret(session, result);
     return session->refusal != 0 ? leasehold_tls_failed : outcome;
 }
@@ -224,7 +230,6 @@ long leasehold_tls_read(leasehold_tls_session *session, void *bytes, size_t coun
         int32_t outcome = interpret(session, result);
         if (outcome != leasehold_tls_blocked || count_of(&session->input) == 0) return outcome;
         // OpenSSL has handled a control message. Data may follow it.
-        session->control_messages += 1;
     }
     session->is_closed = 1;
     return leasehold_tls_failed;

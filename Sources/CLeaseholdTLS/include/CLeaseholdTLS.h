@@ -114,6 +114,8 @@ size_t leasehold_tls_input_count(const leasehold_tls_session *session);
 // Encrypted bytes for the other side. Valid until the next call with this session.
 const void *leasehold_tls_output(const leasehold_tls_session *session, size_t *count);
 void leasehold_tls_output_consume(leasehold_tls_session *session, size_t count);
+// The memory for encrypted bytes in both directions.
+size_t leasehold_tls_allocated(const leasehold_tls_session *session);
 
 // Continues the handshake. Returns 1 when it is complete, else one of the values above.
 int32_t leasehold_tls_handshake(leasehold_tls_session *session);

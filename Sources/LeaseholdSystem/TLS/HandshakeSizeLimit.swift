@@ -6,8 +6,9 @@ internal import LeaseholdBase
 struct HandshakeSizeLimit {
     /// The largest message that is not encrypted. A hello with post-quantum keys has about 3 KiB.
     static var maxHelloBytes: Int { 16 << 10 }
-    /// The most bytes until the handshake is complete, including data that arrives together with its end.
-    static var maxTotalBytes: Int { 64 << 10 }
+    /// The most bytes until the handshake is complete, including data that arrives together with its end. With
+    /// padding, each encrypted message can have 16 KiB.
+    static var maxTotalBytes: Int { 128 << 10 }
     private static var handshakeRecord: UInt8 { 0x16 }
 
     /// The position in a sequence of items that begin with a type and end their header with a length.

@@ -142,7 +142,7 @@ struct HandshakeMessageTests {
 
     @Test func endlessHandshakeFails() throws {
         let session = try #require(TLSSession(try TLSContext(TestAuthority().node(1), .accepting, .client)))
-        append(Self.repeated([0x14, 3, 3, 0, 1, 1], 11_000), to: session)
+        append(Self.repeated([0x14, 3, 3, 0, 1, 1], 22_000), to: session)
         #expect(session.continueHandshake() == .failed(.violation("the handshake is too large")))
     }
 }

@@ -72,7 +72,7 @@ extension Replica {
         var consumed = 0
         while let session = sessions[connection] {
             let rest = bytes.extracting(consumed..<bytes.byteCount)
-            switch FrameParser.next(in: rest) {
+            switch FrameParser.next(in: rest, maxBytes: session.maxFrameBytes) {
             case .incomplete:
                 sessions.trackFrame(
                     session, isPartial: rest.byteCount > 0, isNew: consumed > 0, now: now.monotonic)
@@ -91,6 +91,11 @@ extension Replica {
             }
         }
         return bytes.byteCount
+    }
+
+    /// The principal at the other end of an accepted connection. Nil until its hello is accepted.
+    public func principal(of connection: ConnectionID) -> Principal? {
+        sessions[connection].flatMap { $0.awaitsHello ? nil : $0.principal }
     }
 
     /// Reports whether a connection is under backpressure: so much is queued on it that the driver reads nothing more

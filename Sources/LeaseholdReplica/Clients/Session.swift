@@ -80,6 +80,17 @@ struct Session: Sendable {
         }
     }
 
+    /// Whether the other end has connected to this node, and its hello is not accepted yet.
+    var awaitsHello: Bool {
+        switch role {
+        case .newClient, .newPeer: true
+        case .client, .peer, .link: false
+        }
+    }
+
+    /// The largest frame that the other end may send now, in bytes.
+    var maxFrameBytes: Int { awaitsHello ? WireLimits.firstFrameBytes : WireLimits.frameBytes }
+
     /// Whether the other end has connected to this node without an identity.
     var isAnonymous: Bool {
         if case .link = role { return false }

@@ -12,13 +12,13 @@ import LeaseholdBase
 
 /// Finds frames in received bytes. The parser has no state: if a frame is incomplete, call it again with more bytes.
 public enum FrameParser {
-    /// Parses the first frame.
+    /// Parses the first frame. It is invalid as soon as it announces more than `maxBytes`.
     /// - Complexity: O(1) while the frame is incomplete, otherwise O(frame). Does not allocate.
-    public static func next(in received: RawSpan) -> ParsedFrame {
+    public static func next(in received: RawSpan, maxBytes: Int = WireLimits.frameBytes) -> ParsedFrame {
         let available = received.byteCount
         guard available >= 4 else { return .incomplete(total: FrameHeader.byteCount) }
         let length = Int(load32(received, at: 0))
-        guard length >= FrameHeader.byteCount, length <= WireLimits.frameBytes else { return .invalid(.frameLength) }
+        guard length >= FrameHeader.byteCount, length <= maxBytes else { return .invalid(.frameLength) }
         guard available >= length else { return .incomplete(total: length) }
         #if PLANTED_BUGS
         if planted(.frameChecksumSkipped) { return header(of: received, length) }

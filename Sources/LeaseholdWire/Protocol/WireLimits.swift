@@ -4,6 +4,8 @@ public import LeaseholdBase
 public enum WireLimits {
     /// The maximum size of a frame with its header: 1 MiB (``ConnectionErrorCode/frameLength``).
     public static let frameBytes = 1 << 20
+    /// The maximum size of a frame until the hello of its sender is accepted: 8 KiB.
+    public static let firstFrameBytes = 8 << 10
     /// The maximum size of a frame's body in bytes.
     public static let bodyBytes = frameBytes - FrameHeader.byteCount
     /// The maximum size of all entries in one append, in bytes.

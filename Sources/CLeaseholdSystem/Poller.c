@@ -2,6 +2,7 @@
 
 #include "Private.h"
 
+#include <sched.h>
 #include <signal.h>
 #include <time.h>
 #include <unistd.h>
@@ -144,6 +145,16 @@ static uint64_t nanoseconds_of(clockid_t clock) {
 
 uint64_t leasehold_clock_monotonic(void) { return nanoseconds_of(MONOTONIC_CLOCK); }
 uint64_t leasehold_clock_wall(void) { return nanoseconds_of(CLOCK_REALTIME); }
+uint64_t leasehold_clock_thread(void) { return nanoseconds_of(CLOCK_THREAD_CPUTIME_ID); }
+
+int32_t leasehold_processor_count(void) {
+#ifdef __linux__
+    cpu_set_t allowed;
+    if (sched_getaffinity(0, sizeof allowed, &allowed) == 0) return CPU_COUNT(&allowed);
+#endif
+    long count = sysconf(_SC_NPROCESSORS_ONLN);
+    return count > 0 ? (int32_t)count : 1;
+}
 
 void leasehold_sleep(int64_t nanoseconds) {
     struct timespec remaining = {.tv_sec = nanoseconds / 1000000000, .tv_nsec = nanoseconds % 1000000000};

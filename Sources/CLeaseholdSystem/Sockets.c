@@ -207,17 +207,25 @@ int32_t leasehold_accept(int32_t listener) {
     return descriptor;
 }
 
+uint64_t leasehold_address_network(const leasehold_address *address) {
+    const void *name = raw(address);
+    if (raw(address)->sa_family == AF_INET) {
+        return (uint64_t)UINT32_MAX << 32 | ntohl(((const struct sockaddr_in *)name)->sin_addr.s_addr);
+    }
+    uint64_t network = 0;
+    for (int index = 0; raw(address)->sa_family == AF_INET6 && index < 8; index += 1) {
+        network = network << 8 | ((const struct sockaddr_in6 *)name)->sin6_addr.s6_addr[index];
+    }
+    return network;
+}
+
 uint64_t leasehold_remote_network(int32_t descriptor) {
     struct sockaddr_storage name = {0};
     socklen_t length = sizeof name;
-    uint64_t network = 0;
     if (getpeername(descriptor, (struct sockaddr *)&name, &length) < 0) return 0;
-    if (name.ss_family == AF_INET) {
-        network = ((const struct sockaddr_in *)(const void *)&name)->sin_addr.s_addr;
-    } else if (name.ss_family == AF_INET6) {
-        memcpy(&network, ((const struct sockaddr_in6 *)(const void *)&name)->sin6_addr.s6_addr, sizeof network);
-    }
-    return network;
+    leasehold_address address;
+    copy_address(&address, (const struct sockaddr *)&name, sizeof name);
+    return leasehold_address_network(&address);
 }
 
 int32_t leasehold_remote_is_local(int32_t descriptor) {

@@ -18,6 +18,8 @@ package struct Gateway: ~Copyable {
     private static var tag: Int { 0 }
     /// How often the credentials are replaced with the current ones.
     private static var reloadInterval: Nanoseconds { .seconds(1) }
+    /// The memory for the buffers of connections, in bytes. The core refuses large responses at half of it.
+    private static var bufferBudget: Int { 256 << 20 }
     /// How long a stopping gateway waits until the acquires of its callers are cancelled.
     private static var stopTimeout: Nanoseconds { .seconds(1) }
 
@@ -28,7 +30,7 @@ package struct Gateway: ~Copyable {
         var credentials: DialCredentials?
         if let first = configuration.credentials?() {
             security = ListenerSecurity(
-                context: first.accepting, acceptsPlaintext: false, lane: .clients, maxHandshakes: 1_024)
+                context: first.accepting, acceptsPlaintext: false, callers: .httpClients, maxHandshakes: 1_024)
             credentials = DialCredentials(first.dialing)
         }
         let settings = configuration.settings
@@ -61,7 +63,9 @@ package struct Gateway: ~Copyable {
         do throws(SystemError) {
             var loop = try ClientLoop(
                 maxConnections: accepted + configuration.maxNodeConnections, credentials: credentials)
-            try loop.loop.listen(listener, tag: tag, limits: limits, maxConnections: accepted, security: security)
+            (loop.loop.bufferBudget, loop.loop.outputTimeout) = (bufferBudget, HTTPLimits.unreadTime)
+            try loop.loop.listen(
+                listener, tag: tag, limits: limits, maxConnections: accepted, security: security, isShared: true)
             return loop
         } catch { throw .system(error) }
     }
@@ -92,6 +96,7 @@ package struct Gateway: ~Copyable {
         core.handleClientEvents(driver.loop.coreEvents.map { ($0.core, $0.effect) }, used: driver.loop.usedCores, now)
         for event in driver.loop.connectionEvents { handle(event, now) }
         core.endTurn(now)
+        driver.reportHeldBack(now: now)
         if now >= nextReload { reloadCertificate(now) }
     }
 

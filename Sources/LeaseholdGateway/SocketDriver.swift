@@ -97,8 +97,14 @@ final class SocketDriver: GatewayDriver {
     func processMetrics() -> MetricsPage {
         var page = configuration.node?.metrics() ?? MetricsPage()
         configuration.writeMetrics(&page)
+        loop.loop.writeMetrics(to: &page, prefix: "leasehold_http")
+        HandshakeThread.shared.writeMetrics(to: &page)
         CurrentProcess.writeMetrics(to: &page)
         return page
+    }
+
+    func reportHeldBack(now: MonotonicTime) {
+        if let notice = loop.loop.takeHeldBackNotice(now: now) { configuration.reportHeldBack(notice) }
     }
 
     func reportRefusal(of address: String, _ reason: String) { configuration.reportRefusal(address, reason) }

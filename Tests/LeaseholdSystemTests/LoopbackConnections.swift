@@ -14,6 +14,8 @@ enum Transport: CaseIterable {
 final class LoopbackConnections {
     var loop: ConnectionLoop
     let endpoint: Endpoint
+    /// Tests do not share a budget.
+    let handshakeThread = HandshakeThread(processors: 4)
     var events: [LoopEvent] = []
     /// For each connection, whether reading was last reported as paused.
     private(set) var isReadingPaused: [ConnectionID: Bool] = [:]
@@ -24,9 +26,10 @@ final class LoopbackConnections {
     init(
         over transport: Transport = .plaintext, at endpoint: Endpoint = .internet(host: "127.0.0.1", port: 0),
         maxConnections: Int = 64, limits: ConnectionLimits = ConnectionLimits(), maxAccepted: Int = .max,
-        acceptsPlaintext: Bool = false, maxHandshakes: Int = 64
+        acceptsPlaintext: Bool = false, maxHandshakes: Int = 64, bufferBudget: Int = 128 << 20
     ) throws {
         loop = try ConnectionLoop(maxConnections: maxConnections)
+        loop.bufferBudget = bufferBudget
         let listener = try Listener(at: endpoint)
         self.endpoint = listener.endpoint
         var security: ListenerSecurity?
@@ -34,16 +37,19 @@ final class LoopbackConnections {
             let authority = try TestAuthority()
             security = ListenerSecurity(
                 context: try TLSContext(authority.node(1), .accepting, .client), acceptsPlaintext: acceptsPlaintext,
-                lane: .clients, maxHandshakes: maxHandshakes)
+                callers: .clients, maxHandshakes: maxHandshakes)
+            security?.thread = handshakeThread
             dialSecurity = DialSecurity(
                 context: try TLSContext(authority.folder("leasehold:client/worker"), .dialing, .client))
         }
-        try loop.listen(listener, tag: 5, limits: limits, maxConnections: maxAccepted, security: security)
+        try loop.listen(
+            listener, tag: 5, limits: limits, maxConnections: maxAccepted, security: security, isShared: true)
     }
 
     var count: Int { loop.count }
     func dial(_ endpoint: Endpoint) -> ConnectionID? { loop.dial(endpoint, security: dialSecurity) }
     func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool { loop.send(bytes.span.bytes, to: id) }
+    func isOpen(_ id: ConnectionID) -> Bool { loop.table.slot(of: id) != nil }
     func queued(for id: ConnectionID) -> Int { loop.queuedBytes(for: id) }
     func turn() throws { try wait(until: .zero) }
 
@@ -81,12 +87,6 @@ final class LoopbackConnections {
         let near = try #require(dial(endpoint))
         _ = try next { if case .connected(near) = $0 { true } else { nil } }
         return near
-    }
-
-    /// Runs one turn. Returns whether the connection was not established in it.
-    func isWaiting(for id: ConnectionID) throws -> Bool {
-        try wait(until: SystemClocks.monotonic + .seconds(20))
-        return !events.contains { if case .connected(id) = $0 { true } else { false } }
     }
 
     /// Opens a connection and returns the IDs of both ends.

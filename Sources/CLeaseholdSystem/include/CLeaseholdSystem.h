@@ -65,7 +65,9 @@ int32_t leasehold_listen(const leasehold_address *address, int32_t backlog);
 // Returns the port that a socket is bound to, or zero if it has none.
 int32_t leasehold_bound_port(int32_t descriptor);
 int32_t leasehold_accept(int32_t listener);
-// Identifies the network of the other side: its IPv4 address, or the first half of its IPv6 address. Zero if it has none.
+// Returns the first 64 bits of an IPv6 address, 32 set bits followed by an IPv4 address, or 0.
+uint64_t leasehold_address_network(const leasehold_address *address);
+// The same for the other side of a socket.
 uint64_t leasehold_remote_network(int32_t descriptor);
 // Whether the other side of a connection is on this machine: a loopback address or a Unix domain socket.
 int32_t leasehold_remote_is_local(int32_t descriptor);
@@ -104,6 +106,10 @@ void leasehold_wake_up_clear(int32_t descriptor);
 // Clocks, in nanoseconds. The monotonic clock advances while the machine is suspended.
 uint64_t leasehold_clock_monotonic(void);
 uint64_t leasehold_clock_wall(void);
+// The processor time that the calling thread has used.
+uint64_t leasehold_clock_thread(void);
+// The number of processors on which the process may run.
+int32_t leasehold_processor_count(void);
 void leasehold_sleep(int64_t nanoseconds);
 
 // Fills the buffer with random bytes from the kernel.

@@ -108,7 +108,7 @@ public struct Server: ~Copyable {
             let acceptsPlaintext = configuration.acceptsPlaintext
             try loop.listen(
                 clientListener, tag: Tag.clients, maxConnections: maxClients,
-                security: security(of: Tag.clients, certificates, acceptsPlaintext: acceptsPlaintext))
+                security: security(of: Tag.clients, certificates, acceptsPlaintext: acceptsPlaintext), isShared: true)
             try loop.listen(
                 peerListener, tag: Tag.peers, limits: peerLimits, maxConnections: ReplicaLimits.peerConnections,
                 security: security(of: Tag.peers, certificates, acceptsPlaintext: acceptsPlaintext))
@@ -218,6 +218,7 @@ public struct Server: ~Copyable {
             if now.monotonic >= nextCertificateCheck { checkCertificates(now) }
             deliverDiskCompletions(now)
             if now.monotonic >= nextMetrics { reportRefusedCallers(now) }
+            if let notice = loop.takeHeldBackNotice(now: now.monotonic) { log.write(.connectionsHeldBack(notice)) }
             replica.endTurn(now: now)
             performEffects()
             publishReadiness()
@@ -241,6 +242,7 @@ public struct Server: ~Copyable {
         replica.writeMetrics(to: &page, now: now.wall)
         disk.writeMetrics(to: &page)
         certificates?.writeMetrics(to: &page)
+        loop.writeMetrics(to: &page, prefix: "leasehold_client")
         metricsReceiver(page)
     }
 

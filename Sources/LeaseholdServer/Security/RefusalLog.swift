@@ -62,3 +62,10 @@ public struct RefusedCallers: Sendable {
         }
     }
 }
+
+extension LogLine {
+    /// The line for a notice of ``ConnectionLoop/takeHeldBackNotice(now:)``.
+    public static func connectionsHeldBack(_ notice: String) -> LogLine {
+        LogLine(.warning, "connections_held_back", notice)
+    }
+}

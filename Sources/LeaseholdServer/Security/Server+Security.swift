@@ -18,7 +18,7 @@ extension Server {
         let isForClients = tag == Tag.clients
         return ListenerSecurity(
             context: isForClients ? credentials.clients : credentials.peers, acceptsPlaintext: acceptsPlaintext,
-            lane: isForClients ? .clients : .nodes,
+            callers: isForClients ? .clients : .nodes,
             maxHandshakes: isForClients ? maxClientHandshakes : maxPeerHandshakes)
     }
 

@@ -29,6 +29,14 @@ struct Connection: ~Copyable {
         case scheduled
     }
 
+    /// Whether a readable connection waits for its turn.
+    enum ReadTurn {
+        case none
+        case queued
+        /// It has waited for more than one turn of the loop. The poller no longer reports it.
+        case overdue
+    }
+
     /// The addresses of an outgoing connection, to try one after the other.
     struct DialAttempt {
         var endpoint: Endpoint
@@ -44,10 +52,10 @@ struct Connection: ~Copyable {
     /// maximum.
     static var minReadSize: Int { 4 << 10 }
     static var maxReadSize: Int { 256 << 10 }
-    /// The size of a read during the handshake.
+    /// The size of a read during the handshake, and of one whose bytes are discarded.
     static var handshakeReadSize: Int { 16 << 10 }
-    /// How much memory a slot keeps for its next connection, in bytes for each queue.
-    static var retainedCapacity: Int { 16 << 10 }
+    /// How much memory a slot keeps while it is idle or free, in bytes for each queue.
+    static var retainedCapacity: Int { 4 << 10 }
 
     var phase = Phase.free
     var generation: UInt32 = 1
@@ -68,8 +76,28 @@ struct Connection: ~Copyable {
     var decryption = DecryptionState.idle
     /// Whether the next step of the handshake waits for its turn.
     var isHandshakeQueued = false
+    /// The step that the handshake thread has. In the meantime, ``tls`` is nil.
+    var handshakeTicket: HandshakeScheduler.Ticket?
     /// Whether a step of the handshake was done.
     var hasBegunHandshake = false
+    /// The processor time of the handshake, until its success or failure is recorded.
+    var handshakeCost = Nanoseconds.zero
+    /// Whether the connection is among the pending handshakes of its listener.
+    var isPending = false
+    var source = HandshakeSource(address: NetworkSource(rawValue: 0), port: -1)
+    /// Whether the owner of the loop has yet to report the principal.
+    var awaitsIdentity = false
+    /// Whose share the connection uses. Nil if it is exempt.
+    var owner: FairShare.Owner?
+    /// The name of ``owner``. Nil: its source.
+    var principal: Principal?
+    /// The memory that was taken from the owner's share, in bytes.
+    var chargedBytes = 0
+    /// Whether the connection was read or written since the last sweep.
+    var wasUsed = false
+    /// The first sweep since which no output could be written.
+    var blockedSince = MonotonicTime.never
+    var readTurn = ReadTurn.none
     /// Whether the first bytes may still show that the other side speaks another protocol.
     var expectsFirstBytes = false
 
@@ -79,18 +107,25 @@ struct Connection: ~Copyable {
         return output.count + tls.outputCount
     }
 
+    /// The memory of the buffers beyond what every connection may have, in bytes.
+    var chargeableBytes: Int {
+        max(input.allocatedBytes - Self.retainedCapacity, 0) + max(output.allocatedBytes - Self.retainedCapacity, 0)
+            + (tls?.allocatedBytes ?? 0)
+    }
+
     /// The events that the poller should report in the current state.
     var desiredInterest: Readiness {
         switch phase {
         case .free, .resolving: []
         case .connecting: .writable
         case .tlsHandshake:
-            (isHandshakeQueued ? [] : Readiness.readable).union(flowControl.isWriteBlocked ? .writable : [])
+            isHandshakeQueued ? [] : Readiness.readable.union(flowControl.isWriteBlocked ? .writable : [])
         case .closing: flowControl.isWriteBlocked ? .writable : []
         case .draining: .readable
         case .open:
-            (flowControl.shouldRead(unconsumedBytes: input.count) ? Readiness.readable : []).union(
-                flowControl.isWriteBlocked ? .writable : [])
+            (readTurn != .overdue && flowControl.shouldRead(unconsumedBytes: input.count) ? Readiness.readable : [])
+                .union(
+                    flowControl.isWriteBlocked ? .writable : [])
         }
     }
 
@@ -117,6 +152,8 @@ struct Connection: ~Copyable {
         decryption = .idle
         isHandshakeQueued = false
         hasBegunHandshake = false
+        (handshakeTicket, handshakeCost, isPending, awaitsIdentity) = (nil, .zero, false, false)
+        (owner, principal, chargedBytes, wasUsed, blockedSince, readTurn) = (nil, nil, 0, false, .never, .none)
         expectsFirstBytes = false
         input.removeAll(keeping: Connection.retainedCapacity)
         output.removeAll(keeping: Connection.retainedCapacity)

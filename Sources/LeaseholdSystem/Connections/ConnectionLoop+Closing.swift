@@ -9,6 +9,7 @@ extension ConnectionLoop {
         switch table[slot].phase {
         case .resolving, .connecting, .tlsHandshake: releaseConnection(slot)
         case .open:
+            endHandshake(slot, hasFailed: true)
             table[slot].phase = .closing
             table[slot].input.removeAll(keeping: Connection.retainedCapacity)
             setDeadline(id, in: lingerTimeout)
@@ -37,11 +38,7 @@ extension ConnectionLoop {
             case .free, .resolving, .connecting, .tlsHandshake, .open: continue
             }
         }
-        guard let victim = listeners[listener].handshakes.oldestOfLargestNetwork, let slot = table.slot(of: victim)
-        else { return false }
-        rejectedConnections += 1
-        releaseConnection(slot)
-        return true
+        return displaceHandshake(at: listener)
     }
 
     mutating func beginDraining(_ slot: Int) {
@@ -56,8 +53,8 @@ extension ConnectionLoop {
 
     mutating func drain(_ slot: Int) {
         do throws(SystemError) {
-            switch try table[slot].input.receive(from: table[slot].descriptor, atMost: Connection.retainedCapacity) {
-            case .transferred: table[slot].input.removeAll()
+            switch try table[slot].input.receive(from: table[slot].descriptor, atMost: Connection.handshakeReadSize) {
+            case .transferred: table[slot].input.removeAll(keeping: Connection.retainedCapacity)
             case .wouldBlock: break
             case .endOfStream: releaseConnection(slot)
             }
@@ -66,8 +63,16 @@ extension ConnectionLoop {
 
     mutating func setDeadline(_ id: ConnectionID, in delay: Nanoseconds) {
         let deadline = SystemClocks.monotonic + delay
+        // A flood of short connections would otherwise leave thousands of stale entries.
+        if deadlines.count > 2 * table.count + 64 { Self.removeStale(from: &deadlines, table) }
         deadlines.append((id, deadline))
         nextDeadline = min(nextDeadline, deadline)
+    }
+
+    private static func removeStale(
+        from deadlines: inout [(id: ConnectionID, time: MonotonicTime)], _ table: borrowing ConnectionTable
+    ) {
+        deadlines.removeAll { entry in table.slot(of: entry.id).map { table[$0].phase == .open } ?? true }
     }
 
     /// Ends connection attempts and closings that have timed out.

@@ -92,6 +92,9 @@ extension ConnectionLoop {
             table[slot].descriptor = -1
         }
         while var address = nextAddress(slot) {
+            let isMember = listeners.contains { $0.security?.callers == .nodes }
+            table[slot].source = HandshakeSource(address: NetworkSource(address), port: -1, isMember: isMember)
+            if isMember { memberSources.insert(table[slot].source.address) }
             var isPending: Int32 = 0
             do throws(SystemError) {
                 let number = try syscall(.connect) { unsafe leasehold_connect(&address.raw, &isPending) }

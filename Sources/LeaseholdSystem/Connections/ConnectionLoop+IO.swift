@@ -20,8 +20,8 @@ extension ConnectionLoop {
 
     /// Queues bytes for the next ``flush()``. If they exceed the output limit, writes queued output first.
     ///
-    /// - Returns: False if the bytes were dropped, because the ID is stale or because the output limit is still
-    ///   exceeded. In the latter case, the connection ends.
+    /// - Returns: False if the bytes were dropped, because the ID is stale, or because the output limit or the budget
+    ///   for buffers is still exceeded. In the latter cases, the connection ends.
     @discardableResult
     public mutating func send(_ bytes: RawSpan, to id: ConnectionID) -> Bool {
         guard let slot = table.slot(of: id), table[slot].phase == .open else { return false }
@@ -30,6 +30,7 @@ extension ConnectionLoop {
             // The write may have closed the connection.
             guard table.slot(of: id) == slot else { return false }
         }
+        let allocated = table[slot].output.allocatedBytes
         guard table[slot].flowControl.canEnqueue(bytes.byteCount, behind: table[slot].output.count),
             table[slot].output.append(bytes)
         else {
@@ -37,7 +38,10 @@ extension ConnectionLoop {
             return false
         }
         scheduleWrite(slot)
-        return true
+        guard table[slot].output.allocatedBytes != allocated else { return true }
+        updateCharge(slot)
+        if shared.isOverBudget { enforceBufferBudget() }
+        return table.slot(of: id) == slot
     }
 
     /// Like ``send(_:to:)``, for an array.
@@ -72,7 +76,7 @@ extension ConnectionLoop {
     }
 
     /// Writes the queued output once, as much as the kernel accepts.
-    private mutating func write(_ slot: Int) {
+    mutating func write(_ slot: Int) {
         if let session = table[slot].tls {
             guard writeEncrypted(slot, session) else { return }
         } else if !table[slot].output.isEmpty {
@@ -92,6 +96,8 @@ extension ConnectionLoop {
             deferredEvents.append(.readingPaused(table.id(at: slot), !wasPaused))
             if table[slot].decryption == .paused { scheduleDecryption(slot) }
         }
+        if remaining == 0 { table[slot].blockedSince = .never }
+        updateCharge(slot)
         if remaining == 0 && table[slot].phase == .closing { beginDraining(slot) }
         updateInterest(slot)
     }
@@ -99,26 +105,42 @@ extension ConnectionLoop {
     /// Schedules a write after the socket has become writable.
     mutating func handleWritable(_ slot: Int) {
         table[slot].flowControl.markWritable()
+        table[slot].blockedSince = .never
         scheduleWrite(slot)
     }
 
-    mutating func receive(_ slot: Int, _ events: inout [LoopEvent]) {
-        // Reading may have been paused after the poller was configured.
-        guard table[slot].flowControl.shouldRead(unconsumedBytes: table[slot].input.count) else { return }
-        if let session = table[slot].tls { return receiveEncrypted(slot, session, &events) }
-        let readSize = table[slot].readSize
+    /// Reads from a connection once, and decrypts the data. Returns the number of bytes that were read.
+    @discardableResult
+    mutating func receive(_ slot: Int, atMost limit: Int, _ events: inout [LoopEvent]) -> Int {
+        // Reading may have been paused after the poller was configured. Data that is not decrypted comes first, and the
+        // poller reports the socket again.
+        guard table[slot].flowControl.shouldRead(unconsumedBytes: table[slot].input.count),
+            table[slot].decryption == .idle
+        else { return 0 }
+        let (readSize, descriptor) = (min(table[slot].readSize, limit), table[slot].descriptor)
         do throws(SystemError) {
-            switch try table[slot].input.receive(from: table[slot].descriptor, atMost: readSize) {
-            case .transferred(let moved):
-                if moved == readSize && readSize < Connection.maxReadSize { table[slot].readSize = readSize &* 4 }
-                if table[slot].expectsFirstBytes, recognizeUnexpectedProtocol(slot, &events) { return }
-                events.append(.received(table.id(at: slot)))
-                if !table[slot].flowControl.shouldRead(unconsumedBytes: table[slot].input.count) {
-                    updateInterest(slot)
+            let outcome =
+                if let session = table[slot].tls {
+                    try session.receive(from: descriptor, atMost: readSize)
+                } else {
+                    try table[slot].input.receive(from: descriptor, atMost: readSize)
                 }
+            switch outcome {
+            case .transferred(let moved):
+                if moved == table[slot].readSize && moved < Connection.maxReadSize { table[slot].readSize = moved &* 4 }
+                if table[slot].tls == nil { reportPlaintext(slot, &events) } else { decrypt(slot, &events) }
+                return moved
             case .wouldBlock: break
             case .endOfStream: handleClosed(slot, .closedByPeer, &events)
             }
         } catch { handleClosed(slot, .failed(error), &events) }
+        return 0
+    }
+
+    private mutating func reportPlaintext(_ slot: Int, _ events: inout [LoopEvent]) {
+        updateCharge(slot)
+        if table[slot].expectsFirstBytes, recognizeUnexpectedProtocol(slot, &events) { return }
+        events.append(.received(table.id(at: slot)))
+        if !table[slot].flowControl.shouldRead(unconsumedBytes: table[slot].input.count) { updateInterest(slot) }
     }
 }

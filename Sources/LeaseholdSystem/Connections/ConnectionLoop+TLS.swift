@@ -9,10 +9,13 @@ extension ConnectionLoop {
     /// The most plaintext that is encrypted at once, in bytes.
     private static var maxEncryptedBytes: Int { 1 << 20 }
 
+    /// The steps of handshakes in each turn of a loop that only dials. Many of them would delay renewals.
+    private static var maxStepsPerTurn: Int { 2 }
+
     /// Returns who is at the other end of an accepted connection, as far as TLS proves it.
     public func identity(of id: ConnectionID) -> TLSIdentity {
         guard let slot = table.slot(of: id), let session = table[slot].tls else { return .unencrypted }
-        return session.identityOfClient()
+        return session.clientIdentity
     }
 
     /// Returns the address of the other side, for log lines.
@@ -37,17 +40,34 @@ extension ConnectionLoop {
     // MARK: Accepted connections
 
     /// Begins the handshake of an accepted connection. Its first bytes tell whether it uses TLS.
-    mutating func beginAccepting(_ slot: Int, maxHandshakes: Int) {
-        let id = table.id(at: slot)
-        let listener = table[slot].listener
-        if listeners[listener].handshakes.count >= maxHandshakes,
-            let victim = listeners[listener].handshakes.oldestOfLargestNetwork, let other = table.slot(of: victim)
-        {
-            rejectedConnections += 1
-            releaseConnection(other)
-        }
-        listeners[listener].handshakes.insert(id, from: leasehold_remote_network(table[slot].descriptor))
+    mutating func beginAccepting(_ slot: Int, _ security: ListenerSecurity) {
+        let (id, listener, source) = (table.id(at: slot), table[slot].listener, table[slot].source.address)
+        if listeners[listener].handshakes.count >= security.maxHandshakes { _ = displaceHandshake(at: listener) }
+        let isKnown = (security.callers == .nodes ? memberSources : clientSources).contains(source)
+        table[slot].source.isKnown = isKnown
+        table[slot].source.isMember = isKnown && security.callers == .nodes
+        table[slot].isPending = true
+        listeners[listener].handshakes.insert(id, from: source, hasReserve: isKnown)
         setDeadline(id, in: handshakeTimeout)
+    }
+
+    /// Ends a connection whose caller is not known. Returns false if there is none.
+    mutating func displaceHandshake(at listener: Int) -> Bool {
+        let victim = listeners[listener].handshakes.victim { table[$0.slot].isHandshakeQueued }
+        guard let victim, let slot = table.slot(of: victim) else { return false }
+        rejectedConnections += 1
+        if table[slot].phase == .open { deferClosed(slot, .displaced) } else { releaseConnection(slot) }
+        return true
+    }
+
+    /// Records whether a handshake has identified the other side. Only the first call has an effect.
+    mutating func endHandshake(_ slot: Int, hasFailed: Bool) {
+        if exchange(&table[slot].isPending, with: false) {
+            let (listener, id) = (table[slot].listener, table.id(at: slot))
+            listeners[listener].handshakes.remove(id)
+        }
+        let cost = exchange(&table[slot].handshakeCost, with: .zero)
+        if hasFailed, cost > .zero { handshakes?.thread.recordFailure(costing: cost, of: table[slot].source) }
     }
 
     /// Handles data that arrives before the handshake is complete.
@@ -90,7 +110,7 @@ extension ConnectionLoop {
             return queueHandshake(slot)
         }
         let id = table.id(at: slot)
-        listeners[listener].handshakes.remove(id)
+        endHandshake(slot, hasFailed: false)
         table[slot].phase = .open
         updateInterest(slot)
         if security.acceptsPlaintext, found == nil {
@@ -131,37 +151,49 @@ extension ConnectionLoop {
 
     /// Schedules the next step of a handshake. Until then, nothing more is read from the connection.
     private mutating func queueHandshake(_ slot: Int) {
-        guard !table[slot].isHandshakeQueued else { return }
+        let (id, hasBegun) = (table.id(at: slot), table[slot].hasBegunHandshake)
         table[slot].isHandshakeQueued = true
-        let listener = table[slot].listener
-        let lane = listener < 0 ? .nodes : listeners[listener].security?.lane ?? .clients
-        handshakeQueue.append(table.id(at: slot), to: lane, hasBegun: table[slot].hasBegunHandshake)
+        if let handshakes, let session = table[slot].tls.take() {
+            let step = HandshakeThread.Step(
+                connection: id, descriptor: table[slot].descriptor, session: session, source: table[slot].source)
+            table[slot].handshakeTicket = handshakes.thread.submit(step, hasBegun: hasBegun, to: handshakes.inbox)
+        } else {
+            handshakeQueue.append(id, hasBegun: hasBegun)
+        }
         updateInterest(slot)
     }
 
-    /// Performs one step for each lane.
+    /// Performs steps in a loop without a handshake thread.
     mutating func continueHandshakes(_ events: inout [LoopEvent]) {
-        for lane in HandshakeLane.allCases {
-            while let id = handshakeQueue.next(of: lane) {
-                // The connection may have ended in the meantime.
-                guard let slot = table.slot(of: id), table[slot].phase == .tlsHandshake else { continue }
-                // Clients give up after a second. If the node still worked for them, it would never catch up with those that
-                // wait.
-                if table[slot].listener >= 0, leasehold_is_closed_by_peer(table[slot].descriptor) != 0 {
-                    releaseConnection(slot)
-                    continue
-                }
-                continueHandshake(slot, &events)
-                break
+        var steps = 0
+        while steps < Self.maxStepsPerTurn, let id = handshakeQueue.popFirst() {
+            // The connection may have ended in the meantime.
+            guard let slot = table.slot(of: id), let session = table[slot].tls else { continue }
+            handleStep(slot, session, session.continueHandshake(), &events)
+            steps += 1
+        }
+    }
+
+    /// Takes sessions back from the handshake thread.
+    mutating func handleFinishedSteps(_ events: inout [LoopEvent]) {
+        for step in handshakes?.inbox.takeAll() ?? [] {
+            guard let slot = table.slot(of: step.connection) else { continue }
+            (table[slot].tls, table[slot].handshakeTicket) = (step.session, nil)
+            table[slot].handshakeCost = table[slot].handshakeCost + step.cost
+            if let outcome = step.outcome {
+                handleStep(slot, step.session, outcome, &events)
+            } else {
+                releaseConnection(slot)
             }
         }
     }
 
-    private mutating func continueHandshake(_ slot: Int, _ events: inout [LoopEvent]) {
+    private mutating func handleStep(
+        _ slot: Int, _ session: TLSSession, _ outcome: TLSSession.Handshake, _ events: inout [LoopEvent]
+    ) {
         table[slot].isHandshakeQueued = false
         table[slot].hasBegunHandshake = true
-        guard let session = table[slot].tls else { return }
-        switch session.continueHandshake() {
+        switch outcome {
         case .needsInput:
             scheduleWrite(slot)
             updateInterest(slot)
@@ -170,10 +202,26 @@ extension ConnectionLoop {
         }
     }
 
+    /// Records what the certificate of an accepted connection proves.
+    private mutating func recordIdentity(_ slot: Int, _ identity: TLSIdentity) {
+        let callers = listeners[table[slot].listener].security?.callers
+        guard case .verified(let principal) = identity else {
+            if callers == .httpClients { endHandshake(slot, hasFailed: false) }
+            return
+        }
+        if callers == .nodes {
+            guard case .node = principal.kind else { return }
+            // Behind a NAT, a node connects from another address than the one that is dialed.
+            memberSources.insert(table[slot].source.address)
+        }
+        endHandshake(slot, hasFailed: false)
+        assign(slot, to: principal)
+    }
+
     private mutating func finishHandshake(_ slot: Int, _ session: TLSSession, _ events: inout [LoopEvent]) {
         let listener = table[slot].listener
         if listener >= 0 {
-            listeners[listener].handshakes.remove(table.id(at: slot))
+            recordIdentity(slot, session.clientIdentity)
             table[slot].phase = .open
             events.append(.accepted(table.id(at: slot), listener: listeners[listener].tag))
         } else {
@@ -182,6 +230,7 @@ extension ConnectionLoop {
             if let refusal = session.refusalOfNode(dial.security?.node, at: dial.endpoint.host) {
                 return failHandshake(slot, refusal, &events)
             }
+            endHandshake(slot, hasFailed: false)
             table[slot].phase = .open
             reportConnected(slot, &events)
         }
@@ -201,7 +250,7 @@ extension ConnectionLoop {
             events.append(.dialFailed(id, .tls(failure)))
             return
         }
-        listeners[listener].handshakes.remove(id)
+        endHandshake(slot, hasFailed: true)
         guard table[slot].tls != nil else { return releaseConnection(slot) }
         events.append(.handshakeFailed(id, listener: listeners[listener].tag, failure))
         table[slot].phase = .closing
@@ -212,23 +261,8 @@ extension ConnectionLoop {
 
     // MARK: Data
 
-    /// Reads encrypted data once, and decrypts it.
-    mutating func receiveEncrypted(_ slot: Int, _ session: TLSSession, _ events: inout [LoopEvent]) {
-        // Earlier data comes first. The poller reports the socket again.
-        guard table[slot].decryption == .idle else { return }
-        let readSize = table[slot].readSize
-        do throws(SystemError) {
-            switch try session.receive(from: table[slot].descriptor, atMost: readSize) {
-            case .transferred(let moved):
-                if moved == readSize && readSize < Connection.maxReadSize { table[slot].readSize = readSize &* 4 }
-                decrypt(slot, &events)
-            case .wouldBlock: break
-            case .endOfStream: handleClosed(slot, .closedByPeer, &events)
-            }
-        } catch { handleClosed(slot, .failed(error), &events) }
-    }
-
-    private mutating func decrypt(_ slot: Int, _ events: inout [LoopEvent]) {
+    /// Decrypts what was read, as far as the input has space.
+    mutating func decrypt(_ slot: Int, _ events: inout [LoopEvent]) {
         guard let session = table[slot].tls else { return }
         let before = table[slot].input.count
         let outcome = session.decrypt(into: &table[slot].input)
@@ -240,6 +274,7 @@ extension ConnectionLoop {
             }
             scheduleWrite(slot)
         }
+        updateCharge(slot)
         let hasReceived = table[slot].input.count > before
         if hasReceived { events.append(.received(table.id(at: slot))) }
         switch outcome {

@@ -24,7 +24,7 @@ public import LeaseholdBase
 /// }
 /// ```
 /// Under constant load, the loop does not allocate. Only bursts of more than a quarter of a connection's output limit
-/// do, because their memory is freed once they are sent.
+/// do, because their memory is freed once they are sent, and connections that were idle.
 public struct ConnectionLoop: ~Copyable {
     var poller: Poller
     var table: ConnectionTable
@@ -36,8 +36,17 @@ public struct ConnectionLoop: ~Copyable {
     /// Time limits for connection attempts and for closing.
     var deadlines: [(id: ConnectionID, time: MonotonicTime)] = []
     var nextDeadline = MonotonicTime.never
-    /// Handshakes that wait for their next step.
-    var handshakeQueue = HandshakeQueue()
+    /// Runs the handshakes of a loop that accepts TLS.
+    var handshakes: (thread: HandshakeThread, inbox: HandshakeThread.Inbox)?
+    /// Handshakes that wait for their next step in a loop that only dials.
+    var handshakeQueue = HandshakeQueue<ConnectionID>()
+    /// The addresses that this node has dialed, and those from which other nodes have connected.
+    var memberSources = KnownSources(limit: 32)
+    var clientSources = KnownSources(limit: 4_096)
+    var shared: SharedResources
+    var nextNotice = MonotonicTime.zero
+    /// How often idle buffers are freed, and unread output is checked.
+    var sweepInterval = Nanoseconds.seconds(1)
     /// Connections with received data that is not decrypted.
     var scheduledDecryptions: [ConnectionID] = []
     var resolver: Resolver?
@@ -56,12 +65,15 @@ public struct ConnectionLoop: ~Copyable {
     public var handshakeTimeout = ConnectionTimeouts.dial
     /// The time limit for the other side to close after this side did.
     public var lingerTimeout = ConnectionTimeouts.linger
+    /// The time limit for a client to read any of its queued output.
+    public var outputTimeout = ConnectionTimeouts.output
 
     struct ListeningSocket {
         var descriptor: Int32
         let tag: Int
         let limits: ConnectionLimits
         let maxConnections: Int
+        let isShared: Bool
         /// Nil: without TLS.
         var security: ListenerSecurity?
         var connections = 0
@@ -71,19 +83,23 @@ public struct ConnectionLoop: ~Copyable {
     /// Poller data of events that do not belong to a connection.
     enum Source {
         static var resolver: UInt64 { 1 << 31 }
+        static var handshakes: UInt64 { 1 << 29 }
         static var watched: UInt64 { 1 << 30 }
         static var maxTag: Int { 1 << 24 }
     }
 
     /// Creates a loop for up to this many connections.
     public init(maxConnections: Int) throws(SystemError) {
+        let seed = try SystemRandom.next()
         poller = try Poller()
+        shared = SharedResources(hash: SeededHash(seed: seed))
         table = ConnectionTable(capacity: maxConnections)
         reservedDescriptor = Self.openReservedDescriptor()
     }
 
     deinit {
         for slot in 0..<table.initializedCount where table[slot].descriptor >= 0 {
+            if let ticket = table[slot].handshakeTicket { handshakes?.thread.cancel(ticket) }
             _ = leasehold_close(table[slot].descriptor)
         }
         for listener in listeners { _ = leasehold_close(listener.descriptor) }
@@ -94,16 +110,24 @@ public struct ConnectionLoop: ~Copyable {
     public var count: Int { table.count }
 
     /// Accepts connections from a listener, up to a limit.
-    /// - Parameter security: How the connections are protected. Nil: they do not use TLS.
+    /// - Parameters:
+    ///   - security: How the connections are protected. Nil: they do not use TLS.
+    ///   - isShared: Whether the principals of the connections share the budget for buffers and the reads of a turn.
     public mutating func listen(
         _ listener: consuming Listener, tag: Int, limits: ConnectionLimits = ConnectionLimits(),
-        maxConnections: Int = .max, security: ListenerSecurity? = nil
+        maxConnections: Int = .max, security: ListenerSecurity? = nil, isShared: Bool = false
     ) throws(SystemError) {
         let number = listener.release()
         listeners.append(
             ListeningSocket(
-                descriptor: number, tag: tag, limits: limits, maxConnections: maxConnections, security: security))
+                descriptor: number, tag: tag, limits: limits, maxConnections: maxConnections, isShared: isShared,
+                security: security))
         try poller.add(number, .readable, data: UInt64(listeners.count - 1))
+        guard let thread = security?.thread, handshakes == nil else { return }
+        let inbox = try HandshakeThread.Inbox()
+        try thread.start()
+        try poller.add(inbox.wakeUp.number, .readable, data: Source.handshakes)
+        handshakes = (thread, inbox)
     }
 
     /// Stops accepting connections. Existing connections continue.
@@ -149,9 +173,10 @@ public struct ConnectionLoop: ~Copyable {
     public mutating func unwatch(_ channel: borrowing MessageChannel) { poller.remove(channel.descriptor.number) }
 
     /// Flushes queued output, waits for events or the deadline, and replaces `events`. Each readable connection is read
-    /// once.
+    /// once. Those of shared listeners take turns if they have more than 256 KiB.
     public mutating func wait(until deadline: MonotonicTime, into events: inout [LoopEvent]) throws(SystemError) {
         flush()
+        if shared.isOverBudget { enforceBufferBudget() }
         table.recycleReportedSlots()
         events.removeAll(keepingCapacity: true)
         let count = try poller.wait(atMost: timeout(until: deadline))
@@ -167,21 +192,26 @@ public struct ConnectionLoop: ~Copyable {
                 if let slot = table.slot(of: id) { handleReadiness(slot, readiness, &events) }
             } else if data == Source.resolver {
                 handleLookupResults(&events)
+            } else if data == Source.handshakes {
+                handleFinishedSteps(&events)
             } else if data & Source.watched != 0 {
                 events.append(.ready(tag: Int(data & ~Source.watched)))
             } else {
                 accept(at: Int(data), &events)
             }
         }
+        if shared.readTurns.ownerCount > 0 { readInTurns(&events) }
         for id in decryptions { continueDecryption(id, &events) }
         if !handshakeQueue.isEmpty { continueHandshakes(&events) }
         if nextDeadline != .never { expireDeadlines(&events) }
+        if shared.nextSweep != .never { sweepBuffers() }
         table.markRetiredSlotsReported()
     }
 
     private func timeout(until deadline: MonotonicTime) -> Nanoseconds? {
         if !deferredEvents.isEmpty || !scheduledDecryptions.isEmpty || !handshakeQueue.isEmpty { return .zero }
-        let next = min(deadline, nextDeadline)
+        if shared.readTurns.ownerCount > 0 { return .zero }
+        let next = min(deadline, nextDeadline, shared.nextSweep)
         if next == .never { return nil }
         if next == .zero { return .zero }
         return max(next - SystemClocks.monotonic, .zero)
@@ -194,7 +224,7 @@ public struct ConnectionLoop: ~Copyable {
         case .connecting: finishConnecting(slot, &events)
         case .tlsHandshake:
             if readiness.contains(.writable) { handleWritable(slot) }
-            if readiness.contains(.readable) {
+            if readiness.contains(.readable), !table[slot].isHandshakeQueued {
                 receiveHandshake(slot, &events)
             } else if readiness.contains(.broken) {
                 abandonHandshake(slot, &events)
@@ -202,7 +232,8 @@ public struct ConnectionLoop: ~Copyable {
         case .open:
             if readiness.contains(.writable) { handleWritable(slot) }
             if readiness.contains(.readable) {
-                receive(slot, &events)
+                if let owner = table[slot].owner { return queueRead(slot, of: owner) }
+                receive(slot, atMost: Connection.maxReadSize, &events)
             } else if readiness.contains(.broken) {
                 // The socket has failed in both directions. The poller reports this even while reading is paused.
                 handleClosed(slot, .closedByPeer, &events)
@@ -245,8 +276,12 @@ public struct ConnectionLoop: ~Copyable {
                 releaseConnection(slot)
                 continue
             }
+            let source = NetworkSource(ofSocket: number)
+            table[slot].source = HandshakeSource(address: source, port: listeners[index].descriptor)
+            table[slot].awaitsIdentity = true
+            if listeners[index].isShared { table[slot].owner = FairShare.Owner(number: source.rawValue) }
             if let security {
-                beginAccepting(slot, maxHandshakes: security.maxHandshakes)
+                beginAccepting(slot, security)
             } else {
                 table[slot].expectsFirstBytes = true
                 events.append(.accepted(id, listener: listeners[index].tag))
@@ -310,10 +345,10 @@ public struct ConnectionLoop: ~Copyable {
     /// Closes the descriptor of a connection and frees its slot. The kernel removes closed descriptors from the poller.
     mutating func releaseConnection(_ slot: Int) {
         let listener = table[slot].listener
-        if listener >= 0 {
-            listeners[listener].connections -= 1
-            if table[slot].phase == .tlsHandshake { listeners[listener].handshakes.remove(table.id(at: slot)) }
-        }
+        if listener >= 0 { listeners[listener].connections -= 1 }
+        if let ticket = table[slot].handshakeTicket { handshakes?.thread.cancel(ticket) }
+        endHandshake(slot, hasFailed: true)
+        setCharge(slot, 0)
         if table[slot].descriptor >= 0 { _ = leasehold_close(table[slot].descriptor) }
         table.freeSlot(slot)
     }

@@ -6,17 +6,30 @@ public struct ListenerSecurity: Sendable {
     public var context: TLSContext
     /// Whether connections without TLS are accepted too.
     public var acceptsPlaintext: Bool
-    /// Which handshakes compete for processor time.
-    public var lane: HandshakeLane
-    /// How many connections may be in the handshake at the same time. At the limit, the oldest one of the network that
-    /// has the most is closed.
+    /// Who connects.
+    public var callers: Callers
+    /// How many connections may be in the handshake at the same time. At the limit, the source that has the most loses
+    /// one.
     public var maxHandshakes: Int
+    /// Runs the handshakes of the listener, and those that its loop dials.
+    var thread = HandshakeThread.shared
+
+    /// Who connects to a listener.
+    public enum Callers: Sendable {
+        /// Other nodes. The addresses that the loop dials are those of members, and have capacity of their own.
+        case nodes
+        /// Clients that prove who they are once. Without a valid certificate, a connection counts as a handshake until
+        /// ``ConnectionLoop/identify(_:as:)`` is called.
+        case clients
+        /// Clients that prove who they are with each request, if at all.
+        case httpClients
+    }
 
     /// Creates an instance from its fields.
-    public init(context: TLSContext, acceptsPlaintext: Bool, lane: HandshakeLane, maxHandshakes: Int) {
+    public init(context: TLSContext, acceptsPlaintext: Bool, callers: Callers, maxHandshakes: Int) {
         self.context = context
         self.acceptsPlaintext = acceptsPlaintext
-        self.lane = lane
+        self.callers = callers
         self.maxHandshakes = maxHandshakes
     }
 }
@@ -33,17 +46,6 @@ public struct DialSecurity: Sendable {
         self.context = context
         self.node = node
     }
-}
-
-/// Handshakes that share one step in each turn of the loop.
-///
-/// A step takes up to a millisecond of processor time. Without a limit, hundreds of clients that connect at once would
-/// keep a leader from sending its heartbeats. Nodes have a lane of their own, so that they never wait for clients.
-public enum HandshakeLane: Int, Sendable, CaseIterable {
-    /// Connections between nodes, and all dialed connections.
-    case nodes
-    /// Connections of clients.
-    case clients
 }
 
 /// A protocol that a listener has recognized, and does not speak.

@@ -50,6 +50,12 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     case closedByPeer
     /// The other side did not read, and the queued output reached its limit.
     case outputLimitExceeded
+    /// The other side has read nothing for ``ConnectionLoop/outputTimeout``.
+    case outputTimedOut
+    /// The buffers of all clients have exceeded their budget, and the owner of this connection had the most.
+    case bufferBudgetExceeded
+    /// The other side had not proved who it is, and a newer connection needed its room.
+    case displaced
     /// A system call failed.
     case failed(SystemError)
     /// TLS failed, for example because the received data cannot be decrypted.
@@ -59,7 +65,9 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .closedByPeer: "closed by the other side"
-        case .outputLimitExceeded: "the other side does not read the data"
+        case .outputLimitExceeded, .outputTimedOut: "the other side does not read the data"
+        case .bufferBudgetExceeded: "the buffers of connections are full"
+        case .displaced: "too many connections have no identity"
         case .failed(let error): "\(error)"
         case .tls(let failure): "\(failure)"
         }

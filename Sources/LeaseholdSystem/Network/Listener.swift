@@ -26,7 +26,7 @@ public struct Listener: ~Copyable {
     public let endpoint: Endpoint
 
     /// How many connections the kernel queues between two turns.
-    private static var backlog: Int32 { 1024 }
+    private static var backlog: Int32 { 4096 }
 
     /// Opens a listener at an endpoint.
     public init(at endpoint: Endpoint) throws(ListenError) {

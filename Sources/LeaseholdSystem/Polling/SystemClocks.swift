@@ -9,6 +9,8 @@ public enum SystemClocks {
     public static var wall: WallTime { WallTime(leasehold_clock_wall()) }
     /// A reading of both clocks.
     public static var now: TimeReading { TimeReading(monotonic: monotonic, wall: wall) }
+    /// The processor time that the calling thread has used.
+    static var threadTime: Nanoseconds { Nanoseconds(Int64(leasehold_clock_thread())) }
 
     /// Blocks the calling thread. Never call it on the thread of an event loop.
     public static func sleep(_ time: Nanoseconds) {

@@ -33,6 +33,9 @@ public import LeaseholdBase
     /// Nil after the handshake.
     private var sizeLimit: HandshakeSizeLimit? = HandshakeSizeLimit()
 
+    /// The result of ``identityOfClient()``, which is computed once.
+    private(set) lazy var clientIdentity = identityOfClient()
+
     /// The first byte of a TLS record with a handshake message, and of one with an alert.
     private static let firstBytes: [UInt8] = [0x16, 0x15]
     /// The alert `insufficient_security`. A node without TLS sends it in response to a TLS handshake.
@@ -94,6 +97,9 @@ public import LeaseholdBase
         _ = unsafe leasehold_tls_output(raw, &count)
         return count
     }
+
+    /// The memory for encrypted bytes in both directions.
+    var allocatedBytes: Int { unsafe leasehold_tls_allocated(raw) }
 
     /// Writes encrypted bytes once to a socket.
     func send(to descriptor: Int32) throws(SystemError) {

@@ -23,23 +23,22 @@ struct SecureLoopTests {
         loopback.loop.abort(near)
     }
 
-    /// Heartbeats wait for the end of a turn, so a turn must not perform many handshakes.
-    @Test func turnHasTwoStepsAtMost() throws {
+    /// Heartbeats wait for the end of a turn, so a loop that listens performs no step itself.
+    @Test func stepsOfBothSidesRunOnTheHandshakeThread() throws {
         let loopback = try LoopbackConnections(over: .tls)
-        let ids = try (0..<20).map { _ in try #require(loopback.dial(loopback.endpoint)) }
-        var (open, turns) = (0, 0)
-        while open < 2 * ids.count, turns < 10_000 {
-            try loopback.loop.wait(until: SystemClocks.monotonic + .seconds(20), into: &loopback.events)
-            turns += 1
-            for event in loopback.events {
-                switch event {
-                case .connected, .accepted: open += 1
-                default: Issue.record("\(event)")
-                }
-            }
-        }
-        // The dialing side has two steps for each connection, and the accepting side as well.
-        #expect(open == 2 * ids.count && turns >= 2 * ids.count, "\(turns) turns")
+        _ = try loopback.open()
+        #expect(loopback.handshakeThread.stepCount >= 4)
+    }
+
+    @Test func clientWithoutIdentityCountsAsAHandshakeUntilItIsIdentified() throws {
+        let authority = try TestAuthority()
+        let loopback = try LoopbackConnections(over: .tls, maxHandshakes: 2)
+        loopback.loop.replaceContext(try TLSContext(authority.node(1), .accepting, .client), ofListener: 5)
+        loopback.dialSecurity = DialSecurity(context: try TLSContext(authority.anonymous, .dialing, .client))
+        let known = try loopback.open().far
+        loopback.loop.identify(known, as: try principal("client/worker"))
+        let strangers = try (0..<3).map { _ in try loopback.open().far }
+        #expect(([known] + strangers).map(loopback.isOpen) == [true, false, true, true])
     }
 
     @Test func silentConnectionEndsWithoutAnEvent() throws {
@@ -127,16 +126,6 @@ struct SecureLoopTests {
         #expect(try loopback.receive(2, at: far) == [1, 2])
     }
 
-    @Test func networkWithMostHandshakesLosesItsOldest() {
-        var pending = PendingHandshakes()
-        let ids = (0..<5).map { ConnectionID(slot: $0, generation: 1) }
-        for (id, network) in zip(ids, [1, 2, 2, 3, 3] as [UInt64]) { pending.insert(id, from: network) }
-        #expect(pending.oldestOfLargestNetwork == ids[1])
-        pending.remove(ids[1])
-        #expect(pending.oldestOfLargestNetwork == ids[3])
-        #expect(pending.count == 4)
-    }
-
     @Test func fullSlotsMakeRoomForNewHandshakes() throws {
         let loopback = try LoopbackConnections(over: .tls, maxHandshakes: 2)
         let security = loopback.dialSecurity
@@ -162,30 +151,8 @@ struct SecureLoopTests {
         loopback.loop.flush()
         for id in abandoned { loopback.loop.abort(id) }
         loopback.dialSecurity = security
-        let near = try #require(loopback.dial(loopback.endpoint))
-        var turns = 0
-        while try loopback.isWaiting(for: near) { turns += 1 }
-        // Two turns to connect and accept, and two steps for each side.
-        #expect(turns < 15)
-        #expect(loopback.count == 2)
-    }
-
-    @Test func begunHandshakesComeFirst() {
-        var queue = HandshakeQueue()
-        let ids = (0..<3).map { ConnectionID(slot: $0, generation: 1) }
-        queue.append(ids[0], to: .clients, hasBegun: false)
-        queue.append(ids[1], to: .clients, hasBegun: true)
-        queue.append(ids[2], to: .clients, hasBegun: true)
-        #expect((0..<3).map { _ in queue.next(of: .clients) } == [ids[1], ids[2], ids[0]])
-    }
-
-    @Test func lanesTakeTurns() {
-        var queue = HandshakeQueue()
-        let ids = (0..<4).map { ConnectionID(slot: $0, generation: 1) }
-        for (id, lane) in zip(ids, [.clients, .clients, .clients, .nodes] as [HandshakeLane]) {
-            queue.append(id, to: lane, hasBegun: false)
-        }
-        #expect([.nodes, .clients, .nodes, .clients].map { queue.next(of: $0) } == [ids[3], ids[0], ids[1], ids[2]])
-        #expect(queue.isEmpty)
+        _ = try loopback.open()
+        // The new connection needs two steps for each side.
+        #expect(loopback.handshakeThread.stepCount < 10)
     }
 }

@@ -30,6 +30,7 @@ struct HTTPThread {
         http.reportRefusal = { address, reason in
             refused.withLock { $0.add(RefusedCaller(address: address, reason: reason)) }
         }
+        http.reportHeldBack = { EventLogWriter().write(.connectionsHeldBack($0)) }
         configuration.takeRefusedCallers = { refused.withLock { exchange(&$0, with: RefusedCallers()) } }
         // The thread creates the gateway, which cannot move to another thread, and reports whether the port is open.
         let started = Monitor<Result<Void, GatewayError>?>(nil)

@@ -1,0 +1,184 @@
+public import LeaseholdBase
+
+/// What the connections of clients share: memory for buffers, and the bytes that one turn reads.
+///
+/// A connection belongs to its principal. While that is unknown, it belongs to its source address.
+struct SharedResources {
+    /// The memory of buffers beyond ``Connection/retainedCapacity``, in bytes.
+    var buffers = FairShare(capacity: 128 << 20)
+    var readTurns = ReadTurns()
+    let hash: SeededHash
+    var nextSweep = MonotonicTime.never
+    var evictionCount = 0
+    /// The owner that has last lost a connection, if no notice has named it yet.
+    var evictedOwner: String?
+
+    var isOverBudget: Bool { buffers.used > buffers.capacity }
+}
+
+extension ConnectionLoop {
+    /// The most bytes that one turn reads from clients.
+    static var turnReadBytes: Int { 256 << 10 }
+    /// The least that an owner may read in its turn, in bytes.
+    private static var minReadShare: Int { 16 << 10 }
+    /// A short read counts as this many bytes, because of its system call.
+    private static var minReadCost: Int { 1 << 10 }
+    static var noticeInterval: Nanoseconds { .seconds(10) }
+
+    // MARK: Owners
+
+    /// Whether ``identify(_:as:)`` can still be called for a connection.
+    public func awaitsIdentity(_ id: ConnectionID) -> Bool {
+        table.slot(of: id).map { table[$0].awaitsIdentity } ?? false
+    }
+
+    /// Records the principal that the caller of an accepted connection has proved, for example with a bearer token.
+    public mutating func identify(_ id: ConnectionID, as principal: Principal) {
+        guard let slot = table.slot(of: id), table[slot].awaitsIdentity else { return }
+        table[slot].awaitsIdentity = false
+        endHandshake(slot, hasFailed: false)
+        assign(slot, to: principal)
+    }
+
+    /// Moves a connection to the share of a principal. Anonymous callers keep the share of their address.
+    mutating func assign(_ slot: Int, to principal: Principal) {
+        guard table[slot].owner != nil, principal != .anonymous else { return }
+        clientSources.insert(table[slot].source.address)
+        setCharge(slot, 0)
+        table[slot].owner = unsafe FairShare.Owner(principal.bytes.span.bytes, hash: shared.hash)
+        table[slot].principal = principal
+        updateCharge(slot)
+    }
+
+    // MARK: Reading
+
+    /// Lets a readable connection wait for its turn.
+    mutating func queueRead(_ slot: Int, of owner: FairShare.Owner) {
+        if table[slot].readTurn == .none {
+            table[slot].readTurn = .queued
+            shared.readTurns.append(table.id(at: slot), of: owner)
+        } else {
+            // The poller reports a limited number of connections. Those that wait must not hide the others.
+            table[slot].readTurn = .overdue
+            updateInterest(slot)
+        }
+    }
+
+    /// Reads from the connections whose turn it is.
+    mutating func readInTurns(_ events: inout [LoopEvent]) {
+        var remaining = Self.turnReadBytes
+        let share = max(Self.turnReadBytes / shared.readTurns.ownerCount, Self.minReadShare)
+        while remaining > 0, let id = shared.readTurns.popFirst() {
+            guard let slot = table.slot(of: id) else { continue }
+            table[slot].readTurn = .none
+            guard table[slot].phase == .open else { continue }
+            updateInterest(slot)
+            guard table.slot(of: id) != nil else { continue }
+            let limit = min(share, max(remaining, Self.minReadShare))
+            remaining -= max(receive(slot, atMost: limit, &events), Self.minReadCost)
+        }
+    }
+
+    // MARK: Memory
+
+    /// The memory for the buffers of all connections of shared listeners, in bytes. Set it before listening.
+    public var bufferBudget: Int {
+        get { shared.buffers.capacity }
+        set {
+            precondition(listeners.isEmpty, "no connection may use the budget yet")
+            shared.buffers = FairShare(capacity: newValue)
+        }
+    }
+
+    /// Records that a connection was used, and how much memory its buffers have now.
+    @inline(__always)
+    mutating func updateCharge(_ slot: Int) {
+        guard table[slot].owner != nil else { return }
+        table[slot].wasUsed = true
+        let bytes = table[slot].chargeableBytes
+        if bytes != table[slot].chargedBytes { setCharge(slot, bytes) }
+        if shared.nextSweep == .never, bytes > 0 || table[slot].flowControl.isWriteBlocked {
+            shared.nextSweep = SystemClocks.monotonic + sweepInterval
+        }
+    }
+
+    mutating func setCharge(_ slot: Int, _ bytes: Int) {
+        guard let owner = table[slot].owner else { return }
+        let change = bytes - exchange(&table[slot].chargedBytes, with: bytes)
+        if change > 0 { shared.buffers.take(change, for: owner) } else { shared.buffers.release(-change, of: owner) }
+    }
+
+    private mutating func freeEmptyBuffers(_ slot: Int) {
+        if table[slot].input.isEmpty {
+            table[slot].input.removeAll(keeping: Connection.retainedCapacity)
+            table[slot].readSize = Connection.minReadSize
+        }
+        if table[slot].output.isEmpty { table[slot].output.removeAll(keeping: Connection.retainedCapacity) }
+        setCharge(slot, table[slot].chargeableBytes)
+    }
+
+    /// Frees memory until an eighth of the budget is free, so that this is rarely needed.
+    ///
+    /// Output that the kernel accepts and empty buffers go first. Then the owner with the most memory loses its largest
+    /// connection. So an owner may use all memory that nobody else needs, and never loses a connection for another's.
+    /// - Complexity: O(connections) for each connection that ends.
+    mutating func enforceBufferBudget() {
+        flush()
+        for slot in 0..<table.initializedCount where table[slot].chargedBytes > 0 { freeEmptyBuffers(slot) }
+        while shared.buffers.used > shared.buffers.capacity / 8 * 7, let owner = shared.buffers.largestUser {
+            var (victim, most) = (0, 0)
+            for slot in 0..<table.initializedCount where table[slot].chargedBytes > most && table[slot].owner == owner {
+                (victim, most) = (slot, table[slot].chargedBytes)
+            }
+            shared.evictionCount += 1
+            shared.evictedOwner = table[victim].principal.map { "\($0)" } ?? "\(table[victim].source.address)"
+            deferClosed(victim, .bufferBudgetExceeded)
+        }
+    }
+
+    /// Frees the empty buffers of idle connections, and ends connections whose output is not read.
+    /// - Complexity: O(connections).
+    mutating func sweepBuffers() {
+        let now = SystemClocks.monotonic
+        guard now >= shared.nextSweep else { return }
+        var hasBlockedOutput = false
+        for slot in 0..<table.initializedCount where table[slot].owner != nil {
+            if !exchange(&table[slot].wasUsed, with: false), table[slot].chargedBytes > 0 { freeEmptyBuffers(slot) }
+            guard table[slot].flowControl.isWriteBlocked else { continue }
+            hasBlockedOutput = true
+            // The poller reports a socket only when a third of its buffer is free. A write shows less progress.
+            let before = table[slot].queuedOutputCount
+            write(slot)
+            guard table[slot].owner != nil else { continue }
+            if table[slot].queuedOutputCount < before || table[slot].blockedSince == .never {
+                table[slot].blockedSince = now
+            } else if now - table[slot].blockedSince >= outputTimeout {
+                deferClosed(slot, .outputTimedOut)
+            }
+        }
+        shared.nextSweep = hasBlockedOutput || shared.buffers.used > 0 ? now + sweepInterval : .never
+    }
+
+    // MARK: Reports
+
+    /// Adds the metrics of shared buffers. Their names begin with the prefix.
+    public func writeMetrics(to page: inout MetricsPage, prefix: String) {
+        page.addGauge(prefix + "_buffer_bytes", "Memory of the buffers of connections.", shared.buffers.used)
+        page.addCounter(
+            prefix + "_evictions_total", "Connections closed because the buffers were full.", shared.evictionCount)
+    }
+
+    /// Returns a message for the log that names who is being held back. There is at most one every ten seconds.
+    public mutating func takeHeldBackNotice(now: MonotonicTime) -> String? {
+        guard now >= nextNotice else { return nil }
+        var parts: [String] = []
+        if let owner = shared.evictedOwner.take() {
+            parts.append("\(owner) has the most data in the buffers of connections, and loses connections")
+        }
+        if let source = handshakes?.thread.takeHeldBackSource(now: now) {
+            parts.append("\(source) uses the most time for TLS handshakes, and has to wait")
+        }
+        nextNotice = now + (parts.isEmpty ? .milliseconds(100) : Self.noticeInterval)
+        return parts.isEmpty ? nil : parts.joined(separator: "; ")
+    }
+}

@@ -1,0 +1,220 @@
+internal import LeaseholdBase
+
+/// Handshakes that can continue. Those that have begun come first, in the order in which their data has arrived.
+///
+/// With round-robin scheduling, all handshakes would finish at the same time. On a busy machine their clients would
+/// have timed out by then, and all would start again.
+struct HandshakeQueue<Item: Equatable & Sendable>: Sendable {
+    private var begun: [Item] = []
+    private var new: [Item] = []
+
+    var isEmpty: Bool { begun.isEmpty && new.isEmpty }
+    var first: Item? { begun.first ?? new.first }
+    /// Whether the first handshake has begun.
+    var hasBegun: Bool { !begun.isEmpty }
+
+    mutating func append(_ item: Item, hasBegun: Bool) { if hasBegun { begun.append(item) } else { new.append(item) } }
+
+    mutating func popFirst() -> Item? { hasBegun ? begun.removeFirst() : new.isEmpty ? nil : new.removeFirst() }
+
+    mutating func remove(_ item: Item) {
+        if let index = begun.firstIndex(of: item) { begun.remove(at: index) }
+        if let index = new.lastIndex(of: item) { new.remove(at: index) }
+    }
+}
+
+/// The other side of a handshake. The same address counts separately for each port.
+struct HandshakeSource: Hashable, Sendable {
+    var address: NetworkSource
+    /// Distinguishes the listeners of the process. Negative for outgoing connections.
+    var port: Int32
+    /// Whether this is the address of a member of the cluster, on a connection between nodes.
+    var isMember = false
+    /// Whether a caller at this address has proved who it is before.
+    var isKnown = false
+}
+
+/// Decides which step of a TLS handshake runs next, and when. It has no clock and does no I/O.
+///
+/// - Handshakes get a quarter of the process's processors. Unused time is saved for ten seconds, so a burst after a
+///   failover runs at full speed.
+/// - The source that has used the least time recently goes first. The time of its neighbors counts too, unless a caller
+///   at its address was identified before.
+/// - A source whose handshakes mostly fail is held back: it goes last, and cannot use the saved time.
+/// - Members go first, with a further twentieth of the processors. Beyond that, they are ordinary sources.
+struct HandshakeScheduler: Sendable {
+    /// Identifies a step. Later steps have higher numbers.
+    typealias Ticket = UInt64
+
+    enum Decision: Hashable {
+        case run(Ticket)
+        /// Steps are waiting, and the budget allows one after this time.
+        case wait(Nanoseconds)
+        case idle
+    }
+
+    /// A token bucket of processor time. The credit is negative after a step that it did not cover.
+    private struct Budget {
+        /// Processor time for each unit of elapsed time.
+        let rate: Double
+        let capacity: Nanoseconds
+        var credit: Nanoseconds
+
+        init(rate: Double) {
+            self.rate = rate
+            capacity = Nanoseconds(Int64(Double(HandshakeScheduler.savedTime.rawValue) * rate))
+            credit = capacity
+        }
+
+        mutating func refill(after elapsed: Nanoseconds) {
+            credit = min(capacity, credit + Nanoseconds(Int64(Double(elapsed.rawValue) * rate)))
+        }
+
+        /// The time until the credit reaches a level.
+        func delay(until level: Nanoseconds) -> Nanoseconds {
+            credit >= level ? .zero : Nanoseconds(Int64(Double((level - credit).rawValue) / rate) + 1)
+        }
+    }
+
+    private struct Account: Hashable {
+        var network: NetworkSource
+        var port: Int32
+        var level: UInt8
+
+        init(_ source: HandshakeSource, level: Int = 0) {
+            (network, port, self.level) = (source.address.network(at: level), source.port, UInt8(level))
+        }
+    }
+
+    /// Recent processor time.
+    private struct Usage {
+        var total = Nanoseconds.zero
+        /// The part for handshakes that have identified nobody.
+        var failed = Nanoseconds.zero
+
+        var isHeldBack: Bool { failed >= HandshakeScheduler.notableUsage && failed * 2 > total }
+    }
+
+    /// Lower ranks go first: by class, usage, progress and age.
+    private typealias Rank = (class: Int, usage: Nanoseconds, isNew: Int, ticket: Ticket)
+
+    private static var savedTime: Nanoseconds { .seconds(10) }
+    /// Usage is halved this often.
+    private static var halfLife: Nanoseconds { .seconds(2) }
+    /// Usage up to one expensive handshake does not count. Otherwise the second step of a handshake would wait for the
+    /// first steps of all new sources.
+    private static var freeUsage: Nanoseconds { .milliseconds(5) }
+    /// A source with less usage is never held back or reported.
+    private static var notableUsage: Nanoseconds { .milliseconds(50) }
+    /// Usage below this is forgotten.
+    private static var minUsage: Nanoseconds { .microseconds(200) }
+    /// At this limit, the usage of further networks is not recorded.
+    private static var maxAccounts: Int { 1 << 16 }
+
+    private var budget: Budget
+    private var memberBudget: Budget
+    private var usage: [Account: Usage] = [:]
+    /// The listeners limit the number of steps.
+    private var waiting: [HandshakeSource: HandshakeQueue<Ticket>] = [:]
+    private var refilledAt: MonotonicTime
+    private var nextDecay: MonotonicTime
+    /// The source with the most usage that had to wait for the budget, since the owner last cleared this.
+    var heldBack: HandshakeSource?
+
+    /// - Parameter processors: How many processors the process may use, such as 0.5 in a container.
+    init(processors: Double, now: MonotonicTime) {
+        // One thread cannot use more than one processor.
+        let usable = min(max(processors, 0.01), 4)
+        (budget, memberBudget) = (Budget(rate: usable / 4), Budget(rate: usable / 20))
+        (refilledAt, nextDecay) = (now, now + Self.halfLife)
+    }
+
+    mutating func add(_ ticket: Ticket, from source: HandshakeSource, hasBegun: Bool) {
+        waiting[source, default: HandshakeQueue()].append(ticket, hasBegun: hasBegun)
+    }
+
+    /// Removes a step, if it is waiting.
+    mutating func remove(_ ticket: Ticket, from source: HandshakeSource) {
+        waiting[source]?.remove(ticket)
+        if waiting[source]?.isEmpty == true { waiting[source] = nil }
+    }
+
+    /// Removes and returns the next step, if the budget allows it.
+    /// - Complexity: O(sources that wait).
+    mutating func next(now: MonotonicTime) -> Decision {
+        advance(to: now)
+        var best: (source: HandshakeSource, rank: Rank)?
+        var heaviest: (source: HandshakeSource?, total: Nanoseconds) = (nil, Self.notableUsage)
+        for (source, queue) in waiting {
+            let own = usage[Account(source)] ?? Usage()
+            let rank = rank(of: source, own, queue)
+            if best.map({ rank < $0.rank }) ?? true { best = (source, rank) }
+            if own.total >= heaviest.total { heaviest = (source, own.total) }
+        }
+        guard let best else { return .idle }
+        let delay = delay(forClass: best.rank.class)
+        guard delay == .zero else {
+            heldBack = heaviest.source ?? heldBack
+            return .wait(delay)
+        }
+        remove(best.rank.ticket, from: best.source)
+        return .run(best.rank.ticket)
+    }
+
+    /// Records the processor time of a step.
+    mutating func charge(_ cost: Nanoseconds, to source: HandshakeSource, now: MonotonicTime) {
+        if usesMemberBudget(source) {
+            memberBudget.credit = memberBudget.credit - cost
+        } else {
+            budget.credit = budget.credit - cost
+        }
+        advance(to: now)
+        for level in 0..<NetworkSource.levelCount {
+            change(Account(source, level: level)) { $0.total = $0.total + cost }
+        }
+    }
+
+    /// Records that a handshake has identified nobody.
+    /// - Parameter cost: The time of all its steps, which was charged before.
+    mutating func recordFailure(costing cost: Nanoseconds, of source: HandshakeSource) {
+        change(Account(source)) { $0.failed = $0.failed + cost }
+    }
+
+    private static var memberClass: Int { 0 }
+    private static var ordinaryClass: Int { 1 }
+    private static var heldBackClass: Int { 2 }
+
+    private func usesMemberBudget(_ source: HandshakeSource) -> Bool { source.isMember && memberBudget.credit > .zero }
+
+    private func rank(of source: HandshakeSource, _ own: Usage, _ queue: HandshakeQueue<Ticket>) -> Rank {
+        var total = max(own.total - Self.freeUsage, .zero)
+        for level in 1..<NetworkSource.levelCount where !source.isKnown {
+            total = total + max((usage[Account(source, level: level)]?.total ?? .zero) - Self.freeUsage, .zero)
+        }
+        let ownClass = own.isHeldBack ? Self.heldBackClass : Self.ordinaryClass
+        return (usesMemberBudget(source) ? Self.memberClass : ownClass, total, queue.hasBegun ? 0 : 1, queue.first ?? 0)
+    }
+
+    private func delay(forClass rankClass: Int) -> Nanoseconds {
+        if rankClass == Self.memberClass { return .zero }
+        return budget.delay(until: rankClass == Self.heldBackClass ? budget.capacity - budget.capacity / 100 : .zero)
+    }
+
+    private mutating func change(_ account: Account, _ body: (inout Usage) -> Void) {
+        if usage.count < Self.maxAccounts || usage[account] != nil { body(&usage[account, default: Usage()]) }
+    }
+
+    private mutating func advance(to now: MonotonicTime) {
+        guard now > refilledAt else { return }
+        budget.refill(after: now - refilledAt)
+        memberBudget.refill(after: now - refilledAt)
+        refilledAt = now
+        guard now >= nextDecay else { return }
+        let divisor: Int64 = 2 << min((now - nextDecay).rawValue / Self.halfLife.rawValue, 40)
+        nextDecay = now + Self.halfLife
+        usage = usage.compactMapValues { old in
+            let new = Usage(total: old.total / divisor, failed: old.failed / divisor)
+            return max(new.total, new.failed) < Self.minUsage ? nil : new
+        }
+    }
+}

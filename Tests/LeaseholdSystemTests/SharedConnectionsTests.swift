@@ -1,0 +1,94 @@
+import LeaseholdBase
+import Testing
+
+@testable import LeaseholdSystem
+
+/// How principals share the buffers of a loop, and the reads of its turns.
+struct SharedConnectionsTests {
+    private func open(_ loopback: LoopbackConnections, as name: String) throws -> (
+        near: ConnectionID, far: ConnectionID
+    ) {
+        let pair = try loopback.open()
+        loopback.loop.identify(pair.far, as: try principal(name))
+        return pair
+    }
+
+    private func bytes(kibibytes: Int) -> [UInt8] { [UInt8](repeating: 1, count: kibibytes << 10) }
+
+    /// Lets bytes arrive, and leaves them in the input.
+    private func fill(_ pair: (near: ConnectionID, far: ConnectionID), kibibytes: Int, _ loopback: LoopbackConnections)
+        throws
+    {
+        _ = loopback.send(bytes(kibibytes: kibibytes), to: pair.near)
+        _ = try loopback.next { _ in
+            !loopback.isOpen(pair.far) || loopback.input(of: pair.far).count == kibibytes << 10 ? true : nil
+        }
+    }
+
+    @Test func ownersTakeTurnsAndSoDoTheirConnections() {
+        var turns = ReadTurns()
+        for _ in 0..<2 {
+            for (slot, owner) in [1, 1, 1, 2, 3, 2].enumerated() {
+                turns.append(ConnectionID(slot: slot, generation: 1), of: FairShare.Owner(number: UInt64(owner)))
+            }
+            #expect((0..<7).map { _ in turns.popFirst()?.slot } == [0, 3, 4, 1, 5, 2, nil])
+        }
+    }
+
+    @Test func manyConnectionsOfOnePrincipalGetOneShareOfATurn() throws {
+        let loopback = try LoopbackConnections(maxConnections: 256)
+        let greedy = try (0..<100).map { _ in try open(loopback, as: "client/greedy") }
+        let modest = try open(loopback, as: "client/modest")
+        for pair in greedy { _ = loopback.send(bytes(kibibytes: 8), to: pair.near) }
+        _ = loopback.send([1], to: modest.near)
+        try loopback.turn()
+        #expect(loopback.input(of: modest.far) == [1])
+        #expect(greedy.reduce(0) { $0 + loopback.input(of: $1.far).count } <= ConnectionLoop.turnReadBytes)
+        for pair in greedy { #expect(try loopback.receive(8 << 10, at: pair.far).count == 8 << 10) }
+    }
+
+    @Test func principalWithMostMemoryLosesConnections() throws {
+        let loopback = try LoopbackConnections(bufferBudget: 4 << 20)
+        // Its one connection is larger than each of the others.
+        let modest = try open(loopback, as: "client/modest")
+        try fill(modest, kibibytes: 100, loopback)
+        let greedy = try (0..<30).map { _ in try open(loopback, as: "client/greedy") }
+        for pair in greedy { try fill(pair, kibibytes: 30, loopback) }
+        try loopback.turn()
+        #expect(loopback.isOpen(modest.far))
+        #expect((1..<30).contains(greedy.count { loopback.isOpen($0.far) }))
+        #expect(loopback.loop.shared.buffers.used <= 4 << 20)
+        #expect(loopback.loop.takeHeldBackNotice(now: .zero)?.hasPrefix("client/greedy ") == true)
+        for pair in greedy + [modest] { loopback.loop.abort(pair.far) }
+        #expect(loopback.loop.shared.buffers.used == 0)
+    }
+
+    @Test(arguments: Transport.allCases) func outputThatIsReadCostsNoConnection(transport: Transport) throws {
+        let loopback = try LoopbackConnections(over: transport, bufferBudget: 64 << 10)
+        let pairs = try (0..<20).map { _ in try loopback.open() }
+        for pair in pairs { #expect(loopback.send(bytes(kibibytes: 10), to: pair.far)) }
+        for pair in pairs { #expect(try loopback.receive(10 << 10, at: pair.near).count == 10 << 10) }
+    }
+
+    @Test func idleBuffersAreFreed() throws {
+        let loopback = try LoopbackConnections()
+        loopback.loop.sweepInterval = .zero
+        let pair = try loopback.open()
+        try fill(pair, kibibytes: 100, loopback)
+        for _ in 0..<2 { try loopback.turn() }
+        #expect(loopback.loop.shared.buffers.used >= 96 << 10)
+        loopback.loop.consume(100 << 10, of: pair.far)
+        for _ in 0..<2 { try loopback.turn() }
+        #expect(loopback.loop.shared.buffers.used == 0)
+    }
+
+    @Test(arguments: Transport.allCases) func unreadOutputTimesOut(transport: Transport) throws {
+        let loopback = try LoopbackConnections(over: transport, limits: ConnectionLimits(maxOutputBytes: 64 << 20))
+        (loopback.loop.sweepInterval, loopback.loop.outputTimeout) = (.zero, .zero)
+        let pair = try loopback.open()
+        // More than the input of the other end and the buffers of the kernel.
+        #expect(loopback.send(bytes(kibibytes: 48 << 10), to: pair.far))
+        #expect(try loopback.closeReason(of: pair.far) == .outputTimedOut)
+        #expect(loopback.loop.shared.buffers.used == 0)
+    }
+}

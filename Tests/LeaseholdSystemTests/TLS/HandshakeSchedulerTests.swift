@@ -1,0 +1,202 @@
+import LeaseholdBase
+import Testing
+
+@testable import LeaseholdSystem
+
+extension NetworkSource {
+    static func ipv4(_ parts: UInt64...) -> NetworkSource {
+        NetworkSource(rawValue: parts.reduce(UInt64(UInt32.max)) { $0 << 8 | $1 })
+    }
+}
+
+/// Who gets the time of the handshake thread.
+struct HandshakeSchedulerTests {
+    /// A thread with a simulated clock, whose steps take a millisecond.
+    private struct Model {
+        var now = MonotonicTime.zero
+        var scheduler = HandshakeScheduler(processors: 1, now: .zero)
+        var sources: [HandshakeSource] = []
+
+        mutating func add(_ source: HandshakeSource, hasBegun: Bool = false) {
+            scheduler.add(UInt64(sources.count), from: source, hasBegun: hasBegun)
+            sources.append(source)
+        }
+
+        /// Waits for the budget, and runs one step.
+        @discardableResult mutating func step(fails: Bool = false) -> HandshakeSource? {
+            while true {
+                switch scheduler.next(now: now) {
+                case .idle: return nil
+                case .wait(let delay): now = now + delay
+                case .run(let ticket):
+                    now = now + .milliseconds(1)
+                    scheduler.charge(.milliseconds(1), to: sources[Int(ticket)], now: now)
+                    if fails { scheduler.recordFailure(costing: .milliseconds(1), of: sources[Int(ticket)]) }
+                    return sources[Int(ticket)]
+                }
+            }
+        }
+
+        /// Runs steps of one source, and returns how long they took.
+        @discardableResult mutating func run(_ count: Int, of source: HandshakeSource, fails: Bool = false)
+            -> Nanoseconds
+        {
+            let start = now
+            for _ in 0..<count {
+                add(source)
+                step(fails: fails)
+            }
+            return now - start
+        }
+    }
+
+    private let honest = HandshakeSource(address: .ipv4(10, 0, 0, 1), port: 1)
+    private let hostile = HandshakeSource(address: .ipv4(10, 0, 0, 2), port: 1)
+    private let member = HandshakeSource(address: .ipv4(10, 0, 0, 3), port: 2, isMember: true)
+
+    @Test func burstRunsAtFullSpeedAndAFloodAtAQuarter() {
+        var model = Model()
+        #expect(model.run(3_000, of: honest) == .seconds(3))
+        #expect(model.scheduler.heldBack == nil)
+        model.run(500, of: honest)
+        #expect(abs((model.run(1_000, of: honest) - .seconds(4)).rawValue) < 10_000_000)
+        #expect(model.scheduler.heldBack == honest)
+    }
+
+    @Test func failingSourceGoesLastAndLeavesTheSavedTime() {
+        var model = Model()
+        #expect(model.run(2_000, of: hostile, fails: true) > .seconds(7))
+        #expect(model.scheduler.heldBack == hostile)
+        model.add(hostile)
+        // The honest source soon has more usage than the other one.
+        for _ in 0..<2_000 { model.add(honest) }
+        let start = model.now
+        #expect((0..<2_000).allSatisfy { _ in model.step() == honest })
+        #expect(model.now - start == .seconds(2))
+        #expect(model.step() == hostile)
+    }
+
+    @Test func someFailuresDoNotHoldBackAnAddressWithManyClients() {
+        var model = Model()
+        for _ in 0..<200 {
+            model.run(9, of: honest)
+            model.run(1, of: honest, fails: true)
+        }
+        #expect(model.now == .zero + .seconds(2))
+    }
+
+    @Test func failuresAreForgotten() {
+        var model = Model()
+        model.run(500, of: hostile, fails: true)
+        model.now = model.now + .seconds(20)
+        #expect(model.run(1_000, of: hostile) == .seconds(1))
+    }
+
+    @Test func sourcesTakeTurns() {
+        var model = Model()
+        for _ in 0..<1_000 { model.add(hostile) }
+        for _ in 0..<100 { model.add(honest) }
+        #expect((95...100).contains((0..<200).count { _ in model.step() == honest }))
+    }
+
+    /// Each handshake of the flood comes from a new address of one /16 network.
+    @Test func newAddressesOfOneNetworkDoNotGoFirst() {
+        var model = Model()
+        for index in 0..<200 as Range<UInt64> {
+            model.add(HandshakeSource(address: .ipv4(10, 1, index, 1), port: 1))
+        }
+        for _ in 0..<10 { model.step() }
+        for hasBegun in [false, true] {
+            model.add(honest, hasBegun: hasBegun)
+            #expect(model.step() == honest)
+        }
+    }
+
+    @Test func knownAddressDoesNotPayForItsNeighbors() {
+        var model = Model()
+        model.run(100, of: hostile)
+        model.add(honest)
+        model.add(HandshakeSource(address: .ipv4(10, 0, 0, 9), port: 1, isKnown: true))
+        #expect(model.step()?.isKnown == true)
+    }
+
+    @Test func knownSourcesForgetTheOldest() {
+        var known = KnownSources(limit: 2)
+        for last in [1, 2, 3, 1, 4] as [UInt64] { known.insert(.ipv4(10, 0, 0, last)) }
+        #expect((1...4).map { known.contains(.ipv4(10, 0, 0, $0)) } == [true, false, true, true])
+    }
+
+    @Test func membersHaveALimitedBudgetOfTheirOwn() {
+        var model = Model()
+        model.run(4_000, of: honest)
+        for _ in 0..<100 { model.add(hostile) }
+        #expect(model.run(400, of: member) == .milliseconds(400))
+        while model.step() != nil {}
+        #expect(model.run(3_000, of: member) > .seconds(9))
+    }
+
+    @Test func begunHandshakesComeFirstAndRemovedOnesNever() {
+        var scheduler = HandshakeScheduler(processors: 1, now: .zero)
+        for ticket in 0..<4 as Range<UInt64> { scheduler.add(ticket, from: honest, hasBegun: ticket > 0) }
+        scheduler.remove(2, from: honest)
+        #expect((0..<4).map { _ in scheduler.next(now: .zero) } == [.run(1), .run(3), .run(0), .idle])
+    }
+
+    @Test func quotaIsTheLowestOfAllGroups() {
+        func quota(_ files: [String: String]) -> Double? {
+            ControlGroups.processorQuota { Array((files[$0] ?? "").utf8) }
+        }
+        let unified = [
+            "/proc/self/cgroup": "0::/a/b\n", "/sys/fs/cgroup/a/cpu.max": "50000 100000\n",
+            "/sys/fs/cgroup/a/b/cpu.max": "max 100000\n", "/sys/fs/cgroup/cpu.max": "200000 100000\n",
+        ]
+        #expect(quota(unified) == 0.5)
+        var old = ["/proc/self/cgroup": "3:cpuset:/\n2:cpu,cpuacct:/docker/1\n"]
+        old["/sys/fs/cgroup/cpu/cpu.cfs_period_us"] = "100000\n"
+        for (text, expected) in [("150000\n", 1.5), ("-1\n", nil)] as [(String, Double?)] {
+            old["/sys/fs/cgroup/cpu/cpu.cfs_quota_us"] = text
+            #expect(quota(old) == expected)
+        }
+    }
+}
+
+/// Which connection makes room for a new one.
+struct PendingHandshakesTests {
+    private func pending(_ sources: [NetworkSource], member: NetworkSource? = nil) -> PendingHandshakes {
+        var pending = PendingHandshakes()
+        for (slot, source) in sources.enumerated() {
+            pending.insert(ConnectionID(slot: slot, generation: 1), from: source, hasReserve: source == member)
+        }
+        return pending
+    }
+
+    private let one = NetworkSource.ipv4(1, 0, 0, 1)
+    private let two = NetworkSource.ipv4(2, 0, 0, 1)
+    private let three = NetworkSource.ipv4(3, 0, 0, 1)
+
+    @Test func sourceWithMostHandshakesLosesItsOldest() {
+        var pending = pending([one, two, two, three, three])
+        #expect(pending.victim { _ in false }?.slot == 1)
+        pending.remove(ConnectionID(slot: 1, generation: 1))
+        #expect(pending.victim { _ in false }?.slot == 3)
+    }
+
+    @Test func addressesOfOneNetworkCountTogether() {
+        let ipv6 = (1...9).map { NetworkSource(rawValue: 0x2001_0DB8_0007_0000 + $0) }
+        for flood in [(1...9).map { NetworkSource.ipv4(2, 0, $0, 1) }, ipv6] {
+            #expect(pending([one, one] + flood).victim { _ in false }?.slot == 2)
+        }
+        #expect("\(one) \(ipv6[0])" == "1.0.0.1 2001:db8:7:1::/64")
+    }
+
+    /// Otherwise more clients than slots behind one address would push each other out, and none would get in.
+    @Test func queueOfOneSourceKeepsItsOrder() {
+        #expect(pending([one, one, one, one, one]).victim { (1...3).contains($0.slot) }?.slot == 3)
+        #expect(pending([one, one, one, one, one]).victim { $0.slot < 2 }?.slot == 2)
+    }
+
+    @Test func memberKeepsItsReserveOnly() {
+        #expect(pending([one, one, one, one, two], member: one).victim { _ in false }?.slot == 4)
+        #expect(pending([two, one, one, one, one, one], member: one).victim { _ in false }?.slot == 1)
+    }
+}

@@ -28,4 +28,6 @@ public enum ConnectionTimeouts {
     public static let dial: Nanoseconds = .seconds(5)
     /// The time limit for the other side to close after this side did.
     public static let linger: Nanoseconds = .seconds(1)
+    /// The time limit for a client to read any of the output that is queued for it.
+    public static let output: Nanoseconds = .seconds(30)
 }

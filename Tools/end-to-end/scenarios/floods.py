@@ -1,9 +1,11 @@
 """Clients try to use up the connections, the handshakes and the time of a node with TLS."""
 import contextlib
+import glob
 import resource
 import select
 import socket
 import ssl
+import struct
 import subprocess
 import threading
 
@@ -11,7 +13,7 @@ import wire
 from client import Connection, ConnectionRefusedByNode, tls_context
 from cluster import Cluster
 from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, say
+from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
 from scenarios.rights import wait_for_rights
 from scenarios.security import add, create
 from scenarios.tokens import WRONG, new_token, refusal
@@ -38,6 +40,9 @@ def floods(stage):
     slow_hello(node, modest)
     full_handshake_slots(node, modest)
     full_peer_slots(node, f"{folder}/node-1")
+    expensive_handshakes(node, modest)
+    large_first_frame(node)
+    full_buffers(node, greedy, modest)
     wrong_tokens(node, admin, modest)
     full_node(node, folder, greedy, modest)
 
@@ -108,6 +113,79 @@ def full_peer_slots(node, identity):
         expect_equal(silent[0].recv(1), b"", "response to the oldest handshake of a flood on the port for nodes")
         for plain in (early, connect(node.peer_address)):
             context.wrap_socket(plain, server_hostname="localhost").close()
+
+
+def thread_seconds(node, name):
+    """The processor time of a thread. Without a name: of the main thread, which runs Raft."""
+    for folder in glob.glob(f"/proc/{node.pid}/task/{'*' if name else node.pid}"):
+        with open(f"{folder}/stat", encoding="utf-8") as file:
+            head, _, rest = file.read().rpartition(")")
+        if not name or head.endswith(name):
+            return sum(map(int, rest.split()[11:13])) / 100
+    return 0
+
+
+def expensive_handshakes(node, identity):
+    """One address sends hellos with the slowest key. It is named and held back, and another address gets in at once."""
+    context, hello = tls_context(identity), ssl.MemoryBIO()
+    context.set_ecdh_curve("secp521r1")
+    with contextlib.suppress(ssl.SSLWantReadError):
+        context.wrap_bio(ssl.MemoryBIO(), hello, server_hostname="localhost").do_handshake()
+    hello, is_done = hello.read(), threading.Event()
+
+    def flood():
+        while not is_done.is_set():
+            with contextlib.suppress(OSError), connect(node.client_address, "127.0.9.3") as hostile:
+                hostile.sendall(hello)
+                hostile.recv(1)
+
+    before = [thread_seconds(node, name) for name in (None, "lease-tls")]
+    threads, slowest = [threading.Thread(target=flood) for _ in range(100)], 0
+    for thread in threads:
+        thread.start()
+    try:
+        wait_for(lambda: "connections_held_back 127.0.9.3 " in node.said(), 30, "a log line that names the address")
+        for _ in range(20):
+            began = boot_time()
+            expect_equal(refusal(node.client_address, tls=identity), None, "refusal during a flood of handshakes")
+            slowest = max(slowest, boot_time() - began)
+    finally:
+        is_done.set()
+        for thread in threads:
+            thread.join()
+    raft, handshakes = (thread_seconds(node, name) - used for name, used in zip((None, "lease-tls"), before))
+    expect(slowest < 2, f"a connection took {milliseconds(slowest)} during a flood of handshakes")
+    expect(raft < handshakes, f"the thread of Raft used {raft:.2f} s, and that of handshakes {handshakes:.2f} s")
+    say(f"beside a flood of handshakes, a client connected within {milliseconds(slowest)}")
+
+
+def large_first_frame(node):
+    """A stranger cannot make the node keep more than 8 KiB."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    with context.wrap_socket(connect(node.client_address)) as stranger:
+        stranger.sendall(struct.pack("<I", (8 << 10) + 1))
+        expect(b"no frame" in stranger.recv(1_000), "a large first frame is not refused at once")
+
+
+def full_buffers(node, greedy, modest):
+    """Incomplete frames of one principal fill the buffers. It loses connections, and another principal does not."""
+    frame = wire.frame(wire.PING, bytes(8), length=1 << 20).ljust((1 << 20) - 1, b"\0")
+    before, context = peak_memory(node), tls_context(greedy)
+    held = [Connection(node.client_address, tls=modest)]
+    held[0].socket.sendall(frame)
+    for _ in range(300):
+        held.append(Connection(node.client_address, tls=context))
+        with contextlib.suppress(OSError):
+            held[-1].socket.sendall(frame)
+    ended = select.select([connection.socket for connection in held], [], [], 5)[0]
+    expect(len(ended) > 100, f"only {len(ended)} connections have ended")
+    expect(held[0].socket not in ended, "a principal has lost its connection for the buffers of another")
+    growth = (peak_memory(node) - before) >> 10
+    expect(growth < 200, f"300 MiB of incomplete frames took {growth} MiB")
+    for connection in held:
+        connection.close()
+    say(f"300 MiB of incomplete frames took {growth} MiB")
 
 
 def wrong_tokens(node, admin, identity):

@@ -52,8 +52,7 @@ public final class HandshakeThread: Sendable {
     }
 
     private enum Work {
-        case run(Job)
-        case skip(Job)
+        case run(Job, isAbandoned: Bool)
         case pause(Nanoseconds)
         case stop
     }
@@ -143,17 +142,17 @@ public final class HandshakeThread: Sendable {
             switch state.wait(until: nextWork) {
             case .stop: return
             case .pause(let delay): SystemClocks.sleep(delay)
-            case .skip(let job): deliver(job)
-            case .run(var job):
-                job.step.outcome = job.step.session.continueHandshake()
+            case .run(var job, let isAbandoned):
+                if !isAbandoned { job.step.outcome = job.step.session.continueHandshake() }
                 // Reading the chain takes time too.
                 if job.step.outcome == .done, job.step.source.port >= 0 { _ = job.step.session.clientIdentity }
-                // The time of the decisions counts too, so that the budget limits the whole thread.
+                // The decision takes time too, even for an abandoned step. So the budget limits the whole thread.
                 let time = SystemClocks.threadTime
                 job.step.cost = time - exchange(&chargedUntil, with: time)
                 state.withLock { [step = job.step] state in
                     state.scheduler.charge(step.cost, to: step.source, now: SystemClocks.monotonic)
-                    (state.stepCount, state.usedTime) = (state.stepCount + 1, state.usedTime + step.cost)
+                    state.usedTime = state.usedTime + step.cost
+                    if !isAbandoned { state.stepCount += 1 }
                 }
                 deliver(job)
             }
@@ -171,10 +170,8 @@ public final class HandshakeThread: Sendable {
                 guard let job = state.jobs.removeValue(forKey: ticket) else { continue }
                 // Clients give up after a second. If the thread still worked for them, it would never catch up with
                 // those that wait. The lock keeps the loop from closing the descriptor.
-                guard job.step.source.port >= 0, leasehold_is_closed_by_peer(job.step.descriptor) != 0 else {
-                    return .run(job)
-                }
-                return .skip(job)
+                let isAccepted = job.step.source.port >= 0
+                return .run(job, isAbandoned: isAccepted && leasehold_is_closed_by_peer(job.step.descriptor) != 0)
             }
         }
         return .stop

@@ -11,6 +11,10 @@ struct DiskSpaceState: Sendable {
     /// Whether the last log line said that the disk is low, and when the next line may follow.
     private var isLowLogged = false
     private var nextLog = MonotonicTime.zero
+    private var wasLow = false
+
+    /// Whether the disk is low, and was not at the last call.
+    mutating func hasBecomeLow(_ isLow: Bool) -> Bool { !exchange(&wasLow, with: isLow) && isLow }
 
     /// Records that leases are refused because no quorum has free space.
     mutating func leasesRefused(now: MonotonicTime) { requestedUntil = now + ReplicaLimits.linkProbeInterval * 2 }

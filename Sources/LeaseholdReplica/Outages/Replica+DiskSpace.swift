@@ -1,5 +1,6 @@
 internal import LeaseholdBase
 internal import LeaseholdJournal
+internal import LeaseholdWire
 internal import Raft
 
 /// New leases need disk space on a majority of the nodes, not on the leader.
@@ -44,6 +45,7 @@ extension Replica {
     /// Logs changes of the disk's state, and transfers leadership to a voter with free space.
     mutating func checkDiskSpace(now: TimeReading) {
         let isLow = journal.isDiskLow
+        if health.diskSpace.hasBecomeLow(isLow) { reportLowDisk(now: now) }
         if health.diskSpace.shouldLog(isLow: isLow, now: now.monotonic) { logDiskSpace(isLow: isLow) }
         guard raft.isLeader, health.diskSpace.mayTransfer(in: raft.term, now: now.monotonic), isLow,
             stopState == .running, !raft.isTransferring
@@ -65,6 +67,17 @@ extension Replica {
             "the disk is low; transferring leadership to node \(target.id), which has free space")
         startTransfer(to: target.id, now: now)
         processRaftEffects(now: now)
+    }
+
+    /// Tells the other nodes at once. Before its next probe, a busy leader could fill the rest of the last segment with
+    /// new leases, and leave nothing for renewals.
+    private mutating func reportLowDisk(now: TimeReading) {
+        let report = PeerPing.Report(clock: now.monotonic, applied: appliedIndex, isDiskLow: true)
+        for connection in sessions.peerConnections where sessions[connection]?.features.contains(.diskReports) == true {
+            output.send(to: connection) {
+                PeerPing(correlation: PeerPing.unsolicited, report: report).encodeFrame(into: &$0)
+            }
+        }
     }
 
     private mutating func logDiskSpace(isLow: Bool) {

@@ -105,6 +105,9 @@ extension Replica {
     ) throws(ByteDecodingError) {
         let response = try PeerPing(decoding: body)
         guard let index = peers.index(of: node, using: connection) else { return }
+        guard response.correlation != PeerPing.unsolicited else {
+            return peers[index].recordDiskReport(isLow: response.report?.isDiskLow)
+        }
         if let probe = peers[index].pendingProbe, probe.correlation == response.correlation {
             peers[index].recordRoundTrip(now.monotonic - probe.at, now: now.monotonic)
             warnIfDistant(index)

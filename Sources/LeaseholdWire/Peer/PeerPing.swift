@@ -25,6 +25,9 @@ public import LeaseholdBase
         }
     }
 
+    /// The correlation of a report that answers no ping. A node sends one as soon as its disk becomes low.
+    public static var unsolicited: CorrelationID { CorrelationID(.max) }
+
     /// Connects the response with the ping. A process never reuses a correlation ID.
     public var correlation: CorrelationID
     /// The status report. Only in responses.

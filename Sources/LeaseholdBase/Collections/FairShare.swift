@@ -34,7 +34,7 @@ public struct FairShare: Sendable {
     private static var weight: Int { 3 }
 
     /// The units that all owners may have together.
-    public let capacity: Int
+    public var capacity: Int
     /// The units that all owners have together.
     public private(set) var used = 0
     /// The order depends only on the calls, not on the hashes.

@@ -43,6 +43,18 @@
         return entries[Int(positions[Int(slot)]) &- 1]
     }
 
+    /// Calls the closure for the slots whose key is not greater than `key`, in no particular order, until it returns
+    /// false.
+    /// - Complexity: O(slots visited).
+    @inlinable public func visit(through key: UInt64, _ body: (UInt32) -> Bool) { _ = visit(0, through: key, body) }
+
+    @inlinable func visit(_ index: Int, through key: UInt64, _ body: (UInt32) -> Bool) -> Bool {
+        guard index < entries.count, entries[index].key <= key else { return true }
+        guard body(entries[index].slot) else { return false }
+        for child in 4 &* index &+ 1...4 &* index &+ 4 where !visit(child, through: key, body) { return false }
+        return true
+    }
+
     /// Adds a slot that is not in the heap.
     /// - Complexity: O(log n), or O(1) if the key is among the greatest.
     @inlinable public mutating func insert(_ slot: UInt32, key: UInt64, tie: UInt64) {

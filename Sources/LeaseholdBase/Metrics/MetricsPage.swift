@@ -54,7 +54,20 @@ public struct MetricsPage: Sendable {
         text += "# HELP \(name) \(help)\n# TYPE \(name) \(type)\n"
     }
 
+    /// Escapes the value of a label, as the text format of Prometheus requires.
+    private static func escaped(_ value: String) -> String {
+        var bytes: [UInt8] = []
+        for byte in value.utf8 {
+            let isNewline = byte == UInt8(ascii: "\n")
+            if isNewline || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") {
+                bytes.append(UInt8(ascii: "\\"))
+            }
+            bytes.append(isNewline ? UInt8(ascii: "n") : byte)
+        }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
     private mutating func addSample(_ name: String, _ label: (name: String, value: String)?, _ value: some Numeric) {
-        text += "\(name)\(label.map { "{\($0.name)=\"\($0.value)\"}" } ?? "") \(value)\n"
+        text += "\(name)\(label.map { "{\($0.name)=\"\(Self.escaped($0.value))\"}" } ?? "") \(value)\n"
     }
 }

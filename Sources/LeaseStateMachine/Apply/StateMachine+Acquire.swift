@@ -42,6 +42,10 @@ extension StateMachine {
             if hasGrantedWaiter(ofLease: lease) { marks.hit(.grantDeferred) }
             deferredGrants.append(lease)
         }
+        if reason != nil {
+            let waiters = claimStore[.waiting, claimStore.claims[slot].lease].count
+            claimStore.work += Int(min(waiters, Limits.maxQueuePosition)) * Work.visit
+        }
         output.appendEvent(reason == nil ? .granted : .queued, slot, of: claimStore)
         return .acquired(claim: claimStore.claims[slot].id, status(ofLive: slot))
     }
@@ -121,9 +125,10 @@ extension StateMachine {
 
     /// The holder that has held the lease longest. Without any holder: the most recent claim whose lock-delay is still
     /// running.
-    func currentHolder(ofLease lease: UInt32) -> LeaseError.CurrentHolder {
+    /// - Complexity: O(1) with a holder, otherwise O(lock-delays of the lease).
+    mutating func currentHolder(ofLease lease: UInt32) -> LeaseError.CurrentHolder {
         let holder = claimStore.leases[lease].holders.first
-        let slot = holder == noSlot ? claimStore[.lockDelayed, lease].last : holder
+        let slot = holder == noSlot ? claimStore.newestLockDelayed(ofLease: lease) : holder
         let claim = claimStore.claims[slot]
         return LeaseError.CurrentHolder(
             name: Text.string(claimStore.name(ofLease: lease)), holder: Text.string(claimStore.holder(ofClaim: slot)),

@@ -26,6 +26,7 @@ extension StateMachine {
         guard let budget = claimStore.budget(ofClaim: successor) else { return nil }
         let service = claimStore.budgetStore.name(claimStore.budgetStore.budgets[budget].service).array
         unsafe recordExpirations(ofServiceNamed: service.span.bytes, into: &output)
+        claimStore.chargeForBudgets(ofService: claimStore.budgetStore.budgets[budget].service)
         guard !claimStore.recountedBudgetAllowsGrant(to: successor, excluding: holder) else { return nil }
         marks.hit(.refusedByBudget)
         return unsafe budgetExceededError(forService: service.span.bytes, readBy: principal)
@@ -42,6 +43,7 @@ extension StateMachine {
         if let service = claimStore.budgetStore.service(named: name) {
             guard claimStore.budgetStore.services[service].expirationsRecordedAt < appliedIndex else { return }
             claimStore.budgetStore.services[service].expirationsRecordedAt = appliedIndex
+            claimStore.chargeForBudgets(ofService: service, each: Work.visit)
         }
         if let lease = claimStore.lease(named: name), recordExpirations(ofLease: lease, into: &output) {
             claimStore.recordDueTime(.zero, onLease: lease)
@@ -66,6 +68,7 @@ extension StateMachine {
     mutating func updatePendingGrants() -> Bool {
         guard claimStore.budgetStore.hasChangedServices || !freedLeases.isEmpty else { return false }
         while let service = claimStore.budgetStore.popChangedService() {
+            claimStore.chargeForBudgets(ofService: service)
             var next = claimStore.budgetStore.services[service].firstBudget
             while next != noSlot {
                 let budget = claimStore.budgetStore.budgets[next]

@@ -4,6 +4,7 @@ internal import LeaseholdBase
 extension StateMachine {
     mutating func renew(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
         guard command.itemCount <= Limits.claimsPerRenewalEntry else { return .refused(.malformed) }
+        claimStore.work += command.itemCount * Work.renewal
         var lookahead = ByteReader(command.items)
         var reader = ByteReader(command.items)
         var remaining = command.itemCount

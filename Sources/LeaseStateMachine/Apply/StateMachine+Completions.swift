@@ -48,6 +48,7 @@ extension StateMachine {
         let record = completionStore.completions[completion]
         // Without waiters, the lease may already have been removed. Its queue is then empty.
         var next = claimStore[.waiting, lease].first
+        claimStore.work += Int(claimStore[.waiting, lease].count) * Work.visit
         while next != noSlot {
             let (waiter, details) = (next, claimStore.details(ofClaim: next))
             next = claimStore.claims[waiter].next

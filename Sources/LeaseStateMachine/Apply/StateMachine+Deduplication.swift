@@ -139,7 +139,7 @@ extension StateMachine {
         return .recordWritten(version: version, claim: claim, status(of: claim))
     }
 
-    private func storedOutcome(of slot: UInt32) -> Outcome {
+    func storedOutcome(of slot: UInt32) -> Outcome {
         var reader = ByteReader(requestStore.answer(slot))
         var statuses: [ClaimStatus] = []
         do {

@@ -11,6 +11,7 @@ extension StateMachine {
     ) {
         let claim = claimStore.claims[slot]
         let reason = reason == .expired && isRestored(claim.id) ? .restored : reason
+        claimStore.work += Work.claimChange
         output.appendEvent(.ended(reason), slot, of: claimStore, note: note)
         recordEndedClaim(slot, reason, note)
         if claim.phase == .holding { recordTenure(of: slot, reason, note) }

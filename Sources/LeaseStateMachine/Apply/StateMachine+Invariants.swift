@@ -113,6 +113,9 @@ extension ClaimStore {
         if claimByID.count != claims.count - endedSeen {
             violations.append("\(claimByID.count) claims are indexed by ID")
         }
+        if lockDelayedByID.count != endedSeen {
+            violations.append("\(lockDelayedByID.count) lock-delays are indexed by ID")
+        }
         if claimByRequest.count != claimByID.count {
             violations.append("\(claimByRequest.count) claims are indexed by request")
         }
@@ -180,7 +183,7 @@ extension ClaimStore {
         guard leases[slot].queue != noSlot else { return violations }
         if leases[slot].capacity == Limits.unlimited {
             var copy = self
-            let first = unreplacedMembers(ofLease: slot).min { $0.precedes($1) }
+            let first = lockDelays(ofLease: slot).filter({ budget(ofClaim: $0.slot) == nil }).min { $0.precedes($1) }
             if copy.popFirstUnreplacedMember(ofLease: slot) != first?.slot {
                 violations.append("a new member of lease \(slot) would replace the wrong one")
             }
@@ -212,8 +215,13 @@ extension ClaimStore {
                 violations.append("claim \(record.id) is in the wrong list")
             }
             if record.previous != previous { violations.append("claim \(record.id) has a wrong neighbor") }
-            if previous != noSlot, claims[previous].id >= record.id { violations.append("claims out of order") }
-            if claim(record.id) != (phase == .lockDelayed ? nil : next) {
+            let isDelayed = phase == .lockDelayed
+            if !isDelayed, previous != noSlot, claims[previous].id >= record.id {
+                violations.append("claims out of order")
+            }
+            if claim(record.id) != (isDelayed ? nil : next)
+                || lockDelayedClaim(record.id, ofLease: slot) != (isDelayed ? next : nil)
+            {
                 violations.append("claim \(record.id) is not found by its ID")
             }
             if phase != .lockDelayed,

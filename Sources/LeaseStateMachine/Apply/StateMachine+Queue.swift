@@ -20,6 +20,7 @@ extension StateMachine {
     /// Records the due expirations of a lease without granting any waiter. Returns whether anything may have been due.
     mutating func recordExpirations(ofLease lease: UInt32, into output: inout ApplyOutput) -> Bool {
         guard isAnythingDue, !claimStore.hasNothingDue(onLease: lease, at: logTime) else { return false }
+        claimStore.work += claimStore.claimCount(ofLease: lease) * Work.visit
         // Lock-delays come last, because the expiration of a holder can begin one.
         var earliestDue = recordExpirations(in: claimStore[.holding, lease], into: &output)
         earliestDue = min(earliestDue, recordExpirations(in: claimStore[.waiting, lease], into: &output))
@@ -107,6 +108,7 @@ extension StateMachine {
         marks.hit(.waiterGranted)
         if claimStore.budget(ofClaim: slot) != nil { marks.hit(.waiterGrantedUnderBudget) }
         lastCountedWaiter = nil
+        claimStore.work += Work.claimChange
         let stamp = EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime)
         claimStore.grant(slot, FencingToken(appliedIndex.rawValue), at: stamp)
         claimStore.clearDepartedMember(ofClaim: slot)
@@ -129,6 +131,7 @@ extension StateMachine {
         guard queuePositionsCounted < Limits.queuePositionsPerEntry else { return Limits.maxQueuePosition }
         let (position, expiredCount) = claimStore.countWaiters(upTo: slot, at: logTime)
         queuePositionsCounted += Int(position) + expiredCount
+        claimStore.work += (Int(position) + expiredCount) * Work.visit
         if position == Limits.maxQueuePosition { lastCountedWaiter = (claim.lease, claim.id) }
         return position
     }

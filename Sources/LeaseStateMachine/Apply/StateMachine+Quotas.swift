@@ -4,6 +4,7 @@ extension StateMachine {
     mutating func setQuota(_ command: borrowing CommandView) -> Outcome {
         let limit = command.maxClaims == .max ? nil : command.maxClaims
         let isSet = quotaStore.setQuota(prefix: command.name, maxClaims: limit, records: recordStore)
+        claimStore.work += recordStore.count * Work.reorder
         return isSet ? .quotaChanged : refuseOverloaded()
     }
 
@@ -70,6 +71,7 @@ extension StateMachine {
         let (count, last) = unsafe claimStore.countClaims(
             prefix: prefix.bytes.span.bytes, after: after.span.bytes, atMost: limit)
         prefix.count += count
+        claimStore.work += limit * Work.reorder
         prefix.countedThrough = last
         quotaStore.quotas[index] = prefix
     }

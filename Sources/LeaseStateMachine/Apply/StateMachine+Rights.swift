@@ -124,6 +124,7 @@ extension StateMachine {
         case .setRules:
             guard command.rightsVersion == rights.version else { return .rightsUnchanged(version: rights.version) }
             let replaced = rights.rules
+            claimStore.work += command.itemCount * Work.rule
             guard let rules = command.rules, rights.setRules(rules, version: appliedIndex.rawValue) else {
                 return .refused(.malformed)
             }

@@ -191,6 +191,7 @@ public struct StateMachine: Sendable {
         _ payload: RawSpan, at stamp: EntryStamp, into output: inout ApplyOutput
     ) throws(UnsupportedCommandError) {
         beginEntry(at: stamp, &output)
+        claimStore.work += payload.byteCount * Work.byte
         let command: CommandView
         do throws(ByteDecodingError) {
             command = try CommandView(payload)
@@ -214,6 +215,7 @@ public struct StateMachine: Sendable {
     private mutating func beginEntry(at stamp: EntryStamp, _ output: inout ApplyOutput) {
         precondition(stamp.index > appliedIndex, "entries must be applied once and in order")
         output.removeAll()
+        (claimStore.work, requestStore.work) = (Work.entry, 0)
         appliedIndex = stamp.index
         logTime = max(logTime, stamp.logTime)
         wallTime = stamp.wallTime

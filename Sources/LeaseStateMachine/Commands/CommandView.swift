@@ -87,6 +87,7 @@ public struct CommandView: ~Escapable {
         guard let kind = hasPeriod ? .acquire : CommandKind(rawValue: number) else { throw .unsupported }
         let extensionBytes = Int(try reader.uint16())
         guard extensionBytes <= reader.remaining else { throw .truncated }
+        guard extensionBytes <= Limits.extensionBytes else { throw .invalid }
         let none = bytes.extracting(0..<0)
         self.kind = kind
         name = none

@@ -32,6 +32,9 @@ public enum Limits {
     /// An entry that combines the renewals of several clients names up to 16,000 claims, otherwise
     /// ``LeaseError/malformed``.
     public static let claimsPerRenewalEntry = 16_000
+    /// The optional fields at the end of a command have up to 16 bytes, otherwise it is malformed. They are logged
+    /// although this version may not know them.
+    public static let extensionBytes = 16
     /// One command changes up to 64 settings, otherwise ``LeaseError/malformed``.
     public static let settingsPerCommand = 64
     /// How many client instances and requests are stored beyond their limits for changes of settings. Without this
@@ -46,6 +49,8 @@ public enum Limits {
     public static let sequenceWindow: UInt64 = 1 << 20
     /// A page of a list has up to 1,000 leases.
     public static let leasesPerPage = 1_000
+    /// A page also ends after this many claims were examined to find those that have expired.
+    static let examinedClaimsPerPage = 100_000
     /// The capacity of a lease without a maximum number of holders, such as a service whose members register.
     public static let unlimited: UInt32 = .max
     /// The name of an administrator has 1 to 255 bytes, and the reason up to 255 bytes, of UTF-8 without control

@@ -121,7 +121,7 @@ extension StateMachine {
         let prefix = Array(prefix.utf8)
         let after = Array(after.utf8)
         var leases: [LeaseView] = []
-        let hasMore = unsafe visitLeases(
+        let (hasMore, _) = unsafe visitLeases(
             prefix: prefix.span.bytes, after: after.span.bytes, limit: limit, maxBytes: maxBytes
         ) { slot in
             let (view, count) = view(ofLease: slot)
@@ -133,17 +133,19 @@ extension StateMachine {
 
     /// Appends the encoded page that ``list(prefix:after:limit:maxBytes:)`` returns, without creating it.
     /// - Parameter includesPrincipals: Appends the principal of each holder in the page, with a two-byte length.
+    /// - Returns: How many claims it has examined to find those that have expired.
+    @discardableResult
     public func encodeList(
         prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, includesPrincipals: Bool = false,
         includesRecordVersions: Bool = false, into bytes: inout [UInt8]
-    ) {
+    ) -> Int {
         var principals: [UInt8] = []
         bytes.append(uint64: appliedIndex.rawValue)
         let start = bytes.count
         bytes.append(0)
         bytes.append(uint32: 0)
         var count: UInt32 = 0
-        let hasMore = visitLeases(prefix: prefix, after: after, limit: limit, maxBytes: maxBytes) { slot in
+        let (hasMore, examined) = visitLeases(prefix: prefix, after: after, limit: limit, maxBytes: maxBytes) { slot in
             count += 1
             let principalsStart = principals.count
             if includesPrincipals {
@@ -157,24 +159,28 @@ extension StateMachine {
         bytes[start] = hasMore ? 1 : 0
         bytes.overwrite(uint32: count, at: start + 1)
         bytes += principals
+        return examined
     }
 
     /// Calls the closure with each lease of a page. The closure returns the size of the lease's encoding. Returns
     /// whether more leases follow.
     private func visitLeases(
         prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int, _ body: (UInt32) -> Int
-    ) -> Bool {
-        guard var cursor = claimStore.nameCursor(prefix: prefix, after: after) else { return false }
-        var remaining = min(max(limit, 1), Limits.leasesPerPage)
-        var remainingBytes = maxBytes
-        while let slot = claimStore.nameOrder.next(&cursor) {
-            guard claimStore.name(ofLease: slot).hasPrefix(prefix) else { return false }
+    ) -> (hasMore: Bool, examinedClaims: Int) {
+        guard var cursor = claimStore.nameCursor(prefix: prefix, after: after) else { return (false, 0) }
+        var (visited, bytes, examined) = (0, 0, 0)
+        while let slot = claimStore.nameOrder.next(&cursor), claimStore.name(ofLease: slot).hasPrefix(prefix) {
+            // Such a lease is scanned for expired claims, however short its view is.
+            if !claimStore.hasNothingDue(onLease: slot, at: logTime) {
+                examined += claimStore.claimCount(ofLease: slot)
+            }
             guard isVisible(slot) else { continue }
-            if remaining == 0 || remainingBytes <= 0 { return true }
-            remainingBytes -= body(slot)
-            remaining -= 1
+            let isFull = visited >= min(limit, Limits.leasesPerPage) || bytes >= maxBytes
+            if visited > 0, isFull || examined > Limits.examinedClaimsPerPage { return (true, examined) }
+            bytes += body(slot)
+            visited += 1
         }
-        return false
+        return (false, examined)
     }
 
     /// Whether readers can see the lease: it has a live claim, or a slot that a lock-delay keeps taken.

@@ -184,12 +184,14 @@ extension StateMachine {
         var entry = entry
         entry.record.version = appliedIndex.rawValue
         recordStore.store(entry)
+        claimStore.work += Work.record
         if isNew { unsafe quotaStore.countRecord(named: entry.key.span.bytes, by: 1) }
         output.appendEvent(isNew ? .created : .written, entry.record)
     }
 
     private mutating func delete(_ entry: RecordStore.Entry, into output: inout ApplyOutput) {
         unsafe recordStore.remove(named: entry.key.span.bytes)
+        claimStore.work += Work.record
         unsafe quotaStore.countRecord(named: entry.key.span.bytes, by: -1)
         var record = entry.record
         record.version = appliedIndex.rawValue

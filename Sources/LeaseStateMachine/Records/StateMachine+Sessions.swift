@@ -38,6 +38,7 @@ extension StateMachine {
         #endif
         let session = claimStore.claims[slot]
         for id in recordStore.keys(ofSession: session.id) {
+            claimStore.work += Work.reorder
             guard let key = claimStore.claim(id), !claimStore.isExpired(key, at: logTime), !hasLostRight(key) else {
                 continue
             }

@@ -72,6 +72,7 @@ extension ClaimStore {
         swap(&scratch, &capture.scratch)
         scratch.removeAll(keepingCapacity: true)
         encode(lease, into: &scratch)
+        work += scratch.count
         let count = Int(leases[lease].nameLength)
         let number = capture.savedLeases.add(scratch, nameCount: count)
         Self.insertName(of: number, in: capture.savedLeases, into: &capture.order)
@@ -96,9 +97,10 @@ extension ClaimStore {
         // Claims of all phases are merged in the order of their IDs.
         var holder = leases[lease].holders.first
         var waiter = self[.waiting, lease].first
-        var lockDelayed = self[.lockDelayed, lease].first
+        var lockDelayed = lockDelays(ofLease: lease)
+        lockDelayed.sort { $0.id > $1.id }
         while true {
-            let next = claimWithLowerID(holder, claimWithLowerID(waiter, lockDelayed))
+            let next = claimWithLowerID(holder, claimWithLowerID(waiter, lockDelayed.last?.slot ?? noSlot))
             guard next != noSlot, claims[next].id.rawValue <= capture.index.rawValue else { return }
             let following = encode(claim: next, into: &bytes)
             if next == holder {
@@ -106,7 +108,7 @@ extension ClaimStore {
             } else if next == waiter {
                 waiter = following
             } else {
-                lockDelayed = following
+                lockDelayed.removeLast()
             }
         }
     }

@@ -28,8 +28,8 @@ struct QueueRecord: BitwiseCopyable, Sendable {
     var waiters = ClaimList()
     /// Claims that have ended and whose lock-delays keep their slots taken.
     var lockDelayed = ClaimList()
-    /// The claim last inserted into `lockDelayed`, or a neighbor of it. The next insertion usually belongs after it.
-    var latestLockDelayed = noSlot
+    /// The holder that was inserted last, or a neighbor of it. The next insertion usually belongs after it.
+    var latestHolder = noSlot
     /// The last entry that granted the lease to a waiter. A second grant in the same entry would have the same token.
     var lastGrant = LogIndex.zero
     /// A lower bound for the next due time of the lease. Avoids scanning all its claims.

@@ -25,6 +25,11 @@ extension ClaimStore {
         if let budget = budget(ofClaim: slot) { budgetStore.markChanged(budgetStore.budgets[budget].service) }
     }
 
+    /// Counts the work of one pass over the budgets of a service.
+    mutating func chargeForBudgets(ofService service: UInt32, each cost: Int = Work.reorder) {
+        work += Int(budgetStore.services[service].budgetCount) * cost
+    }
+
     // MARK: Counting
 
     /// The availability of a service.
@@ -32,28 +37,32 @@ extension ClaimStore {
     ///   ``countAvailability(ofServiceNamed:excluding:)``.
     mutating func availability(ofServiceNamed name: RawSpan) -> ServiceAvailability {
         guard let service = budgetStore.service(named: name) else { return countAvailability(ofServiceNamed: name) }
-        let availability = budgetStore.services[service].availability ?? countAvailability(ofServiceNamed: name)
+        if let availability = budgetStore.services[service].availability { return availability }
+        chargeForBudgets(ofService: service)
+        let availability = countAvailability(ofServiceNamed: name)
         budgetStore.services[service].availability = availability
         return availability
     }
 
     /// Counts the availability of a service. Excludes one drain if it is about to transfer its permission.
-    /// - Complexity: O(budgets of the service), up to ``Limits/budgetsPerService``; plus O(lock-delays of its lease) if
-    ///   a member named by a drain has left.
+    /// - Complexity: O(budgets of the service), up to ``Limits/budgetsPerService``.
     func countAvailability(ofServiceNamed name: RawSpan, excluding excluded: UInt32 = noSlot) -> ServiceAvailability {
         var availability = ServiceAvailability()
         let lease = lease(named: name)
         // Only used for lookups. Iterating over a set would have a different order on each node.
         var departedMembers: Set<ClaimID> = []
+        var drainedLockDelays: UInt64 = 0
         var next = budgetStore.service(named: name).map { budgetStore.services[$0].firstBudget } ?? noSlot
         while next != noSlot {
             let budget = budgetStore.budgets[next]
             next = budget.next
             guard budget.claim != excluded, claims[budget.claim].phase != .waiting else { continue }
             availability.drainCount += 1
-            if budget.rule.member.rawValue > 0, !isMember(budget.rule.member, of: lease) {
-                departedMembers.insert(budget.rule.member)
+            let member = budget.rule.member
+            guard member.rawValue > 0, !isMember(member, of: lease), departedMembers.insert(member).inserted else {
+                continue
             }
+            if let lease, lockDelayedClaim(member, ofLease: lease) != nil { drainedLockDelays += 1 }
         }
         availability.drainedMemberCount = UInt64(departedMembers.count)
         guard let lease else { return availability }
@@ -61,13 +70,7 @@ extension ClaimStore {
         availability.memberCount = UInt64(members.count)
         // The first member has the lowest ID.
         availability.isCertain = members.first == noSlot || claims[members.first].id > restoredThrough
-        availability.unreplacedCount = UInt64(self[.lockDelayed, lease].count)
-        guard !departedMembers.isEmpty else { return availability }
-        next = self[.lockDelayed, lease].first
-        while next != noSlot {
-            if departedMembers.contains(claims[next].id) { availability.unreplacedCount -= 1 }
-            next = claims[next].next
-        }
+        availability.unreplacedCount = UInt64(self[.lockDelayed, lease].count) - drainedLockDelays
         return availability
     }
 
@@ -100,17 +103,17 @@ extension ClaimStore {
     /// holder replaces the member that failed first, which ends that member's lock-delay.
     ///
     /// On a lease with unlimited capacity, a lock-delay blocks nobody. It only records that a member is missing.
-    /// - Complexity: O(budgets of the service); plus O(lock-delays of its lease) if a drain names the missing member.
+    /// - Complexity: O(budgets of the service), plus ``popFirstUnreplacedMember(ofLease:)``.
     mutating func replaceMissingMember(with slot: UInt32) {
         let lease = claims[slot].lease
-        let missing = budgetStore.service(named: name(ofLease: lease)).flatMap {
-            oldestDrainedMember(ofService: $0, lease: lease)
-        }
+        let service = budgetStore.service(named: name(ofLease: lease))
+        if let service { chargeForBudgets(ofService: service, each: 2 * Work.visit) }
+        let missing = service.flatMap { oldestDrainedMember(ofService: $0, lease: lease) }
         if let missing { retargetBudgets(from: missing, to: claims[slot].id, ofLease: lease) }
         guard leases[lease].capacity == Limits.unlimited else { return }
         let replaced: UInt32? =
             if let missing {
-                unreplacedMembers(ofLease: lease).first { $0.id == missing }?.slot
+                lockDelayedClaim(missing, ofLease: lease).flatMap { budget(ofClaim: $0) == nil ? $0 : nil }
             } else {
                 popFirstUnreplacedMember(ofLease: lease)
             }

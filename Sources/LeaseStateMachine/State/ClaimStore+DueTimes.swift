@@ -36,6 +36,7 @@ extension ClaimStore {
         while let first = dueHeap.first, first.key <= time.rawValue {
             let key = dueTime(of: first.slot).rawValue
             if key == first.key { return first.slot }
+            work += Work.reorder
             dueHeap.update(first.slot, key: key)
         }
         return nil

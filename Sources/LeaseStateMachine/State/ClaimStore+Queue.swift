@@ -41,9 +41,22 @@ extension ClaimStore {
         return takenSlotCount(ofLease: lease) < Int(leases[lease].capacity)
     }
 
-    /// Inserts a claim into the list of its phase.
-    /// - Complexity: O(1) if the claims of a phase arrive in the order of their IDs. Otherwise O(claims of the phase
-    ///   with a higher ID), but only for the first of several lock-delays that begin in order.
+    /// The claim with the highest ID among the lock-delays of a lease, or ``noSlot``.
+    /// - Complexity: O(lock-delays of the lease).
+    mutating func newestLockDelayed(ofLease lease: UInt32) -> UInt32 {
+        var newest = self[.lockDelayed, lease].first
+        var next = newest
+        while next != noSlot {
+            if claims[next].id > claims[newest].id { newest = next }
+            next = claims[next].next
+            work += Work.visit
+        }
+        return newest
+    }
+
+    /// Inserts a claim into the list of its phase. Holders and waiters are in the order of their IDs. Lock-delays are
+    /// not ordered, because holders fail in any order.
+    /// - Complexity: O(1) amortized. A transfer, and the next grant after it, take O(holders).
     mutating func link(_ slot: UInt32) {
         if claims[slot].phase == .holding, leases[claims[slot].lease].holders.count == 0 {
             // The usual case: the only holder.
@@ -63,25 +76,30 @@ extension ClaimStore {
         if successor == noSlot { list.last = slot } else { claims[successor].previous = slot }
         list.count += 1
         self[claim.phase, claim.lease] = list
-        if claim.phase == .lockDelayed { queues[leases[claim.lease].queue].latestLockDelayed = slot }
+        if claim.phase == .lockDelayed { lockDelayedByID.insert(slot, hash: hash(claim.id.rawValue)) }
         // A single holder needs no queue record.
-        if claim.phase == .holding, list.count > 1 { _ = queue(ofLease: claim.lease) }
+        if claim.phase == .holding { queues[queue(ofLease: claim.lease)].latestHolder = slot }
         markServicesChanged(byClaim: slot)
     }
 
     /// The claim after which a claim belongs in the list of its phase.
-    private func predecessor(of claim: ClaimRecord, in list: ClaimList) -> UInt32 {
+    private mutating func predecessor(of claim: ClaimRecord, in list: ClaimList) -> UInt32 {
         var predecessor = list.last
-        guard predecessor != noSlot, claims[predecessor].id > claim.id else { return predecessor }
-        if claim.phase == .lockDelayed {
-            // All holders may expire in one entry, in the order of their IDs. Each search continues where the previous
-            // claim was inserted.
-            predecessor = queues[leases[claim.lease].queue].latestLockDelayed
-            while claims[predecessor].next != noSlot, claims[claims[predecessor].next].id < claim.id {
-                predecessor = claims[predecessor].next
-            }
+        guard predecessor != noSlot, claim.phase == .holding, claims[predecessor].id > claim.id else {
+            return predecessor
         }
-        while predecessor != noSlot, claims[predecessor].id > claim.id { predecessor = claims[predecessor].previous }
+        // Transfers have let later waiters pass. The others are granted in the order of their IDs, so each search
+        // continues where the previous holder was inserted.
+        let queue = leases[claim.lease].queue
+        if queue != noSlot, queues[queue].latestHolder != noSlot { predecessor = queues[queue].latestHolder }
+        while claims[predecessor].next != noSlot, claims[claims[predecessor].next].id < claim.id {
+            predecessor = claims[predecessor].next
+            work += Work.visit
+        }
+        while predecessor != noSlot, claims[predecessor].id > claim.id {
+            predecessor = claims[predecessor].previous
+            work += Work.visit
+        }
         return predecessor
     }
 
@@ -97,8 +115,10 @@ extension ClaimStore {
         if claim.phase == .waiting, claim.previous == noSlot {
             queues[leases[claim.lease].queue].hasPendingGrant = false
         }
-        if claim.phase == .lockDelayed, queues[leases[claim.lease].queue].latestLockDelayed == slot {
-            queues[leases[claim.lease].queue].latestLockDelayed = claim.previous == noSlot ? claim.next : claim.previous
+        if claim.phase == .lockDelayed { lockDelayedByID.remove(slot, hash: hash(claim.id.rawValue)) }
+        let queue = leases[claim.lease].queue
+        if queue != noSlot, queues[queue].latestHolder == slot {
+            queues[queue].latestHolder = claim.previous == noSlot ? claim.next : claim.previous
         }
         markServicesChanged(byClaim: slot)
     }

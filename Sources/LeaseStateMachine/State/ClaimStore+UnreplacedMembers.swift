@@ -26,7 +26,8 @@ extension ClaimStore {
                 // The member may have been replaced under a drain, or its lock-delay may have ended.
                 if claims[next.slot].id == next.id { return next.slot }
             }
-            var missing = unreplacedMembers(ofLease: lease)
+            var missing = lockDelays(ofLease: lease).filter { budget(ofClaim: $0.slot) == nil }
+            work += Int(self[.lockDelayed, lease].count) * Work.visit + missing.count * Work.reorder
             guard !missing.isEmpty else {
                 replacementOrder[lease] = nil
                 return nil
@@ -54,13 +55,13 @@ extension ClaimStore {
         replacementOrder[lease] = nil
     }
 
-    /// The members that new ones replace, in the order of their IDs. Claims with a disruption budget are drains and
-    /// cannot be replaced.
-    func unreplacedMembers(ofLease lease: UInt32) -> [UnreplacedMember] {
+    /// The claims of a lease that are in their lock-delay, in no particular order. Those with a disruption budget are
+    /// drains and cannot be replaced.
+    func lockDelays(ofLease lease: UInt32) -> [UnreplacedMember] {
         var members: [UnreplacedMember] = []
         var next = self[.lockDelayed, lease].first
         while next != noSlot {
-            if budget(ofClaim: next) == nil { members.append(unreplacedMember(next)) }
+            members.append(unreplacedMember(next))
             next = claims[next].next
         }
         return members

@@ -9,10 +9,14 @@ struct ClaimStore: Sendable {
     var claims = SlotPool<ClaimRecord>()
     var details = SlotPool<ClaimDetails>()
     var texts = ByteArena()
+    /// The values. Their owners are the slots of their claims.
+    private(set) var values = CompactArena()
     var leaseByName = LookupTable()
     /// Waiting and holding claims, without those in their lock-delay.
     var claimByID = LookupTable()
-    /// The same claims by request ID.
+    /// The claims in their lock-delay.
+    var lockDelayedByID = LookupTable(segmentBits: 8)
+    /// Waiting and holding claims by request ID.
     private(set) var claimByRequest = LookupTable()
     /// Leases in the byte order of their names.
     var nameOrder = OrderedIndex()
@@ -36,6 +40,8 @@ struct ClaimStore: Sendable {
     var budgetStore: BudgetStore
     /// Claims up to this ID are from a cluster whose backup was restored.
     var restoredThrough = ClaimID(0)
+    /// The ``Work`` of the current entry.
+    var work = 0
     let hash: SeededHash
 
     init(hash: SeededHash) {
@@ -61,6 +67,15 @@ struct ClaimStore: Sendable {
         var probe = claimByID.probe(hash(id.rawValue))
         while let slot = claimByID.next(&probe) {
             if claims[slot].id == id { return slot }
+        }
+        return nil
+    }
+
+    /// Finds a claim of a lease that is in its lock-delay.
+    func lockDelayedClaim(_ id: ClaimID, ofLease lease: UInt32) -> UInt32? {
+        var probe = lockDelayedByID.probe(hash(id.rawValue))
+        while let slot = lockDelayedByID.next(&probe) {
+            if claims[slot].id == id { return claims[slot].lease == lease ? slot : nil }
         }
         return nil
     }
@@ -113,7 +128,7 @@ struct ClaimStore: Sendable {
 
     @_lifetime(borrow self)
     func value(ofClaim slot: UInt32) -> RawSpan {
-        texts.bytes(claims[slot].valueSlot, length: Int(claims[slot].valueLength))
+        values.bytes(claims[slot].valueSlot, length: Int(claims[slot].valueLength))
     }
 
     /// Whether a claim belongs to the principal and to the named lease. An empty name matches any lease.
@@ -156,12 +171,12 @@ struct ClaimStore: Sendable {
             claim.textSlot = unsafe texts.insert(text.span.bytes)
         }
         claim.lease = lease
-        claim.valueSlot = texts.insert(value)
         claim.valueLength = UInt16(truncatingIfNeeded: value.byteCount)
         claim.holderLength = UInt8(truncatingIfNeeded: holder.byteCount)
         claim.principalLength = UInt8(truncatingIfNeeded: principal.byteCount)
         if !details.isEmpty { claim.details = self.details.insert(details) }
         let slot = claims.insert(claim)
+        if value.byteCount > 0 { claims[slot].valueSlot = values.insert(value, owner: slot) }
         link(slot)
         if claim.phase != .lockDelayed {
             claimByID.insert(slot, hash: hash(claim.id.rawValue))
@@ -184,11 +199,11 @@ struct ClaimStore: Sendable {
         digest &-= hashOfClaim(slot) &+ hashOfValue(slot) &+ hashOfDetails(slot)
         digest &-= Self.hash(of: claim.id, deadline: claim.deadline)
         dueHeap.remove(slot)
-        if claim.phase != .lockDelayed { removeFromIndexes(slot) }
+        if claim.phase == .lockDelayed { work += Work.claimChange } else { removeFromIndexes(slot) }
         recordUsage(of: claim, count: -1, bytes: -Int(claim.valueLength))
         unlink(slot)
         texts.remove(claim.textSlot, length: Int(claim.holderLength) + Int(claim.principalLength))
-        texts.remove(claim.valueSlot, length: Int(claim.valueLength))
+        removeValue(of: claim)
         removeDetails(of: slot)
         claims[slot].id = ClaimID(0)
         claims.remove(slot)
@@ -215,11 +230,18 @@ struct ClaimStore: Sendable {
     mutating func setValue(_ slot: UInt32, to value: RawSpan) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         digest &-= hashOfValue(slot)
-        texts.remove(claims[slot].valueSlot, length: Int(claims[slot].valueLength))
+        removeValue(of: claims[slot])
         recordUsage(of: claims[slot], count: 0, bytes: value.byteCount - Int(claims[slot].valueLength))
-        claims[slot].valueSlot = texts.insert(value)
+        claims[slot].valueSlot = values.insert(value, owner: slot)
         claims[slot].valueLength = UInt16(truncatingIfNeeded: value.byteCount)
         digest &+= hashOfValue(slot)
+    }
+
+    private mutating func removeValue(of claim: ClaimRecord) {
+        guard claim.valueLength > 0, let moved = values.remove(claim.valueSlot, length: Int(claim.valueLength)) else {
+            return
+        }
+        claims[moved].valueSlot = claim.valueSlot
     }
 
     /// Counts claims and the bytes of their values, in total and for the principal of a claim.

@@ -62,6 +62,8 @@ struct RequestStore: Sendable {
     var instances = SlotPool<InstanceRecord>()
     var requests = SlotPool<RequestRecord>()
     var texts = ByteArena()
+    /// The ``Work`` of removing requests in the current entry.
+    var work = 0
     var instanceByNumber = LookupTable(segmentBits: 10)
     var requestByID = LookupTable(segmentBits: 10)
     private var principals = SlotPool<RequestOwner>()
@@ -209,6 +211,7 @@ struct RequestStore: Sendable {
     }
 
     private mutating func removeRequests(of slot: UInt32, from start: RequestSequence, below end: RequestSequence) {
+        work += Int(min(end - start, UInt64(instances[slot].requestCount))) * Work.reorder
         if end - start <= UInt64(instances[slot].requestCount) {
             var sequence = start
             while sequence < end {
@@ -244,6 +247,7 @@ struct RequestStore: Sendable {
             guard leastRecent != noSlot, instances[leastRecent].lastContact < time else { return remaining < count }
             let slot = leastRecent
             remaining -= 1 + Int(instances[slot].requestCount)
+            work += (1 + Int(instances[slot].requestCount)) * Work.reorder
             if capture.isActive { saveInstanceForSnapshot(slot) }
             while instances[slot].firstRequest != noSlot { removeRequest(instances[slot].firstRequest) }
             digest &-= hashOfInstance(slot)

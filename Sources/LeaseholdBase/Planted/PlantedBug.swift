@@ -184,6 +184,12 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case anonymousPatchRenews = "anonymous-patch-renews"
     case foreignRenewalsNotUrgent = "foreign-renewals-not-urgent"
 
+    // MARK: Floods
+    case workNotEstimated = "work-not-estimated"
+    case sharesIgnorePrincipal = "shares-ignore-principal"
+    case powerlessCommandLogged = "powerless-command-logged"
+    case readBeforeApply = "read-before-apply"
+
     // MARK: Audit
     case auditedAtProposal = "audited-at-proposal"
 }

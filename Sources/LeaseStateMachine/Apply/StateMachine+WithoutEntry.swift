@@ -1,0 +1,48 @@
+internal import LeaseholdBase
+
+/// Answers for principals that can change nothing. Their commands need no entry, so they cannot fill the log.
+extension StateMachine {
+    /// Whether a principal may hold no lease and has no claim.
+    public func isPowerless(_ principal: RawSpan) -> Bool {
+        !rights.allowsAnyLease(principal, .hold) && claimStore.principalUsage.usage(of: principal).count == 0
+    }
+
+    /// Appends the encoded outcome of a valid command whose principal ``isPowerless(_:)``.
+    ///
+    /// The outcome is true only if this state is current, and no earlier command of the principal is still unapplied.
+    public func encodeOutcomeWithoutEntry(of command: borrowing CommandView, into bytes: inout [UInt8]) {
+        guard command.kind == .renew else { return outcomeWithoutEntry(of: command).encode(into: &bytes) }
+        var statuses: [ClaimStatus] = []
+        var reader = ByteReader(command.items)
+        while let item = try? RenewalView(&reader) {
+            let status = endedClaimStore.status(of: item.claimID, name: item.name, principal: item.principal)
+            statuses.append(status ?? .unknown)
+        }
+        Outcome.renewed.encode(statuses: statuses.span, into: &bytes)
+    }
+
+    private func outcomeWithoutEntry(of command: borrowing CommandView) -> Outcome {
+        let owner = separatesRequestsByPrincipal ? command.principal : RawSpan()
+        // An earlier attempt may have been executed while the principal had rights.
+        guard command.newestSeen >= retentionFloor else { return .refused(.requestExpired) }
+        if let instance = requestStore.instance(command.request.instance, of: owner) {
+            guard command.request.sequence >= requestStore.instances[instance].lowestUnanswered else {
+                return .refused(.requestExpired)
+            }
+            if let slot = requestStore.request(command.request.sequence, of: instance) {
+                let request = requestStore.requests[slot]
+                let isRetry = request.kind == .answered && request.contentHash == command.contentHash
+                return isRetry ? storedOutcome(of: slot) : .refused(.requestReused)
+            }
+        }
+        let reason = endedClaimStore.reason(of: command.claimID, name: command.name, principal: command.principal)
+        switch command.kind {
+        case .release, .complete: return reason.map { .released(claim: command.claimID, $0) } ?? .refused(.claimUnknown)
+        case .update, .transfer: return .refused(reason.map { .ended($0) } ?? .claimUnknown)
+        case .acquire, .renew, .cancel, .settings, .forceEnd, .quota, .endQuarantine, .changeRights,
+            .changeBearerTokens, .writeRecord:
+            // A cancel is not remembered, so it cannot promise that its acquire will have no effect.
+            return .refused(.denied(principal: Text.string(command.principal), .hold, name: Text.string(command.name)))
+        }
+    }
+}

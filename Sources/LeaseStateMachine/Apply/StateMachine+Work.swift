@@ -1,0 +1,224 @@
+public import LeaseholdBase
+
+/// Estimates of the ``Work`` of entries before they are proposed.
+///
+/// An estimate covers all work that a command can repeat, and the claims that it ends. Estimates may be too high: that
+/// only shortens the queue of unapplied entries.
+extension StateMachine {
+    /// The work of the last applied entry.
+    public var workOfLastEntry: Int { claimStore.work + requestStore.work }
+
+    /// Estimates the work of a command, without its bytes and without the expirations of other leases.
+    /// - Parameters:
+    ///   - time: The log time of its entry.
+    ///   - pending: What the entries before it may add.
+    /// - Complexity: O(1), or O(claims) for a renewal while any session has locked a key.
+    public func estimatedWork(of command: borrowing CommandView, at time: LogTime, pending: PendingGrowth) -> Int {
+        #if PLANTED_BUGS
+        if planted(.workNotEstimated) { return Work.entry + command.itemCount * Work.renewal }
+        #endif
+        switch command.kind {
+        case .renew: return renewalWork(of: command, pending)
+        case .acquire: return Work.entry + acquireWork(of: command, at: time, pending)
+        case .release, .complete, .forceEnd, .transfer, .update:
+            return Work.entry + claimWork(of: command, claimStore.claim(command.claimID), at: time, pending)
+        case .cancel: return Work.entry + claimWork(of: command, cancelledClaim(of: command), at: time, pending)
+        case .writeRecord: return Work.entry + recordWork(of: command, at: time, pending)
+        case .quota:
+            let counted = recordStore.count + Int(pending.claims) + Int(clamping: settings.expirationsPerEntry)
+            return Work.entry + counted * Work.reorder
+        case .changeRights: return Work.entry + command.itemCount * Work.rule
+        case .settings, .endQuarantine, .changeBearerTokens: return Work.entry
+        }
+    }
+
+    /// Estimates the work of removing the stored requests that a command acknowledges.
+    /// - Parameter previous: The lowest unanswered request in the last unapplied command of its client, if known.
+    public func estimatedWork(
+        ofAcknowledgementIn command: borrowing CommandView, after previous: RequestSequence?, pending: PendingGrowth
+    ) -> Int {
+        // Usually each command acknowledges one request.
+        if let previous, command.lowestUnanswered.rawValue &- previous.rawValue <= 16 { return 0 }
+        let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
+        let instance = requestStore.instance(command.request.instance, of: principal).map { requestStore.instances[$0] }
+        guard let start = previous ?? instance?.lowestUnanswered, command.lowestUnanswered > start else { return 0 }
+        let stored = UInt64(instance?.requestCount ?? 0) + UInt64(pending.requests)
+        return Int(min(command.lowestUnanswered - start, stored, settings.requestsPerInstance)) * Work.reorder
+    }
+
+    /// Estimates the work that is due at a time. Each entry does a part of it, whatever its command is.
+    /// - Parameter limit: Counting stops at this amount of work.
+    /// - Returns: The total up to about `limit`, and the part of one entry.
+    /// - Complexity: O(due claims), bounded by `limit`.
+    public func estimatedDueWork(at time: LogTime, limit: Int) -> (total: Int, perEntry: Int) {
+        var (total, count) = (0, 0)
+        claimStore.dueHeap.visit(through: time.rawValue) { slot in
+            if claimStore.dueTime(of: slot) <= time {
+                total += work(ofEnding: slot, at: time, PendingGrowth())
+                count += 1
+            } else {
+                total += Work.reorder
+            }
+            return total < limit
+        }
+        recordStore.expirations.visit(through: time.rawValue) { _ in
+            (total, count) = (total + Work.record, count + 1)
+            return total < limit
+        }
+        let maxCount = Int(clamping: settings.expirationsPerEntry)
+        // Counting may have stopped before as many as one entry records.
+        let perEntry = count == 0 || total < limit && count <= maxCount ? total : total / count * maxCount
+        let isCounting = quotaStore.quotas.contains { $0.countedThrough != nil }
+        return isCounting ? (max(total, limit), perEntry + maxCount * Work.reorder) : (total, perEntry)
+    }
+
+    // MARK: Commands
+
+    private func renewalWork(of command: borrowing CommandView, _ pending: PendingGrowth) -> Int {
+        var work = Work.renewal + command.itemCount * Work.renewal
+        guard recordStore.hasLockedKeys else { return work }
+        // Keys that are pending were paid for by their locks: a renewal extends them once for each log time.
+        var reader = ByteReader(command.items)
+        while let item = try? RenewalView(&reader) {
+            work += recordStore.keys(ofSession: item.claimID).count * Work.reorder
+        }
+        return work
+    }
+
+    private func acquireWork(of command: borrowing CommandView, at time: LogTime, _ pending: PendingGrowth) -> Int {
+        var work = budgetWork(ofServiceNamed: command.name, pending)
+        if command.budget != nil {
+            work += Self.budgetWork(
+                count: claimStore.budgetStore.count(ofService: command.service) + Int(pending.budgets) + 1)
+            if let service = claimStore.lease(named: command.service) { work += accessWork(service, at: time) }
+        }
+        // The claim may end before it is applied. The estimate of that command cannot see it.
+        work *= 2
+        guard let lease = claimStore.lease(named: command.name) else { return work }
+        return work + accessWork(lease, at: time) + grantWork(lease, at: time, pending)
+    }
+
+    /// The work of a command that changes or ends a claim.
+    private func claimWork(
+        of command: borrowing CommandView, _ slot: UInt32?, at time: LogTime, _ pending: PendingGrowth
+    ) -> Int {
+        // A transfer may name claims that are pending. It inserts the successor among the holders, which moves the
+        // position from which the next grant searches, and counts its disruption budget again.
+        var work = 0
+        if command.kind == .transfer {
+            work += 2 * Int(pending.claims) * Work.visit
+            if let successor = claimStore.claim(command.successor) {
+                work += budgetWork(ofClaim: successor, pending) + Work.claimChange
+            } else if pending.budgets > 0 {
+                work += Self.budgetWork(count: Limits.budgetsPerService)
+            }
+        }
+        guard let slot else { return work }
+        let lease = claimStore.claims[slot].lease
+        work += accessWork(lease, at: time)
+        if command.kind == .update { return work }
+        if command.kind == .forceEnd { work += Work.record }
+        if command.kind == .transfer { work += 2 * claimStore.claimCount(ofLease: lease) * Work.visit }
+        let completes = command.kind == .complete || command.kind == .writeRecord && command.record.action == .complete
+        if completes { work += Int(claimStore[.waiting, lease].count) * (Work.claimChange + Work.visit) }
+        return work + self.work(ofEnding: slot, at: time, pending)
+    }
+
+    private func recordWork(of command: borrowing CommandView, at time: LogTime, _ pending: PendingGrowth) -> Int {
+        var work = Work.record + acquireWork(of: command, at: time, pending)
+        // Deleting a locked key ends its claim.
+        if command.record.deletes, let lease = claimStore.lease(named: command.name),
+            claimStore.leases[lease].holders.first != noSlot
+        {
+            work += self.work(ofEnding: claimStore.leases[lease].holders.first, at: time, pending)
+        }
+        switch command.record.action {
+        case .none, .vacate, .acquire, .keep: return work
+        case .renew, .lock:
+            let keys = recordStore.keys(ofSession: command.claimID).count + Int(pending.keys)
+            work += min(keys + 1, Limits.keysPerSession) * Work.reorder
+            return work
+        case .release, .complete:
+            return work + claimWork(of: command, claimStore.claim(command.claimID), at: time, pending)
+        }
+    }
+
+    /// The claim that a cancel would end.
+    private func cancelledClaim(of command: borrowing CommandView) -> UInt32? {
+        let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
+        if let instance = requestStore.instance(command.target.instance, of: principal),
+            let request = requestStore.request(command.target.sequence, of: instance)
+        {
+            return claimStore.claim(requestStore.requests[request].claimID)
+        }
+        guard let lease = claimStore.lease(named: command.name),
+            let id = claimStore.claim(
+                of: command.target, inLease: lease, principal: principal, ofAnyPrincipal: !separatesRequestsByPrincipal)
+        else { return nil }
+        return claimStore.claim(id)
+    }
+
+    // MARK: Leases
+
+    /// The work of ending a claim, with the keys of its session and the grant that follows.
+    private func work(ofEnding slot: UInt32, at time: LogTime, _ pending: PendingGrowth) -> Int {
+        let claim = claimStore.claims[slot]
+        var work = Work.claimChange + budgetWork(ofClaim: slot, pending)
+        work += budgetWork(ofServiceNamed: claimStore.name(ofLease: claim.lease), pending)
+        if claimStore[.waiting, claim.lease].count > 0 {
+            work += Work.claimChange + grantWork(claim.lease, at: time, pending)
+        }
+        guard recordStore.hasLockedKeys else { return work }
+        return work + (recordStore.keys(ofSession: claim.id).count + 1) * (Work.claimChange + Work.record)
+    }
+
+    /// The work of recording the expirations of a lease before a command uses it.
+    private func accessWork(_ lease: UInt32, at time: LogTime) -> Int {
+        guard let due = claimStore.dueHeap.first, due.key <= time.rawValue,
+            !claimStore.hasNothingDue(onLease: lease, at: time)
+        else { return 0 }
+        // Only the heap knows how many claims are due. A few are included in the base cost of later entries.
+        var dueCount = 0
+        claimStore.dueHeap.visit(through: time.rawValue) { _ in
+            dueCount += 1
+            return dueCount < 64
+        }
+        let count = claimStore.claimCount(ofLease: lease)
+        return count * Work.visit + (dueCount < 64 ? min(dueCount, count) : count) * Work.claimChange
+    }
+
+    /// The work of granting a lease, or of refusing that.
+    private func grantWork(_ lease: UInt32, at time: LogTime, _ pending: PendingGrowth) -> Int {
+        guard claimStore.leases[lease].queue != noSlot else { return Work.visit }
+        let waiters = claimStore[.waiting, lease]
+        var work = min(Int(waiters.count) + 1, Int(Limits.maxQueuePosition)) * Work.visit
+        if waiters.first != noSlot { work += budgetWork(ofClaim: waiters.first, pending) }
+        let delayed = Int(claimStore[.lockDelayed, lease].count)
+        guard delayed > 0, claimStore.leases[lease].capacity == Limits.unlimited else {
+            return work + delayed * Work.visit
+        }
+        work += Work.claimChange
+        // The missing members are sorted again when the sorted ones are used up, or when another one fails.
+        let sorted = claimStore.replacementOrder[lease]?.count ?? 0
+        let staysSorted = sorted > Int(pending.claims) && claimStore.hasNothingDue(onLease: lease, at: time)
+        return work + (staysSorted ? max(0, delayed - sorted) * Work.visit : delayed * (Work.reorder + 2 * Work.visit))
+    }
+
+    // MARK: Disruption budgets
+
+    /// The work that a change of a service causes: its budgets are counted, and their waiters are checked.
+    private func budgetWork(ofServiceNamed name: RawSpan, _ pending: PendingGrowth) -> Int {
+        Self.budgetWork(count: claimStore.budgetStore.count(ofService: name) + Int(pending.budgets))
+    }
+
+    private func budgetWork(ofClaim slot: UInt32, _ pending: PendingGrowth) -> Int {
+        guard let budget = claimStore.budget(ofClaim: slot) else { return 0 }
+        let service = claimStore.budgetStore.services[claimStore.budgetStore.budgets[budget].service]
+        return Self.budgetWork(count: Int(service.budgetCount) + Int(pending.budgets))
+    }
+
+    /// One change can make room for one drain. The change and the grant each walk the budgets three times.
+    private static func budgetWork(count: Int) -> Int {
+        count == 0 ? 0 : min(count, Limits.budgetsPerService) * 6 * Work.reorder + 2 * Work.claimChange
+    }
+}

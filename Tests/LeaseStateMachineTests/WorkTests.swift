@@ -1,0 +1,185 @@
+import LeaseStateMachine
+import LeaseholdBase
+import Testing
+
+/// The work of entries on large leases, and its estimates.
+struct WorkTests {
+    private struct Bench {
+        var log = TestLog()
+
+        init() {
+            var settings = Settings.initial
+            settings.level = Settings.knownLevel
+            log = TestLog(settings: settings)
+            log.checksInvariants = false
+        }
+
+        /// Applies a command, checks that its estimate covers its work, and returns the work.
+        @discardableResult
+        mutating func apply(sourceLocation: SourceLocation = #_sourceLocation, _ make: (RequestHeader) -> Command)
+            -> Int
+        {
+            let bytes = make(log.header()).bytes
+            let estimate = estimate(of: bytes)
+            log.apply(bytes: bytes)
+            #expect(log.machine.workOfLastEntry <= estimate, sourceLocation: sourceLocation)
+            return log.machine.workOfLastEntry
+        }
+
+        func estimate(of bytes: [UInt8], pending: PendingGrowth = PendingGrowth()) -> Int {
+            guard let view = try? CommandView(bytes.span.bytes) else { return 0 }
+            let (machine, time) = (log.machine, LogTime.zero + log.now)
+            // Renewals share the cost of their entry.
+            return (view.kind == .renew ? Work.entry : 0) + machine.estimatedWork(of: view, at: time, pending: pending)
+                + bytes.count * Work.byte
+                + machine.estimatedWork(ofAcknowledgementIn: view, after: nil, pending: pending)
+                + machine.estimatedDueWork(at: time, limit: .max).total
+        }
+
+        /// Acquires a lease, and returns the claim.
+        @discardableResult
+        mutating func acquire(
+            _ name: String, ttl: Int64 = 3_600, capacity: UInt32 = 1, lockDelay: Int64 = 0, budget: BudgetRule? = nil,
+            oncePer: Nanoseconds? = nil
+        ) -> ClaimID {
+            let acquire = Acquire(
+                name: name, holder: "h", ttl: .seconds(ttl), capacity: capacity, wait: .forever,
+                lockDelay: .seconds(lockDelay), budget: budget, oncePer: oncePer)
+            apply { .acquire($0, acquire) }
+            return ClaimID(log.index)
+        }
+
+        mutating func recordExpirations(after seconds: Int64) {
+            log.pulse(after: .seconds(seconds))
+            while let due = log.machine.nextDue, due <= log.machine.logTime { log.pulse() }
+        }
+
+        @discardableResult
+        mutating func transfer(_ holder: ClaimID, to successor: ClaimID) -> Int {
+            apply { .transfer($0, LeaseTransfer(claim: ClaimReference(id: holder), successor: successor)) }
+        }
+    }
+
+    private let never = BudgetRule(of: "service", .minAvailable(.count(100_000)))
+
+    @Test func refusedTransferDoesNotVisitTheLockDelaysOfItsService() {
+        var bench = Bench()
+        for _ in 0..<2_000 { bench.acquire("service", ttl: 1, capacity: 100_000, lockDelay: 3_600) }
+        let member = bench.acquire("service", capacity: 100_000)
+        bench.acquire("drain", budget: BudgetRule(of: "service", .maxUnavailable(.count(100_000)), member: member))
+        bench.apply { .release($0, ClaimReference(id: member)) }
+        let (holder, waiter) = (bench.acquire("x"), bench.acquire("x", budget: never))
+        bench.recordExpirations(after: 2)
+        #expect(bench.transfer(holder, to: waiter) < 2 * Work.entry)
+        #expect(
+            bench.log.output.outcome == .refused(.budgetExceeded(service: "service", available: 0, expected: 2_001)))
+        #expect(bench.log.machine.violations() == [])
+    }
+
+    @Test func changesOfAServiceAreChargedForItsBudgets() {
+        var bench = Bench()
+        for number in 0..<300 { bench.acquire("drain/\(number)", budget: never) }
+        let member = bench.acquire("service", capacity: Limits.unlimited)
+        #expect(bench.apply { .release($0, ClaimReference(id: member)) } > 300 * Work.visit)
+    }
+
+    /// Each holder that fails belongs at the other end of the lock-delays than the one before it.
+    @Test func lockDelaysBeginInConstantTimeInAnyOrder() {
+        var bench = Bench()
+        let count: Int64 = 1_000
+        for number in 0..<count {
+            let ttl = 1 + (number < count / 2 ? 2 * number : 2 * (count - number) - 1)
+            bench.acquire("service", ttl: ttl, capacity: 100_000, lockDelay: 80_000)
+        }
+        for _ in 0..<count {
+            bench.log.pulse(after: .seconds(1))
+            #expect(bench.log.machine.workOfLastEntry < Work.entry + 2 * Work.claimChange)
+        }
+        #expect(bench.log.machine.claimCount == 0 && bench.log.machine.violations() == [])
+    }
+
+    @Test func grantsDoNotVisitTheHoldersThatTransfersHaveLetPass() {
+        var bench = Bench()
+        let holders = (0..<400).map { _ in bench.acquire("pool", capacity: 400) }
+        let waiters = (0..<600).map { _ in bench.acquire("pool", capacity: 400) }
+        for (holder, successor) in zip(holders.suffix(200), waiters.suffix(200)) {
+            bench.transfer(holder, to: successor)
+        }
+        let work = holders.prefix(200).map { holder in bench.apply { .release($0, ClaimReference(id: holder)) } }
+        #expect(work.dropFirst().allSatisfy { $0 < 2 * Work.entry + 2 * Work.claimChange })
+        #expect(bench.log.machine.violations() == [])
+    }
+
+    @Test func completionIsChargedForTheWaitersThatItEnds() {
+        var bench = Bench()
+        let claims = (0..<500).map { _ in bench.acquire("job", oncePer: .seconds(60)) }
+        #expect(bench.apply { .complete($0, ClaimReference(id: claims[0])) } > 500 * Work.claimChange)
+    }
+
+    @Test func sessionsAreChargedForTheirKeys() {
+        var bench = Bench()
+        let name = "consul-session/s"
+        bench.apply {
+            .writeRecord($0, RecordWrite(name: name, content: [], claim: .acquire(holder: "h", ttl: .seconds(60))))
+        }
+        let session = ClaimReference(id: ClaimID(bench.log.index), name: name)
+        for number in 0..<200 {
+            let write = RecordWrite(
+                name: "consul/\(number)", content: [],
+                claim: .lock(session: session, lockDelay: .zero, deletesWithSession: true))
+            bench.apply { .writeRecord($0, write) }
+        }
+        bench.log.now = .seconds(1)
+        #expect(bench.apply { _ in .renew([Renewal(claimID: session.id)]) } > 200 * Work.visit)
+        #expect(bench.apply { .release($0, session) } > 200 * Work.claimChange)
+    }
+
+    @Test func acknowledgementIsChargedForTheRequestsThatItVisits() {
+        var bench = Bench()
+        func release(_ sequence: UInt64, lowestUnanswered: UInt64) -> Command {
+            let header = RequestHeader(
+                request: .of(7, sequence), lowestUnanswered: RequestSequence(lowestUnanswered), newestSeen: .zero)
+            return .release(header, ClaimReference(id: ClaimID(1 << 40)))
+        }
+        for number in 0..<1_000 as Range<UInt64> { bench.apply { _ in release(900_000 + number, lowestUnanswered: 1) } }
+        #expect(bench.apply { _ in release(901_000, lowestUnanswered: 5_000) } > 1_000 * Work.visit)
+    }
+
+    /// A client can send the commands that make a state expensive together with those that use it.
+    @Test func estimatesIncludeWhatPendingEntriesAdd() throws {
+        var bench = Bench()
+        let budgeted = Command.acquire(
+            bench.log.header(), Acquire(name: "drain", holder: "h", ttl: .seconds(9), budget: never)
+        ).bytes
+        var pending = PendingGrowth()
+        for _ in 0..<100 { pending.add(PendingGrowth(try CommandView(budgeted.span.bytes))) }
+        let join = Acquire(name: "service", holder: "h", ttl: .seconds(9), capacity: Limits.unlimited)
+        let estimate = bench.estimate(of: Command.acquire(bench.log.header(), join).bytes, pending: pending)
+        for number in 0..<100 { bench.acquire("drain/\(number)", budget: never) }
+        #expect(bench.apply { .acquire($0, join) } <= estimate)
+    }
+
+    @Test func dueWorkIsSplitBetweenEntries() {
+        var bench = Bench()
+        for number in 0..<1_200 { bench.acquire("lease/\(number)", ttl: 1) }
+        let time = LogTime.zero + .seconds(1)
+        #expect(bench.log.machine.estimatedDueWork(at: .zero, limit: .max) == (0, 0))
+        #expect(
+            bench.log.machine.estimatedDueWork(at: time, limit: .max) == (
+                1_200 * Work.claimChange, 500 * Work.claimChange
+            ))
+        #expect(
+            bench.log.machine.estimatedDueWork(at: time, limit: 10 * Work.claimChange) == (
+                10 * Work.claimChange, 500 * Work.claimChange
+            ))
+    }
+
+    @Test func longExtensionIsMalformed() {
+        var log = TestLog()
+        for (length, outcome) in [(16, Outcome.refused(.claimUnknown)), (17, .refused(.malformed))] {
+            var bytes = Command.release(log.header(), ClaimReference(id: ClaimID(99))).bytes
+            bytes[2] = UInt8(length)
+            #expect(log.apply(bytes: bytes + [UInt8](repeating: 0, count: length)) == outcome)
+        }
+    }
+}

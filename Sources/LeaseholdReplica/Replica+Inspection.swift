@@ -11,13 +11,22 @@ extension Replica {
     /// The number of reads that wait for a quorum or for their turn.
     package var pendingReadCount: Int { reads.count }
     /// Ends the small limits of a simulation.
-    package mutating func restoreOrdinaryLimits() { configuration.ordinaryLimits = OrdinaryLimits() }
+    package mutating func restoreAdmissionLimits() {
+        configuration.admissionLimits = AdmissionLimits()
+        admission.setLimits(configuration.admissionLimits)
+    }
+    /// The estimated work of the commands that wait for their entry to be applied, in nanoseconds.
+    package var pendingProposalWork: Int { admission.used(.proposals) }
     /// The number of forwarded requests without a response.
     package var forwardedRequestCount: Int { forwarded.count }
     /// The estimated bytes of these requests and their responses.
-    package var forwardedByteCount: Int { forwarded.byteCount }
+    package var forwardedByteCount: Int { admission.used(.forwarding) }
     /// The number of connected clients, also those whose handshake is not complete.
     package var clientConnectionCount: Int { sessions.clientCount }
+    /// Whether a connection belongs to a client whose handshake is complete.
+    package func isClient(_ connection: ConnectionID) -> Bool {
+        if case .client? = sessions[connection]?.role { true } else { false }
+    }
     /// The number of watches.
     package var watchCount: Int { watches.count }
     /// The bytes of recent events.

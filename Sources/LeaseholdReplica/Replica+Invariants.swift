@@ -22,6 +22,7 @@ extension Replica {
         found.appendViolations(proposals.violations(isLeader: isLeader))
         found.appendViolations(reads.violations(isLeader: isLeader))
         found.appendViolations(forwarded.violations())
+        found.appendViolations(admissionViolations)
         found.appendViolations(peers.violations())
         found.appendViolations(snapshots.violations(isLeader: isLeader))
         found.appendViolations(operations.violations())

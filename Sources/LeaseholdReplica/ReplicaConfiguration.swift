@@ -20,19 +20,6 @@ public struct ListedNode: Hashable, Sendable {
     }
 }
 
-/// The limits on requests that are not urgent. The rest of each table is reserved for renewals and their like.
-package struct OrdinaryLimits: Sendable {
-    /// Watches.
-    package var watches = ReplicaLimits.watches
-    /// Forwarded requests without a response.
-    package var forwardedRequests = ReplicaLimits.forwardedRequests / 2
-    /// Reads that wait for a quorum.
-    package var pendingReads = ReplicaLimits.pendingReads / 2
-
-    /// Creates the limits of production.
-    package init() {}
-}
-
 /// The configuration of one node.
 ///
 /// Limits that affect the outcome of commands are not here. They are replicated settings of the state machine.
@@ -90,8 +77,8 @@ public struct ReplicaConfiguration: Sendable {
     public var watchWindowBytes = 192 << 10
     /// The average time between two frames of events. The default limits them to 5,000 per second.
     public var watchFrameInterval: Nanoseconds = .microseconds(200)
-    /// Where requests are refused that no lease depends on. Only the simulator changes this.
-    package var ordinaryLimits = OrdinaryLimits()
+    /// How much the node takes on.
+    package var admissionLimits = AdmissionLimits()
     /// The highest command level that this node supports. Only tests of mixed versions change it.
     package var knownLevel = Settings.knownLevel
     /// How fast two clocks may drift apart, in parts per million. Sent to clients.

@@ -37,10 +37,23 @@ public enum ReplicaLimits {
 
     // MARK: Commands
 
-    /// Pending commands at which new acquires are refused with `overloaded`.
-    public static let pendingAcquires = 50_000
-    /// Pending commands at which every command is refused with `overloaded`.
-    public static let pendingCommands = 100_000
+    /// The estimated ``Work`` of unapplied entries, in nanoseconds: this much for urgent commands, and as much for all
+    /// others. One principal gets at most three quarters of each. Further commands are refused with `overloaded`.
+    ///
+    /// A renewal waits behind all earlier entries, so this bounds its delay. It also bounds their bytes, to less than
+    /// consensus accepts.
+    public static let proposalWork = 64_000_000
+    /// The most commands that ``proposalWork`` admits.
+    public static let pendingCommands = 2 * proposalWork / Work.renewal
+    /// If more work is due for expirations, each command is charged for the part that its entry will do.
+    static let maxUnchargedDueWork = 30_000_000
+    /// The ``Work`` after which a turn applies no further entry, in nanoseconds. Heartbeats and renewals then continue.
+    public static let applyWorkPerTurn = 10_000_000
+    /// The bytes of entries that a node leaves to later turns. It applies further ones at once, to bound its memory.
+    static let unappliedBytes = 64 << 20
+    /// How often a driver ends a turn for completions of its own disk before it looks for input again. A single node
+    /// commits without any input, for example while many leases expire.
+    public static let turnsPerPoll = 4
     /// The longest command, in bytes. A longer one is refused with `malformed`.
     ///
     /// This is the length of the longest renewal that respects the limits of names. Such a command still fits into one
@@ -56,32 +69,38 @@ public enum ReplicaLimits {
 
     // MARK: Reads
 
-    /// Reads that wait for a quorum. Further ones are refused with `overloaded`. Half of them are reserved for the
-    /// reads that belong to renewals, which are also answered first.
+    /// Reads that wait for a quorum or for their turn. Half of them are reserved for the reads that belong to renewals.
+    /// One principal gets at most three quarters of each half. Further ones are refused with `overloaded`.
     public static let pendingReads = 50_000
     /// What a read of a lease costs for each of its claims, in bytes of ``readBytesPerTurn``. Even a short response may
     /// require a scan of all claims.
     public static let readBytesPerClaim = 16
-    /// How many bytes of responses to reads one turn sends, exceeded by one frame at most.
+    /// How many bytes of responses to linearizable reads one turn sends, exceeded by one response at most.
     ///
-    /// Then confirmed reads wait for the next turn, and stale reads are refused with `overloaded`. All responses of a
-    /// turn may be for one connection, so they must fit into its output buffer (`ConnectionLimits`) together with
-    /// earlier ones.
-    public static let readBytesPerTurn = 2 << 20
-    /// Reads paused because their connections are under backpressure. When there are more, such connections are closed.
-    public static let pausedReads = 10_000
+    /// Then confirmed reads wait for the next turn. All responses of a turn may be for one connection, so they must fit
+    /// into its output buffer (`ConnectionLimits`) together with stale reads and earlier responses.
+    public static let readBytesPerTurn = 1 << 20
+    /// The bytes of responses after which the reads of the next principal get their turn.
+    static let readQuantumBytes = 64 << 10
+    /// The bytes of responses to stale reads in one turn. One principal gets three quarters, exceeded by one response at
+    /// most. Further ones are refused with `overloaded`.
+    public static let localReadBytesPerTurn = 3 << 19
+    /// What a response with the status of the node costs, in bytes of ``localReadBytesPerTurn``.
+    static let statusBytes = 2_048
     /// How long a read may be paused. Then its connection is closed.
     public static let pausedReadTimeout: Nanoseconds = .seconds(30)
 
     // MARK: Forwarding
 
-    /// Forwarded requests without a response. Half of them are reserved for urgent ones, such as renewals.
+    /// The bytes of forwarded requests and their responses. Consensus uses the same connection and must not wait.
     ///
-    /// The leader counts forwarded requests like its own, by ``pendingCommands`` and ``pendingReads``.
-    public static let forwardedRequests = 8_192
-    /// The bytes of forwarded requests and their responses. Half are reserved, as for ``forwardedRequests``. Consensus
-    /// uses the same connection and must not wait.
+    /// Half of them are reserved for urgent requests, such as renewals. One principal gets at most three quarters of
+    /// each half. The leader counts forwarded requests like its own.
     public static let forwardedBytes = 2 << 20
+    /// The estimated size of the smallest response, in bytes.
+    public static let forwardedResponseBytes = 256
+    /// The most requests that ``forwardedBytes`` admits.
+    public static let forwardedRequests = forwardedBytes / forwardedResponseBytes
     /// The length at which a forwarded page of leases ends, in bytes.
     public static let forwardedPageBytes = 64 << 10
     /// A response that has reached this size gets no further record. Its client asks again.
@@ -105,8 +124,6 @@ public enum ReplicaLimits {
     public static let maxFollowerStaleness: Nanoseconds = .seconds(1)
     /// Watches of one connection. Further ones are refused with `too_many_watches`.
     public static let watchesPerConnection = 1_000
-    /// Pending commands at which new watches are refused with `overloaded`. Watches are refused before anything else.
-    public static let pendingCommandsForWatches = 10_000
     /// The delay after which a client may retry a refused watch.
     public static let watchRetryDelay: Nanoseconds = .seconds(1)
     /// How often a watching client receives the position up to which it has all events.

@@ -75,15 +75,15 @@ struct ReadLimitTests {
         node.replica.endTurn(now: node.now)
         let maxResponses = ReplicaLimits.readBytesPerTurn / (200 * ReplicaLimits.readBytesPerClaim) + 1
         #expect(node.replica.pendingReadCount >= 1_000 - maxResponses && node.replica.pendingReadCount < 1_000)
-        for _ in 0..<3 { node.runTurn() }
+        for _ in 0..<4 { node.runTurn() }
         #expect(try node.takeResponses().count == 1_000)
     }
 
     @Test func staleReadsBeyondTheTurnLimitAreRefused() throws {
         var node = try nodeWithManyLeases()
         requestPages(of: &node, isStale: true)
-        #expect(node.replica.outgoing.count < ReplicaLimits.readBytesPerTurn + WireLimits.frameBytes)
-        #expect(node.replica.marks.contains(.staleReadRefused))
+        #expect(node.replica.outgoing.count < ReplicaLimits.localReadBytesPerTurn + WireLimits.frameBytes)
+        #expect(node.replica.marks.contains(.shareUsedUp))
         node.runTurn()
         let responses = try node.takeResponses()
         let refused = responses.filter { $0.header.kind == .refused }
@@ -138,7 +138,9 @@ struct ReadLimitTests {
     /// All responses of a turn may be for one connection, on top of earlier ones that it has not sent yet.
     @Test func turnLimitFitsIntoAConnectionsOutput() {
         let limits = ConnectionLimits()
-        #expect(
-            ReplicaLimits.readBytesPerTurn + WireLimits.frameBytes + limits.outputHighWatermark < limits.maxOutputBytes)
+        // A page ends with the view that exceeds its size, and a view with the holder that exceeds its own.
+        let response = (512 << 10) + Limits.viewBytes + 2 * Limits.valueBytes
+        let (linearizable, stale) = (ReplicaLimits.readBytesPerTurn, ReplicaLimits.localReadBytesPerTurn * 3 / 4)
+        #expect(linearizable + stale + 2 * response + limits.outputHighWatermark < limits.maxOutputBytes)
     }
 }

@@ -12,7 +12,7 @@ struct PendingRefusals: Sendable {
         /// The handshake has a bearer token with this hash.
         case unknownBearerToken(BearerTokenHash)
         /// The rules do not allow this request to watch a name or prefix.
-        case deniedWatch(CorrelationID, name: [UInt8])
+        case deniedWatch(CorrelationID, name: [UInt8], Admission.Ticket)
     }
 
     /// A client that waits for the result.

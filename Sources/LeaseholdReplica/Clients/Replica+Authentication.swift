@@ -101,11 +101,13 @@ extension Replica {
 
     /// Tells a gateway whether its caller may use the cluster. Only a confirmed leader refuses a caller, because the
     /// token may be new. Any node accepts a known caller, so that it can read status and metrics during an outage.
-    mutating func handleCallerCheck(_ body: RawSpan, _ requester: Requester, now: TimeReading) {
+    mutating func handleCallerCheck(_ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
         guard let caller = try? CallerIdentity(decoding: body) else {
             return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
         }
-        guard status(of: caller) != .refused else { return addRead(.caller(caller), from: requester, now: now) }
+        guard status(of: caller) != .refused else {
+            return addRead(.caller(caller), from: requester, as: principal, now: now)
+        }
         respondToRead(.caller(caller), from: requester, staleness: .zero)
     }
 

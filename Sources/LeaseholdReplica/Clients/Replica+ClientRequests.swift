@@ -80,14 +80,17 @@ extension Replica {
         now: TimeReading
     ) {
         if let operation, let error = authorizationError(for: principal, operation, body) {
-            return denyRequest(operation, body, requester, with: error, now: now)
+            return denyRequest(operation, body, requester, as: principal, with: error, now: now)
         }
         switch operation {
         case .command: handleCommand(body, requester, as: principal, now: now)
         case .get, .list, .token, .history, .queue, .settings, .members, .rights, .bearerTokens, .readIndex, .records:
             handleRead(operation ?? .get, body, requester, as: principal, now: now)
-        case .checkCaller: handleCallerCheck(body, requester, now: now)
-        case .status: respondStatus(to: requester, now: now)
+        case .checkCaller: handleCallerCheck(body, requester, as: principal, now: now)
+        case .status:
+            let units = ReplicaLimits.statusBytes
+            guard admit(requester, as: principal, to: .localReads, units: units, isUrgent: true) != nil else { return }
+            respondStatus(to: requester, now: now)
         case .transfer: handleTransferRequest(body, requester, now: now)
         case .changeMembers: handleMembershipChange(body, requester, as: principal, now: now)
         case .snapshot: handleSnapshotRequest(body, requester, now: now)

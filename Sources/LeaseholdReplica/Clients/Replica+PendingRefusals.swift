@@ -12,9 +12,8 @@ extension Replica {
             let sessions = sessions
             pendingRefusals.removeTokens { sessions[$0] == nil }
         }
-        // One connection can ask for many watches. They must not take the room of new bearer tokens.
-        let count = client.isWatch ? pendingRefusals.watchCount : pendingRefusals.tokenCount
-        guard count < ReplicaLimits.pendingRefusals else {
+        // A watch has a ticket. A client with an unknown token has no principal, and needs a connection for each try.
+        guard client.isWatch || pendingRefusals.tokenCount < ReplicaLimits.pendingRefusals else {
             return refuseAsNotReady(client, because: "too many clients wait for that check")
         }
         pendingRefusals.add(client)
@@ -60,11 +59,18 @@ extension Replica {
         case .applying(let index, let until) where appliedIndex < index:
             if now.monotonic >= until { abandonRefusalCheck() }
         case .applying:
-            for client in pendingRefusals.finish() where sessions[client.connection] != nil {
+            for client in takeCheckedClients() {
                 recheckRefusal(of: client)
             }
         case .confirming, .asking, nil: abandonRefusalCheck()
         }
+    }
+
+    /// Ends the current check, and returns its clients that are still connected.
+    private mutating func takeCheckedClients() -> [PendingRefusals.Client] {
+        let clients = pendingRefusals.finish()
+        for client in clients { if case .deniedWatch(_, _, let ticket) = client.cause { admission.release(ticket) } }
+        return clients.filter { sessions[$0.connection] != nil }
     }
 
     /// Refuses a client only if the current state still does. A watch that is allowed now is retried by its client.
@@ -74,7 +80,7 @@ extension Replica {
             guard sessions[client.connection]?.pendingHandshake != nil, !acceptBearerToken(hash, of: client.connection)
             else { return }
             refuseIdentity(client.connection, .authentication, "the bearer token is wrong, or was revoked")
-        case .deniedWatch(let correlation, let name):
+        case .deniedWatch(let correlation, let name, _):
             let requester = Requester(connection: client.connection, correlation: correlation)
             let principal = sessions[client.connection]?.principal.bytes ?? []
             guard let error = unsafe machine.readError(for: principal.span.bytes, name: name.span.bytes) else {
@@ -86,7 +92,7 @@ extension Replica {
 
     /// Refuses the clients that could not be checked. They may be allowed, so they retry.
     private mutating func abandonRefusalCheck() {
-        for client in pendingRefusals.finish() where sessions[client.connection] != nil {
+        for client in takeCheckedClients() {
             refuseAsNotReady(client, because: "it has no leader, or is behind")
         }
     }
@@ -97,7 +103,7 @@ extension Replica {
             guard sessions[client.connection]?.pendingHandshake != nil else { return }
             refuseIdentity(
                 client.connection, .notReady, "this node cannot check whether the bearer token is new: \(reason)")
-        case .deniedWatch(let correlation, _):
+        case .deniedWatch(let correlation, _, _):
             let message = "this node cannot check whether a new rule allows the watch: \(reason)"
             refuseRequest(
                 Requester(connection: client.connection, correlation: correlation),

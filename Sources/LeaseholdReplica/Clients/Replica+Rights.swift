@@ -22,29 +22,34 @@ extension Replica {
             return isOwnMembershipChange(body, by: principal) ? nil : administrationError(for: principal)
         case .get:
             guard let request = try? GetRequest(decoding: body) else { return nil }
-            return machine.readError(for: principal, name: request.name)
+            return readError(for: principal, name: request.name)
         case .list:
             guard let request = try? ListRequest(decoding: body) else { return nil }
-            return machine.readError(for: principal, name: request.prefix)
+            return readError(for: principal, name: request.prefix)
         case .token:
             guard let request = try? TokenRequest(decoding: body) else { return nil }
-            return machine.readError(for: principal, name: request.name)
+            return readError(for: principal, name: request.name)
         case .history, .queue:
             guard let request = try? HistoryRequest(decoding: body) else { return nil }
-            return machine.readError(for: principal, name: request.name)
+            return readError(for: principal, name: request.name)
         case .records:
             guard let request = try? RecordsRequest(decoding: body) else { return nil }
-            return unsafe machine.readError(for: principal, name: Array(request.name.utf8).span.bytes)
+            return unsafe readError(for: principal, name: Array(request.name.utf8).span.bytes)
         case .watch:
             guard let request = try? WatchRequest(decoding: body) else { return nil }
-            return machine.readError(for: principal, name: request.text)
+            return readError(for: principal, name: request.text)
         }
+    }
+
+    /// A denial repeats the name, and is audited with it. So its length is checked first.
+    private func readError(for principal: RawSpan, name: RawSpan) -> LeaseError? {
+        CommandView.validationError(forPrefix: name) ?? machine.readError(for: principal, name: name)
     }
 
     /// Returns the error if a principal may no longer read what it has asked for, or nil.
     func authorizationError(for principal: RawSpan, _ query: ReadQuery) -> LeaseError? {
         switch query {
-        case .settings, .members, .denial, .readIndex, .caller: return nil
+        case .settings, .members, .denial, .outcomeWithoutEntry, .readIndex, .caller: return nil
         case .rights, .bearerTokens: return administrationError(for: principal)
         case .records(let request):
             return unsafe machine.authorizationError(for: principal, .read, name: Array(request.name.utf8).span.bytes)
@@ -59,21 +64,23 @@ extension Replica {
     /// since. Only requests that every node serves from its own state are denied at once. A watch is denied once this
     /// node has caught up.
     mutating func denyRequest(
-        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, with error: LeaseError, now: TimeReading
+        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as principal: RawSpan,
+        with error: LeaseError, now: TimeReading
     ) {
+        guard case .denied = error else { return refuseInvalidRequest(requester, with: error) }
         #if PLANTED_BUGS
         if operation == .watch, planted(.watchDeniedByOldRules) { return refuseInvalidRequest(requester, with: error) }
         #endif
         if operation == .watch, let request = try? WatchRequest(decoding: body) {
-            // The name is kept until the check ends, so its length must be limited.
-            guard request.text.byteCount <= Limits.nameBytes else {
-                return refuseInvalidRequest(requester, with: .nameInvalid)
+            guard let ticket = admit(requester, as: principal, to: .deferredRefusals, units: 1, isUrgent: false) else {
+                return
             }
             return deferRefusal(
-                of: requester.connection, for: .deniedWatch(requester.correlation, name: request.text.copiedBytes))
+                of: requester.connection,
+                for: .deniedWatch(requester.correlation, name: request.text.copiedBytes, ticket))
         }
         if isServedByEveryNode(operation, body) { return refuseInvalidRequest(requester, with: error) }
-        addRead(.denial(error), from: requester, now: now)
+        addRead(.denial(error), from: requester, as: principal, now: now)
     }
 
     /// Denies a request after a quorum has confirmed this node as the leader. The client repeats the request if it has

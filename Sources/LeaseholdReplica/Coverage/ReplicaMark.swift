@@ -79,6 +79,12 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case pulseRefused
     /// Renewals of several clients became one entry.
     case renewalsBatched
+    /// A request was refused because its principal had used its share.
+    case shareUsedUp
+    /// Committed entries were left to the next turn.
+    case applyDeferred
+    /// A command of a principal without rights and claims was answered without an entry.
+    case answeredWithoutEntry
     /// A request was refused because the log was full.
     case logFullRefused
     /// An acquire was refused because the disk was low.
@@ -96,8 +102,6 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case readsDeferred
     /// A confirmed read was paused because its connection was under backpressure.
     case readPaused
-    /// A stale read was refused because of the load.
-    case staleReadRefused
 
     // MARK: Operations
 

@@ -22,7 +22,7 @@ struct ForwardedRequests: Sendable {
         /// When the client stops waiting.
         var expiresAt: MonotonicTime
         /// The estimated size of the request and its response.
-        var byteCount: Int
+        var ticket: Admission.Ticket
         /// Whether the leader responds even after it has lost its leadership. True for leadership transfers.
         var outlivesLeadership: Bool
     }
@@ -37,8 +37,6 @@ struct ForwardedRequests: Sendable {
     private var sentCount: UInt64 = 0
     /// The number of requests without a response.
     private(set) var count = 0
-    /// The estimated size of these requests and their responses, in bytes.
-    private(set) var byteCount = 0
     /// The current route when the table was last checked.
     private var checkedRoute: Route?
     private var nextCheck = MonotonicTime.never
@@ -51,13 +49,6 @@ struct ForwardedRequests: Sendable {
 
     // MARK: Requests
 
-    /// Whether another request may be forwarded.
-    /// - Parameter isUrgent: Urgent requests may use all of the limits. Other requests may use half.
-    func hasRoom(forBytes bytes: Int, isUrgent: Bool, _ ordinary: OrdinaryLimits = OrdinaryLimits()) -> Bool {
-        count < (isUrgent ? ReplicaLimits.forwardedRequests : ordinary.forwardedRequests)
-            && byteCount + bytes <= ReplicaLimits.forwardedBytes / (isUrgent ? 1 : 2)
-    }
-
     /// Adds a request.
     /// - Returns: The number that its response will have. Numbers are never reused (trap 21).
     /// - Complexity: O(1).
@@ -68,7 +59,6 @@ struct ForwardedRequests: Sendable {
         let correlation = CorrelationID(sentCount << 16 | UInt64(slot))
         entries[slot] = Entry(correlation: correlation, request: request)
         count += 1
-        byteCount += request.byteCount
         nextCheck = min(nextCheck, request.expiresAt)
         if request.route != checkedRoute { hasOtherRoutes = true }
         return correlation
@@ -82,7 +72,7 @@ struct ForwardedRequests: Sendable {
         guard slot < entries.count, let entry = entries[slot], entry.correlation == correlation,
             entry.request.route.connection == connection
         else { return nil }
-        free(slot, entry.request)
+        free(slot)
         return entry.request
     }
 
@@ -101,7 +91,7 @@ struct ForwardedRequests: Sendable {
             if now >= request.expiresAt || !isOpen(request.route.connection)
                 || !isCurrent && !request.outlivesLeadership
             {
-                free(slot, request)
+                free(slot)
                 lost.append(request)
             } else {
                 if !isCurrent { hasOtherRoutes = true }
@@ -111,11 +101,10 @@ struct ForwardedRequests: Sendable {
         return lost
     }
 
-    private mutating func free(_ slot: Int, _ request: Request) {
+    private mutating func free(_ slot: Int) {
         entries[slot] = nil
         freeSlots.append(slot)
         count -= 1
-        byteCount -= request.byteCount
     }
 
     /// When ``removeLost(route:now:isOpen:)`` is due.
@@ -135,7 +124,6 @@ struct ForwardedRequests: Sendable {
         var found: [String] = []
         if count > ReplicaLimits.forwardedRequests { found.append("\(count) requests are forwarded") }
         if count + freeSlots.count != entries.count { found.append("slots of forwarded requests are lost") }
-        if count == 0, byteCount != 0 { found.append("no request is forwarded, and they have \(byteCount) bytes") }
         return found
     }
 }

@@ -36,14 +36,8 @@ extension Replica {
             refuseRequest(requester, with: Refusal(.malformed, message: "the request is too long"))
             return true
         }
-        let bytes = request.body.byteCount + estimatedResponseBytes(operation, request.body, for: principal)
-        let isUrgent = operation.isUrgent(request.body)
-        // A client that does not read its responses gets no more of them. At the leader, such reads are paused.
-        let isSlow = sessions[requester.connection]?.hasBackpressure == true && !isUrgent
-        guard !isSlow, forwarded.hasRoom(forBytes: bytes, isUrgent: isUrgent, configuration.ordinaryLimits) else {
+        guard let ticket = admitForForwarding(operation, request.body, requester, as: principal) else {
             output.hit(.forwardingRefused)
-            let message = "this node forwards as many requests to the leader as it may"
-            refuseRequest(requester, with: Refusal(.overloaded, retryAfter: retryDelay, message: message))
             return true
         }
         // The leader answers whatever the timeout is. A short one must not free the room for that answer.
@@ -51,7 +45,7 @@ extension Replica {
         let correlation = forwarded.add(
             ForwardedRequests.Request(
                 requester: requester, route: route, sentAt: now.monotonic,
-                expiresAt: now.monotonic + timeout, byteCount: bytes,
+                expiresAt: now.monotonic + timeout, ticket: ticket,
                 outlivesLeadership: operation == .transfer))
         output.hit(.requestForwarded)
         output.counters.requestsForwarded &+= 1
@@ -64,6 +58,30 @@ extension Replica {
         output.send(from: start, to: route.connection)
         peers.recordSending(to: route.leader)
         return true
+    }
+
+    /// Takes room for a request and its response, or refuses the request.
+    private mutating func admitForForwarding(
+        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as principal: RawSpan
+    ) -> Admission.Ticket? {
+        let isUrgent = operation.isUrgent(body)
+        // A client that does not read its responses gets no more of them. At the leader, such reads are paused.
+        if sessions[requester.connection]?.hasBackpressure == true, !isUrgent {
+            let message = "this client has not read its earlier responses"
+            refuseRequest(requester, with: Refusal(.overloaded, retryAfter: retryDelay, message: message))
+            return nil
+        }
+        // Estimating the response reads this node's state, and can take as long as a stale read.
+        guard var estimation = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: isUrgent) else {
+            return nil
+        }
+        let responseBytes = estimatedResponseBytes(operation, body, for: principal)
+        if operation == .get || operation == .history {
+            estimation.units = responseBytes - ReplicaLimits.forwardedResponseBytes
+            admission.take(estimation)
+        }
+        return admit(
+            requester, as: principal, to: .forwarding, units: body.byteCount + responseBytes, isUrgent: isUrgent)
     }
 
     /// The leader, if it is another node that accepts forwarded requests and is connected.
@@ -79,23 +97,28 @@ extension Replica {
         if operation == .list { return ReplicaLimits.forwardedPageBytes }
         // The estimate decides whether the request is refused. It must not reveal the size of a lease (or whether there
         // is one) to a client that may not read it.
-        guard authorizationError(for: principal, operation, body) == nil else { return 256 }
-        if operation == .command { return 256 + estimatedRecordBytes(inResponseTo: body) }
+        guard authorizationError(for: principal, operation, body) == nil else {
+            return ReplicaLimits.forwardedResponseBytes
+        }
+        if operation == .command {
+            return ReplicaLimits.forwardedResponseBytes + estimatedRecordBytes(inResponseTo: body)
+        }
         if operation == .records, let request = try? RecordsRequest(decoding: body) {
             let name = Array(request.name.utf8)
             if request.isPrefix { return ReplicaLimits.forwardedPageBytes }
             return unsafe 1_024 + (machine.record(named: name.span.bytes)?.byteCount ?? 0)
         }
         if operation == .get, let request = try? GetRequest(decoding: body) {
-            return 256 + machine.viewByteCount(ofLeaseNamed: request.name)
+            return ReplicaLimits.forwardedResponseBytes + machine.viewByteCount(ofLeaseNamed: request.name)
         }
         if operation == .history, let request = try? HistoryRequest(decoding: body) {
-            return 256 + machine.historyByteCount(ofLeaseNamed: request.name)
+            return ReplicaLimits.forwardedResponseBytes + machine.historyByteCount(ofLeaseNamed: request.name)
         }
         if operation == .queue, let request = try? HistoryRequest(decoding: body) {
-            return 256 + min(machine.claimCount(ofLeaseNamed: request.name), Limits.holdersPerView) * 128
+            return ReplicaLimits.forwardedResponseBytes + min(
+                machine.claimCount(ofLeaseNamed: request.name), Limits.holdersPerView) * 128
         }
-        return 256
+        return ReplicaLimits.forwardedResponseBytes
     }
 
     /// The estimated size of the records in the response to a command.
@@ -130,6 +153,7 @@ extension Replica {
         guard let request = forwarded.remove(response.header.correlation, answeredOn: session.connection) else {
             return output.hit(.lateForwardedResponseDropped)
         }
+        admission.release(request.ticket)
         guard sessions[request.requester.connection] != nil else { return }
         var header = response.header
         header.correlation = request.requester.correlation
@@ -146,6 +170,7 @@ extension Replica {
         guard forwarded.count > 0 else { return }
         let sessions = sessions
         let lost = forwarded.removeLost(route: forwardingRoute, now: now.monotonic) { sessions[$0] != nil }
+        for request in lost { admission.release(request.ticket) }
         for request in lost where sessions[request.requester.connection] != nil {
             respondAttemptOutcomeUnknown(to: request.requester)
         }

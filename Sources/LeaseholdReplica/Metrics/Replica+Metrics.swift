@@ -13,6 +13,7 @@ extension Replica {
         page.addGauge("leasehold_sessions", "Sessions of Consul clients.", machine.sessionCount)
         page.addGauge("leasehold_idempotency_keys", "Stored requests with a key.", machine.keyedRequestCount)
         output.metrics.value.write(to: &page)
+        admission.heldBack.write(to: &page)
         page.addGauge("leasehold_raft_is_leader", "Whether this node is the leader.", raft.isLeader ? 1 : 0)
         page.addGauge("leasehold_raft_term", "The Raft term of this node.", raft.term.rawValue)
         page.addGauge(

@@ -24,7 +24,7 @@ extension Replica {
     mutating func recordQuorumRoundTrip(begunAt time: MonotonicTime) {
         // Before that, the time is that of the election, and the leader may not have applied all committed entries.
         guard raft.hasCommittedInTerm else { return }
-        health.readiness.recordRoundTrip(begunAt: time, leaderApplied: appliedIndex, ownApplied: appliedIndex)
+        health.readiness.recordRoundTrip(begunAt: time, leaderApplied: committedIndex, ownApplied: appliedIndex)
     }
 
     private var isVoter: Bool { raft.membership.isVoter(configuration.id) }

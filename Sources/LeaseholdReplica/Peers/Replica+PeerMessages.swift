@@ -43,7 +43,8 @@ extension Replica {
         var ping = try PeerPing(decoding: body)
         if session.features.contains(.pingReports) {
             let isDiskLow = session.features.contains(.diskReports) ? journal.isDiskLow : nil
-            ping.report = PeerPing.Report(clock: now.monotonic, applied: appliedIndex, isDiskLow: isDiskLow)
+            ping.report = PeerPing.Report(
+                clock: now.monotonic, applied: max(appliedIndex, committedIndex), isDiskLow: isDiskLow)
         }
         if ping.requestsDiskSpace {
             journal.requestSpaceCheck()

@@ -1,3 +1,4 @@
+internal import LeaseStateMachine
 internal import LeaseholdBase
 
 /// The sender of a request: where the response goes, and to which attempt it belongs.
@@ -16,8 +17,11 @@ struct PendingProposals: Sendable {
     /// A request that waits for an entry.
     struct Request: Sendable, BitwiseCopyable {
         var requester: Requester
+        var ticket: Admission.Ticket
+        /// What the command may add to the state.
+        var growth = PendingGrowth()
         /// How many claims of a renewal entry belong to this request.
-        var claimCount: Int
+        var claimCount = 0
         /// How many of the first claims are answered with their records.
         var wantedRecordCount = 0
     }
@@ -31,6 +35,8 @@ struct PendingProposals: Sendable {
 
     private var entries = Deque<Entry>()
     private var requests = Deque<Request>()
+    /// What all commands may add to the state.
+    private(set) var growth = PendingGrowth()
 
     /// The number of requests.
     var count: Int { requests.count }
@@ -38,9 +44,10 @@ struct PendingProposals: Sendable {
     var isEmpty: Bool { entries.isEmpty }
 
     /// Adds a command that was appended.
-    mutating func add(_ requester: Requester, wantedRecordCount: Int = 0, index: LogIndex, term: Term) {
+    mutating func add(_ request: Request, index: LogIndex, term: Term) {
         appendEntry(Entry(index: index, term: term, requestCount: 1))
-        requests.append(Request(requester: requester, claimCount: 0, wantedRecordCount: wantedRecordCount))
+        requests.append(request)
+        growth.add(request.growth)
     }
 
     /// Adds renewals that were appended as one entry.
@@ -62,15 +69,20 @@ struct PendingProposals: Sendable {
             entries.removeFirst(1)
             let isApplied = entry.index == index && entry.term == term
             for _ in 0..<entry.requestCount {
-                if let request = requests.popFirst() { completed.append((request, isApplied)) }
+                guard let request = requests.popFirst() else { break }
+                growth.remove(request.growth)
+                completed.append((request, isApplied))
             }
         }
     }
 
     /// Removes all requests.
-    mutating func removeAll(_ body: (Requester) -> Void) {
+    mutating func removeAll() -> [Request] {
         entries.removeAll()
-        while let request = requests.popFirst() { body(request.requester) }
+        growth = PendingGrowth()
+        var removed: [Request] = []
+        while let request = requests.popFirst() { removed.append(request) }
+        return removed
     }
 
     /// The invariants that do not hold. O(1).

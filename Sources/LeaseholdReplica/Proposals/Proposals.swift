@@ -1,6 +1,5 @@
 internal import LeaseStateMachine
 internal import LeaseholdBase
-internal import LeaseholdWire
 internal import Raft
 
 /// Everything that this leader has proposed and that is not applied yet: the clients' commands, and entries of its own.
@@ -33,6 +32,9 @@ struct Proposals: Sendable {
     var minimumTTLRaise = Internal()
 
     private var pending = PendingProposals()
+    /// A cache, in which each client replaces another one.
+    private var recentClients = [(client: ClientInstance, owner: FairShare.Owner, lowestUnanswered: RequestSequence)?](
+        repeating: nil, count: 4_096)
     /// The renewals of this turn.
     private(set) var renewals = RenewalBatch()
     /// The requests that the last applied entry has completed, and whether it is their own entry.
@@ -41,34 +43,36 @@ struct Proposals: Sendable {
     /// The number of requests that wait for an entry to be applied.
     var pendingCount: Int { pending.count }
 
+    /// What the pending commands may add to the state.
+    var growth: PendingGrowth { pending.growth }
+
     // MARK: Commands
 
-    /// Why a command is refused because of the load: new acquires first, everything else only at the final limit.
-    func overloadRefusal(for kind: CommandKind) -> Refusal? {
-        if pending.count >= ReplicaLimits.pendingCommands {
-            return Refusal(
-                .overloaded, retryAfter: ReplicaLimits.retryDelay, message: "too many commands are waiting")
-        }
-        guard kind == .acquire, pending.count >= ReplicaLimits.pendingAcquires else { return nil }
-        return Refusal(
-            .overloaded, retryAfter: ReplicaLimits.retryDelay,
-            message: "too many commands are waiting for an acquire")
+    /// Adds a command that was appended to the log.
+    mutating func add(_ request: PendingProposals.Request, index: LogIndex, term: Term) {
+        pending.add(request, index: index, term: term)
     }
 
-    /// Adds a command that was appended to the log.
-    mutating func add(_ requester: Requester, wantedRecordCount: Int = 0, index: LogIndex, term: Term) {
-        pending.add(requester, wantedRecordCount: wantedRecordCount, index: index, term: term)
+    /// The lowest unanswered request in the last command of a client that this node has proposed, if it remembers one.
+    func lowestUnanswered(of client: ClientInstance, _ owner: FairShare.Owner) -> RequestSequence? {
+        let recent = recentClients[Self.slot(of: client)]
+        return recent?.client == client && recent?.owner == owner ? recent?.lowestUnanswered : nil
     }
+
+    /// Records the lowest unanswered request in a command that was appended.
+    mutating func recordLowestUnanswered(
+        _ sequence: RequestSequence, of client: ClientInstance, _ owner: FairShare.Owner
+    ) {
+        recentClients[Self.slot(of: client)] = (client, owner, sequence)
+    }
+
+    private static func slot(of client: ClientInstance) -> Int { Int(mix64(client.rawValue) % 4_096) }
 
     // MARK: Renewals
 
-    /// Whether another renewal can be accepted, counting those of this turn.
-    var acceptsRenewals: Bool { pending.count + renewals.requests.count < ReplicaLimits.pendingCommands }
-
     /// Adds a renewal to the batch of this turn. The batch must have room for it.
-    mutating func addRenewal(_ claims: RawSpan, claimCount: Int, wantedRecordCount: Int = 0, from requester: Requester)
-    {
-        renewals.add(claims, claimCount: claimCount, wantedRecordCount: wantedRecordCount, from: requester)
+    mutating func addRenewal(_ claims: RawSpan, of request: PendingProposals.Request) {
+        renewals.add(claims, of: request)
     }
 
     /// Proposes the renewals of this turn as one entry. Unless they were appended, they stay in ``renewals`` until
@@ -104,10 +108,10 @@ struct Proposals: Sendable {
     }
 
     /// Removes everything, because this node has lost its leadership. The outcome of the pending commands is unknown.
-    mutating func leadershipLost(_ body: (Requester) -> Void) {
+    mutating func leadershipLost() -> [PendingProposals.Request] {
         pulse.forget()
         levelRaise.forget()
-        pending.removeAll(body)
+        return pending.removeAll()
     }
 
     /// The invariants that do not hold after a turn. O(1).

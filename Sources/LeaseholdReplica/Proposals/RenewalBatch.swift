@@ -24,13 +24,11 @@ struct RenewalBatch: Sendable {
     }
 
     /// Adds the claims of a renew command.
-    mutating func add(_ claims: RawSpan, claimCount: Int, wantedRecordCount: Int = 0, from requester: Requester) {
+    mutating func add(_ claims: RawSpan, of request: PendingProposals.Request) {
         if isEmpty { RenewalEntry.begin(in: &payload) }
         payload.append(bytes: claims)
-        self.claimCount += claimCount
-        requests.append(
-            PendingProposals.Request(requester: requester, claimCount: claimCount, wantedRecordCount: wantedRecordCount)
-        )
+        claimCount += request.claimCount
+        requests.append(request)
     }
 
     /// Proposes the renewals as one entry.

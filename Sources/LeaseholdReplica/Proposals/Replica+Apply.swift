@@ -5,8 +5,17 @@ internal import Raft
 
 extension Replica {
     /// Applies committed entries one by one, and answers the requests that wait for them.
-    mutating func applyCommitted(through last: LogIndex, now: TimeReading) {
-        while appliedIndex < last, stopState != .stopped {
+    ///
+    /// Once the turn has done its work, the rest waits for the next one.
+    mutating func applyCommitted(now: TimeReading) {
+        guard appliedIndex < committedIndex else { return }
+        while appliedIndex < committedIndex, stopState != .stopped {
+            if turn.applyWork >= configuration.admissionLimits.applyWorkPerTurn,
+                raft.log.bytes(after: appliedIndex) < ReplicaLimits.unappliedBytes
+            {
+                output.hit(.applyDeferred)
+                break
+            }
             let index = raft.log.index(after: appliedIndex)
             guard let header = raft.header(at: index) else {
                 // Consensus keeps entries in memory until they are applied.
@@ -21,6 +30,7 @@ extension Replica {
             } catch {
                 return stopAsTooOld("entry \(index) \(error)")
             }
+            turn.applyWork += machine.workOfLastEntry
             if !turn.applyOutput.events.isEmpty { recordEvents(at: stamp) }
             auditEntry(header)
             if raft.isLeader, header.term == raft.term {
@@ -69,6 +79,7 @@ extension Replica {
         var firstClaim = 0
         for position in proposals.completed.indices {
             let (request, isApplied) = proposals.completed[position]
+            admission.release(request.ticket)
             guard isApplied else {
                 respondOutcomeUnknown(to: request.requester)
                 continue

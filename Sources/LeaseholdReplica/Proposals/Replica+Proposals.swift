@@ -17,55 +17,132 @@ extension Replica {
         guard bytes.byteCount <= ReplicaLimits.commandBytes else {
             return refuseRequest(requester, with: Refusal(.malformed, message: "the command is too long"))
         }
-        let (kind, wantedRecordCount): (CommandKind, Int)
         do throws(ByteDecodingError) {
             let view = try CommandView(bytes)
-            // A write that may add a claim or a record is shed like an acquire.
-            (kind, wantedRecordCount) = (view.mayGrowState ? .acquire : view.kind, view.wantedRecordCount)
-            guard isVerified(view, for: principal) else {
-                return refuseRequest(requester, with: foreignPrincipalRefusal(for: principal))
+            guard isValid(view, bytes, requester, as: principal, now: now) else { return }
+            if isPowerless(principal) {
+                return addRead(.outcomeWithoutEntry(bytes.copiedBytes), from: requester, as: principal, now: now)
             }
-            // Validating a list of rules takes milliseconds, so the right is checked first.
-            if kind == .changeRights, machine.settings.level >= Settings.rightsLevel,
-                let error = machine.authorizationError(for: view)
-            {
-                return refuseInvalidRequest(requester, with: error)
-            }
-            if let error = view.validationError(under: machine.settings, knownLevel: configuration.knownLevel) {
-                return refuseInvalidRequest(requester, with: error)
-            }
-            if let error = machine.authorizationError(for: view) {
-                return denyRequest(.command, bytes, requester, with: error, now: now)
-            }
-            if kind == .changeRights, let refusal = blockRefusal(bytes) {
-                return refuseRequest(requester, with: refusal)
-            }
-            // Higher instances are reserved for the cluster's own commands.
-            guard view.request.instance < .clusterTiming else {
-                return refuseInvalidRequest(requester, with: .malformed)
-            }
-            if let refusal = earlyKeyRefusal(for: view) { return refuseRequest(requester, with: refusal) }
-            if kind == .renew { return addRenewal(view, requester, as: principal, now: now) }
+            if view.kind == .renew { return addRenewal(view, requester, as: principal, now: now) }
+            propose(view, bytes, requester, as: principal, now: now)
         } catch {
             let code: RefusalCode = error == .unsupported ? .notSupported : .malformed
-            return refuseRequest(requester, with: Refusal(code, message: "the command cannot be read"))
+            refuseRequest(requester, with: Refusal(code, message: "the command cannot be read"))
         }
+    }
+
+    /// Whether a command is valid and allowed. If not, refuses it.
+    private mutating func isValid(
+        _ view: borrowing CommandView, _ bytes: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+    ) -> Bool {
+        let changesRights = view.kind == .changeRights
+        if !isVerified(view, for: principal) {
+            refuseRequest(requester, with: foreignPrincipalRefusal(for: principal))
+        } else if changesRights, machine.settings.level >= Settings.rightsLevel,
+            let error = machine.authorizationError(for: view)
+        {
+            // Validating a list of rules takes milliseconds, so the right is checked first.
+            refuseInvalidRequest(requester, with: error)
+        } else if let error = view.validationError(under: machine.settings, knownLevel: configuration.knownLevel) {
+            refuseInvalidRequest(requester, with: error)
+        } else if let error = machine.authorizationError(for: view) {
+            denyRequest(.command, bytes, requester, as: principal, with: error, now: now)
+        } else if changesRights, let refusal = blockRefusal(bytes) {
+            refuseRequest(requester, with: refusal)
+        } else if view.request.instance >= .clusterTiming {
+            // Higher instances are reserved for the cluster's own commands.
+            refuseInvalidRequest(requester, with: .malformed)
+        } else if let refusal = earlyKeyRefusal(for: view) {
+            refuseRequest(requester, with: refusal)
+        } else if view.hasOverlongName {
+            // Renewals are never refused for lack of disk space, so nobody may use them to fill the journal.
+            refuseInvalidRequest(requester, with: .nameInvalid)
+        } else if view.kind == .renew, view.itemCount > machine.maxRenewedClaims(of: principal) {
+            refuseRequest(requester, with: Refusal(.denied, message: "no rule allows it to hold a lease"))
+        } else {
+            return true
+        }
+        return false
+    }
+
+    /// Appends a valid command to the log, if the share of its principal has room for its work.
+    private mutating func propose(
+        _ view: borrowing CommandView, _ bytes: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+    ) {
         #if PLANTED_BUGS
         if planted(.duplicateFromMemory), let outcome = machine.recordedOutcome(of: bytes) {
             return respond(to: requester, fromMemory: outcome)
         }
         #endif
-        if let refusal = overloadRefusal(for: kind) { return refuseRequest(requester, with: refusal) }
+        if view.mayGrowState, let refusal = diskRefusal() { return refuseRequest(requester, with: refusal) }
+        let (client, owner, time) = (view.request.instance, admission.owner(principal), nextLogTime(now: now))
+        let work =
+            machine.estimatedWork(of: view, at: time, pending: proposals.growth)
+            + machine.estimatedWork(
+                ofAcknowledgementIn: view, after: proposals.lowestUnanswered(of: client, owner),
+                pending: proposals.growth)
+            + bytes.byteCount * Work.byte + dueWorkPerEntry(at: time)
+        let isUrgent = RequestOperation.command.isUrgent(bytes)
+        guard let ticket = admit(requester, as: principal, to: .proposals, units: work, isUrgent: isUrgent) else {
+            return
+        }
         switch raft.propose(.command, payload: bytes, now: now) {
         case .appended(let index, let term):
             #if PLANTED_BUGS
             if planted(.auditedAtProposal) { auditProposal(bytes, at: index) }
             #endif
-            proposals.add(requester, wantedRecordCount: wantedRecordCount, index: index, term: term)
+            let request = PendingProposals.Request(
+                requester: requester, ticket: ticket, growth: PendingGrowth(view),
+                wantedRecordCount: view.wantedRecordCount)
+            proposals.add(request, index: index, term: term)
+            return proposals.recordLowestUnanswered(view.lowestUnanswered, of: client, owner)
         case .notLeader, .transferring: respondNotLeader(to: requester)
         case .tooManyUncommitted: refuseRequest(requester, with: logFullRefusal())
         }
+        admission.release(ticket)
     }
+
+    /// The log time of an entry that is appended now, or a later one.
+    private func nextLogTime(now: TimeReading) -> LogTime {
+        (raft.leaderLogTime ?? appliedLogTime) + max(.zero, now.monotonic - turn.endedAt)
+    }
+
+    /// The work that the entry of a command will do for expirations, if so many are due that renewals would wait for
+    /// them. Each entry records some, so a long queue of cheap commands would record them all.
+    private mutating func dueWorkPerEntry(at time: LogTime) -> Int {
+        if let work = turn.dueWorkPerEntry { return work }
+        let due = machine.estimatedDueWork(at: time, limit: ReplicaLimits.maxUnchargedDueWork)
+        let work = due.total < ReplicaLimits.maxUnchargedDueWork ? 0 : due.perEntry
+        turn.dueWorkPerEntry = work
+        return work
+    }
+
+    // MARK: Principals without rights
+
+    private func isPowerless(_ principal: RawSpan) -> Bool {
+        #if PLANTED_BUGS
+        if planted(.powerlessCommandLogged) { return false }
+        #endif
+        return machine.isPowerless(principal)
+    }
+
+    /// Answers a command without an entry, after a quorum has confirmed that this node's state is current.
+    ///
+    /// A new leader may not have applied the entry that has created a claim, and must not tell its holder that the claim
+    /// is unknown. For the same reason, no earlier command of the principal may be pending.
+    mutating func respondWithoutEntry(to command: [UInt8], from requester: Requester, as principal: RawSpan) {
+        guard machine.isPowerless(principal), admission.usage(of: .proposals, by: admission.owner(principal)) == 0,
+            let view = try? CommandView(unsafe command.span.bytes)
+        else { return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(5))) }
+        output.hit(.answeredWithoutEntry)
+        let start = output.bytes.count
+        let frame = responseHeader(for: requester, .outcome).begin(in: &output.bytes)
+        machine.encodeOutcomeWithoutEntry(of: view, into: &output.bytes)
+        FrameWriter.finish(at: frame, in: &output.bytes)
+        output.send(from: start, to: requester.connection)
+    }
+
+    // MARK: Refusals
 
     private func isVerified(_ command: borrowing CommandView, for principal: RawSpan) -> Bool {
         #if PLANTED_BUGS
@@ -96,10 +173,9 @@ extension Replica {
         return Refusal(.notReady, retryAfter: retryDelay, message: message)
     }
 
-    /// Why a command is refused because of the load or the disk space, if so.
-    private mutating func overloadRefusal(for kind: CommandKind) -> Refusal? {
-        if let refusal = proposals.overloadRefusal(for: kind) { return refusal }
-        guard kind == .acquire, !hasSpaceForLeases() else { return nil }
+    /// The refusal of a command that may add a claim or a record, if the disks are low.
+    private mutating func diskRefusal() -> Refusal? {
+        guard !hasSpaceForLeases() else { return nil }
         output.hit(.diskLowRefused)
         requestDiskSpace()
         return Refusal(
@@ -119,20 +195,16 @@ extension Replica {
         _ renewal: borrowing CommandView, _ requester: Requester, as principal: RawSpan, now: TimeReading
     ) {
         let (claims, claimCount) = (renewal.items, renewal.itemCount)
-        // Renewals are never refused for lack of disk space, so nobody may use them to fill the journal.
-        guard !renewal.hasOverlongName else { return refuseInvalidRequest(requester, with: .nameInvalid) }
-        guard claimCount <= machine.maxRenewedClaims(of: principal) else {
-            return refuseRequest(requester, with: Refusal(.denied, message: "no rule allows it to hold a lease"))
-        }
-        guard proposals.acceptsRenewals else {
-            let refusal = Refusal(.overloaded, retryAfter: retryDelay, message: "too many commands are waiting")
-            return refuseRequest(requester, with: refusal)
-        }
+        let work =
+            machine.estimatedWork(of: renewal, at: appliedLogTime, pending: proposals.growth) + claims.byteCount
+            * Work.byte
+        guard let ticket = admit(requester, as: principal, to: .proposals, units: work, isUrgent: true) else { return }
         if !proposals.renewals.hasRoom(forBytes: claims.byteCount, claimCount: claimCount) {
             proposeRenewalBatch(now: now)
         }
-        proposals.addRenewal(
-            claims, claimCount: claimCount, wantedRecordCount: renewal.wantedRecordCount, from: requester)
+        let request = PendingProposals.Request(
+            requester: requester, ticket: ticket, claimCount: claimCount, wantedRecordCount: renewal.wantedRecordCount)
+        proposals.addRenewal(claims, of: request)
     }
 
     /// Proposes the renewals of this turn as one entry.
@@ -147,6 +219,7 @@ extension Replica {
             let refusal = logFullRefusal()
             for request in proposals.renewals.requests { refuseRequest(request.requester, with: refusal) }
         }
+        for request in proposals.renewals.requests { admission.release(request.ticket) }
         proposals.removeRenewals()
     }
 

@@ -25,6 +25,8 @@ enum ReadQuery: Sendable {
     case rights
     /// Nothing. The request is denied once this node is known to be up to date.
     indirect case denial(LeaseError)
+    /// The outcome of a command whose principal can change nothing.
+    case outcomeWithoutEntry([UInt8])
     /// The bearer tokens after this one.
     case bearerTokens(after: BearerTokenID)
     /// The last applied entry.
@@ -35,10 +37,11 @@ enum ReadQuery: Sendable {
 
 /// Linearizable reads on their way to a response.
 ///
-/// A read passes three stages, in the order in which reads arrived, except that urgent ones come first:
+/// A read passes three stages:
 ///
-/// 1. It waits until a quorum confirms that this node still leads.
-/// 2. It waits for a turn that has room for its response.
+/// 1. It waits until a quorum confirms that this node still leads, and until its read index is applied.
+/// 2. It waits for a turn that has room for its response. The urgent and the other reads of each principal have a queue
+///    each. The queues take turns, and each sends about as many bytes (deficit round robin, without the deficit).
 /// 3. If its connection is under backpressure, it is paused until the connection has sent what is queued.
 struct PendingReads: Sendable {
     /// One read.
@@ -46,15 +49,28 @@ struct PendingReads: Sendable {
         var number: ReadNumber
         var requester: Requester
         var query: ReadQuery
+        var ticket: Admission.Ticket
         /// The principal of a client whose request was forwarded. Nil: that of the connection.
         var forwardedPrincipal: [UInt8]?
-        /// Whether a renewal depends on it.
-        var isUrgent = false
     }
 
     private struct PausedRead {
         var read: Read
         var since: MonotonicTime
+    }
+
+    /// A quorum has confirmed the reads up to a number. They may be answered once an index is applied.
+    private struct Confirmation: BitwiseCopyable {
+        var through: ReadNumber
+        var index: LogIndex
+    }
+
+    /// Identifies a queue of confirmed reads.
+    private struct Lane: Hashable, BitwiseCopyable {
+        var owner: FairShare.Owner
+        var isUrgent: Bool
+
+        init(_ read: Read) { (owner, isUrgent) = (read.ticket.owner, read.ticket.isUrgent) }
     }
 
     /// Reads in the order of their arrival.
@@ -63,19 +79,16 @@ struct PendingReads: Sendable {
         private var reads: [Read] = []
         private var answered = 0
 
-        var count: Int { reads.count - answered }
-
-        func isFirstConfirmed(through number: ReadNumber) -> Bool { count > 0 && reads[answered].number <= number }
+        var isEmpty: Bool { reads.count == answered }
+        var firstNumber: ReadNumber? { isEmpty ? nil : reads[answered].number }
 
         mutating func append(_ read: Read) { reads.append(read) }
 
-        mutating func prepend(_ earlier: [Read]) { reads.insert(contentsOf: earlier, at: answered) }
-
         mutating func popFirst() -> Read? {
-            guard count > 0 else { return nil }
+            guard !isEmpty else { return nil }
             let read = reads[answered]
             answered += 1
-            if count == 0 || answered >= 4096 && answered * 2 >= reads.count {
+            if isEmpty || answered >= 4096 && answered * 2 >= reads.count {
                 reads.removeFirst(answered)
                 answered = 0
             }
@@ -83,39 +96,82 @@ struct PendingReads: Sendable {
         }
     }
 
-    /// The reads that are not paused.
-    private var urgent = Queue()
-    private var waiting = Queue()
+    private var unconfirmed = Queue()
+    private var confirmations = Deque<Confirmation>()
+    /// The queues of confirmed reads. Never iterated.
+    private var lanes: [Lane: Queue] = [:]
+    /// The queues that are not empty, in the order of their turns.
+    private var laneOrder = Deque<Lane>()
+    /// The bytes that the first queue has sent in its turn.
+    private var bytesOfFirstLane = 0
     private var paused: [PausedRead] = []
-    /// A quorum has confirmed the reads up to this number. Numbers are never reused, so it also holds for later reads.
-    private var confirmedThrough = ReadNumber(0)
     /// The bytes of responses to reads in this turn, with a surcharge for large leases.
     private(set) var bytesThisTurn = 0
-
     /// The number of reads.
-    var count: Int { urgent.count + waiting.count + paused.count }
+    private(set) var count = 0
+
     /// The number of paused reads.
     var pausedCount: Int { paused.count }
 
     /// Adds a read.
-    mutating func add(_ read: Read) { if read.isUrgent { urgent.append(read) } else { waiting.append(read) } }
+    mutating func add(_ read: Read) {
+        unconfirmed.append(read)
+        count += 1
+    }
+
+    /// Removes all reads, confirmed or not.
+    mutating func removeAll() -> [Read] {
+        resume { _ in true }
+        confirmations.removeAll()
+        while let read = unconfirmed.popFirst() { enqueue(read) }
+        var removed: [Read] = []
+        while let read = nextConfirmed() { removed.append(read) }
+        return removed
+    }
 
     // MARK: Confirmation
 
-    /// Records that a quorum has confirmed the reads up to a number.
-    mutating func confirm(through number: ReadNumber) { confirmedThrough = max(confirmedThrough, number) }
-
-    /// Whether the next read is confirmed.
-    var isNextConfirmed: Bool {
-        urgent.isFirstConfirmed(through: confirmedThrough) || waiting.isFirstConfirmed(through: confirmedThrough)
+    /// Records that a quorum has confirmed the reads up to a number, and which entry they must see.
+    mutating func confirm(through number: ReadNumber, at index: LogIndex) {
+        confirmations.append(Confirmation(through: number, index: index))
     }
 
-    /// Removes the next read if it is confirmed.
-    mutating func nextConfirmed() -> Read? { isNextConfirmed ? next() : nil }
+    /// Lets the confirmed reads continue whose read index is applied.
+    mutating func recordApplied(_ index: LogIndex) {
+        while let confirmation = confirmations.first, confirmation.index <= index {
+            confirmations.removeFirst(1)
+            while let number = unconfirmed.firstNumber, number <= confirmation.through,
+                let read = unconfirmed.popFirst()
+            {
+                enqueue(read)
+            }
+        }
+    }
 
-    /// Removes the next read, confirmed or not.
-    mutating func next() -> Read? {
-        urgent.isFirstConfirmed(through: confirmedThrough) ? urgent.popFirst() : waiting.popFirst() ?? urgent.popFirst()
+    private mutating func enqueue(_ read: Read) {
+        let lane = Lane(read)
+        guard lanes[lane]?.append(read) == nil else { return }
+        lanes[lane, default: Queue()].append(read)
+        laneOrder.append(lane)
+    }
+
+    /// Whether a read can be answered.
+    var hasConfirmed: Bool { !laneOrder.isEmpty }
+
+    /// Removes the next read that can be answered.
+    mutating func nextConfirmed() -> Read? {
+        if bytesOfFirstLane >= ReplicaLimits.readQuantumBytes {
+            if let lane = laneOrder.popFirst() { laneOrder.append(lane) }
+            bytesOfFirstLane = 0
+        }
+        guard let lane = laneOrder.first, let read = lanes[lane]?.popFirst() else { return nil }
+        if lanes[lane]?.isEmpty == true {
+            lanes[lane] = nil
+            laneOrder.removeFirst(1)
+            bytesOfFirstLane = .min
+        }
+        count -= 1
+        return read
     }
 
     // MARK: The size of a turn
@@ -123,8 +179,12 @@ struct PendingReads: Sendable {
     /// Whether this turn may send more responses to reads.
     var hasRoomThisTurn: Bool { bytesThisTurn < ReplicaLimits.readBytesPerTurn }
 
-    /// Adds the bytes of a response to those of this turn.
-    mutating func charge(_ bytes: Int) { bytesThisTurn += bytes }
+    /// Adds the bytes of the response to the last read to those of this turn.
+    mutating func charge(_ bytes: Int) {
+        bytesThisTurn += bytes
+        // The next queue does not pay for the last read of an empty one.
+        bytesOfFirstLane = max(0, bytesOfFirstLane + bytes)
+    }
 
     /// Begins another turn.
     mutating func beginTurn() { bytesThisTurn = 0 }
@@ -132,15 +192,18 @@ struct PendingReads: Sendable {
     // MARK: Backpressure
 
     /// Pauses a confirmed read until its connection has sent what is queued.
-    mutating func pause(_ read: Read, now: MonotonicTime) { paused.append(PausedRead(read: read, since: now)) }
+    mutating func pause(_ read: Read, now: MonotonicTime) {
+        paused.append(PausedRead(read: read, since: now))
+        count += 1
+    }
 
-    /// Resumes the paused reads of some connections. They are the next ones.
+    /// Resumes the paused reads of some connections.
     /// - Complexity: O(paused reads).
     mutating func resume(where matches: (ConnectionID) -> Bool) {
         let resumed = paused.filter { matches($0.read.requester.connection) }
         guard !resumed.isEmpty else { return }
         paused.removeAll { matches($0.read.requester.connection) }
-        waiting.prepend(resumed.map(\.read))
+        for entry in resumed { enqueue(entry.read) }
     }
 
     /// The connection whose read has been paused for longest, if that began before a time.

@@ -23,17 +23,16 @@ extension Replica {
             }
         }
         if isStale {
-            // Reads that are already confirmed come first. Otherwise a stream of stale reads could delay them forever.
-            guard reads.hasRoomThisTurn, !reads.isNextConfirmed else {
-                output.hit(.staleReadRefused)
-                let refusal = Refusal(.overloaded, retryAfter: retryDelay, message: "too much is being read")
-                return refuseRequest(requester, with: refusal)
+            guard var ticket = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: false) else {
+                return
             }
-            return respondToRead(query, from: requester, staleness: staleness(at: now))
+            ticket.units = respondToRead(query, from: requester, staleness: staleness(at: now))
+            return admission.take(ticket)
         }
         #if PLANTED_BUGS
         if raft.isLeader, planted(.oldLeaderServesReads) || planted(.tokenCheckedAlone) && operation == .token {
-            return respondToRead(query, from: requester, staleness: .zero)
+            respondToRead(query, from: requester, staleness: .zero)
+            return
         }
         #endif
         addRead(query, from: requester, as: principal, isUrgent: operation.isUrgent(body), now: now)
@@ -41,22 +40,22 @@ extension Replica {
 
     /// Adds a read that is answered once a quorum has confirmed that this node still leads.
     mutating func addRead(
-        _ query: ReadQuery, from requester: Requester, as principal: RawSpan = RawSpan(), isUrgent: Bool = false,
+        _ query: ReadQuery, from requester: Requester, as principal: RawSpan, isUrgent: Bool = false,
         now: TimeReading
     ) {
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
-        guard reads.count < (isUrgent ? ReplicaLimits.pendingReads : configuration.ordinaryLimits.pendingReads) else {
-            let refusal = Refusal(.overloaded, retryAfter: retryDelay, message: "too many reads are waiting")
-            return refuseRequest(requester, with: refusal)
-        }
+        // A unit stands for the memory of an ordinary read.
+        let units = if case .outcomeWithoutEntry(let command) = query { 1 + command.count / 512 } else { 1 }
+        guard let ticket = admit(requester, as: principal, to: .reads, units: units, isUrgent: isUrgent) else { return }
         guard let number = raft.requestRead(now: now) else {
+            admission.release(ticket)
             output.hit(.readNotReady)
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(5)))
         }
         reads.add(
             PendingReads.Read(
-                number: number, requester: requester, query: query,
-                forwardedPrincipal: isForwarded(requester) ? principal.copiedBytes : nil, isUrgent: isUrgent))
+                number: number, requester: requester, query: query, ticket: ticket,
+                forwardedPrincipal: isForwarded(requester) ? principal.copiedBytes : nil))
     }
 
     private enum ReadRequestError: Error {
@@ -79,6 +78,7 @@ extension Replica {
             return (query, request.stale)
         case .list:
             guard let request = try? ListRequest(decoding: body) else { throw .malformed }
+            guard request.after.byteCount <= Limits.nameBytes else { throw .invalidName }
             let prefix = request.prefix.byteCount > 0 ? try checked(request.prefix) : []
             let query = ReadQuery.list(
                 prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
@@ -95,6 +95,7 @@ extension Replica {
             return (.history(name: name, wantsPrincipals: request.wantsPrincipals), false)
         case .records:
             guard let request = try? RecordsRequest(decoding: body) else { throw .malformed }
+            guard request.after.utf8.count <= Limits.nameBytes else { throw .invalidName }
             let name = Array(request.name.utf8)
             if !request.isPrefix || !name.isEmpty { _ = try unsafe checked(name.span.bytes) }
             return (.records(request), request.isStale)
@@ -118,52 +119,79 @@ extension Replica {
     /// The others wait for the next turn. Their confirmation remains valid: a newer state is still one between request
     /// and response.
     mutating func respondToConfirmedReads() {
+        #if PLANTED_BUGS
+        if planted(.readBeforeApply) { reads.recordApplied(committedIndex) }
+        #endif
+        reads.recordApplied(appliedIndex)
         while reads.hasRoomThisTurn, let read = reads.nextConfirmed() {
-            guard let session = sessions[read.requester.connection] else { continue }
-            // The right may have been removed since the request arrived.
-            let principal = read.forwardedPrincipal ?? session.principal.bytes
-            if let error = unsafe authorizationError(for: principal.span.bytes, read.query) {
-                refuseInvalidRequest(read.requester, with: error)
-                continue
-            }
-            guard session.hasBackpressure else {
-                respondToRead(read.query, from: read.requester, staleness: .zero)
-                continue
-            }
-            output.hit(.readPaused)
-            // A few slow clients must not use up the room for all.
-            if reads.pausedCount < ReplicaLimits.pausedReads {
+            let session = sessions[read.requester.connection]
+            if session?.hasBackpressure == true {
+                output.hit(.readPaused)
                 reads.pause(read, now: turn.endedAt)
-            } else {
-                refuseConnection(session.connection, .slowReader, "much was asked for, and is not read")
+                reads.charge(0)
+                continue
             }
+            admission.release(read.ticket)
+            let principal = read.forwardedPrincipal ?? session?.principal.bytes ?? []
+            reads.charge(session == nil ? 0 : unsafe respond(to: read, as: principal.span.bytes))
         }
-        if reads.isNextConfirmed { output.hit(.readsDeferred) }
+        if reads.hasConfirmed { output.hit(.readsDeferred) }
+    }
+
+    /// Answers a confirmed read, and returns its cost in bytes.
+    private mutating func respond(to read: PendingReads.Read, as principal: RawSpan) -> Int {
+        let start = output.bytes.count
+        // The right may have been removed since the request arrived.
+        if let error = authorizationError(for: principal, read.query) {
+            refuseInvalidRequest(read.requester, with: error)
+        } else if case .outcomeWithoutEntry(let command) = read.query {
+            respondWithoutEntry(to: command, from: read.requester, as: principal)
+        } else {
+            return respondToRead(read.query, from: read.requester, staleness: .zero)
+        }
+        return output.bytes.count - start
     }
 
     /// When reads that were deferred to the next turn are due: at once.
-    var readsDeadline: MonotonicTime { reads.isNextConfirmed ? turn.endedAt : .never }
+    var readsDeadline: MonotonicTime { reads.hasConfirmed ? turn.endedAt : .never }
 
     /// How old this node's state may be.
     ///
     /// A leader's state is as old as its last confirmation by a quorum. A leader that was paused does not know yet that
     /// it has been replaced, but its clock shows how long that confirmation was ago.
     func staleness(at now: TimeReading) -> Nanoseconds {
-        if let confirmed = raft.leadershipConfirmedAt(now: now) { return max(.zero, now.monotonic - confirmed) }
+        if appliedIndex >= committedIndex, let confirmed = raft.leadershipConfirmedAt(now: now) {
+            return max(.zero, now.monotonic - confirmed)
+        }
         return health.staleness.staleness(applied: appliedIndex, writtenAt: machine.wallTime, now: now)
     }
 
     /// Sends the response to a read.
-    mutating func respondToRead(_ query: ReadQuery, from requester: Requester, staleness: Nanoseconds) {
+    /// - Returns: Its cost: the bytes of the response, and a surcharge for the claims that were examined. Many short
+    ///   responses about a lease with many claims could otherwise take longer than a turn may.
+    @discardableResult
+    mutating func respondToRead(_ query: ReadQuery, from requester: Requester, staleness: Nanoseconds) -> Int {
         let start = output.bytes.count
-        defer { reads.charge(output.bytes.count - start) }
+        let examinedClaims = sendResponse(to: query, from: requester, staleness: staleness)
+        return output.bytes.count - start + examinedClaims * ReplicaLimits.readBytesPerClaim
+    }
+
+    /// - Returns: How many claims were examined, at most.
+    private mutating func sendResponse(to query: ReadQuery, from requester: Requester, staleness: Nanoseconds) -> Int {
+        let start = output.bytes.count
+        var examinedClaims = 0
         let metadata = ReadMetadata(index: appliedIndex, staleness: staleness)
         let frame: Int
         switch query {
-        case .members: return respondMembers(to: requester)
-        case .denial(let error): return respondToDeniedRequest(requester, with: error)
+        case .members:
+            respondMembers(to: requester)
+            return 0
+        case .denial(let error):
+            respondToDeniedRequest(requester, with: error)
+            return 0
+        case .outcomeWithoutEntry: preconditionFailure("such a read is confirmed, and answered with its principal")
         case .get(let name, let after, let wantsCompletion, let wantsRecordVersion):
-            chargeRead(ofLeaseNamed: name)
+            examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .lease).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             unsafe machine.encodeLease(
@@ -177,13 +205,13 @@ extension Replica {
             let includesPrincipals =
                 reader.map { unsafe machine.rights.allows($0.span.bytes, .administer, RawSpan()) } ?? false
             let maxBytes = includesPrincipals ? 256 << 10 : 512 << 10
-            unsafe machine.encodeList(
+            examinedClaims = unsafe machine.encodeList(
                 prefix: prefix.span.bytes, after: after.span.bytes, limit: limit,
                 maxBytes: isForwarded(requester) ? ReplicaLimits.forwardedPageBytes : maxBytes,
                 includesPrincipals: includesPrincipals, includesRecordVersions: wantsRecordVersions, into: &output.bytes
             )
         case .token(let token, let name):
-            chargeRead(ofLeaseNamed: name)
+            examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .token).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             // The last entry may be as old as a pulse interval, and the client relies on the remaining time.
@@ -196,11 +224,14 @@ extension Replica {
             unsafe machine.encodeHistory(
                 ofLeaseNamed: name.span.bytes, withPrincipals: wantsPrincipals, into: &output.bytes)
         case .queue(let name):
-            chargeRead(ofLeaseNamed: name)
+            examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .queue).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             unsafe machine.queue(ofLeaseNamed: name.span.bytes).encode(into: &output.bytes)
         case .records(let request):
+            if !request.isPrefix {
+                examinedClaims = unsafe machine.claimCount(ofLeaseNamed: Array(request.name.utf8).span.bytes)
+            }
             frame = responseHeader(for: requester, .records).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             readRecords(request, isForwarded: isForwarded(requester)).encode(into: &output.bytes)
@@ -227,23 +258,17 @@ extension Replica {
         }
         FrameWriter.finish(at: frame, in: &output.bytes)
         output.send(from: start, to: requester.connection)
+        return examinedClaims
     }
 
-    private mutating func readRecords(_ request: RecordsRequest, isForwarded: Bool) -> RecordPage {
+    private func readRecords(_ request: RecordsRequest, isForwarded: Bool) -> RecordPage {
         let (name, after) = (Array(request.name.utf8), Array(request.after.utf8))
         guard request.isPrefix else {
-            chargeRead(ofLeaseNamed: name)
             return unsafe machine.recordPage(named: name.span.bytes, withContent: request.wantsContent)
         }
         return unsafe machine.recordPage(
             prefix: name.span.bytes, after: after.span.bytes, limit: request.limit, withContent: request.wantsContent,
             maxBytes: isForwarded ? ReplicaLimits.forwardedPageBytes : 512 << 10)
-    }
-
-    /// Charges a read for the claims of its lease. Many short responses about a lease with many claims could otherwise
-    /// take longer than a turn may.
-    private mutating func chargeRead(ofLeaseNamed name: [UInt8]) {
-        reads.charge(unsafe machine.claimCount(ofLeaseNamed: name.span.bytes) * ReplicaLimits.readBytesPerClaim)
     }
 
     /// Whether the request was forwarded by a follower. Then the response shares its connection with consensus.

@@ -25,8 +25,13 @@ struct StalenessTracker: Sendable {
     init(startedAt time: MonotonicTime) { (lastContact, behindSince, contactSince) = (time, time, time) }
 
     /// Records that a quorum confirmed this node as the leader.
-    mutating func recordConfirmedLeadership(at time: MonotonicTime) {
-        (lastContact, behindSince, catchUpTarget, hasCaughtUp) = (max(lastContact, time), nil, nil, true)
+    mutating func recordConfirmedLeadership(
+        at time: MonotonicTime, committed: LogIndex = .zero, applied: LogIndex = .zero
+    ) {
+        // A leader that has left entries to later turns lags like a follower.
+        if committed > applied { behindSince = behindSince ?? min(lastContact, time) }
+        lastContact = max(lastContact, time)
+        recordProgress(leaderApplied: committed, ownApplied: applied, at: time)
     }
 
     /// Records a message from the leader. After a gap, this node may have missed something.

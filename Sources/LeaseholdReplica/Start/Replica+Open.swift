@@ -109,6 +109,7 @@ extension Replica {
             watchers: Watchers(
                 window: configuration.watchWindowBytes, frameInterval: configuration.watchFrameInterval,
                 hashSeed: seeds.next()))
+        admission = Admission(limits: configuration.admissionLimits, hashSeed: seeds.next())
         machine = recovered.machine
         #if PLANTED_BUGS
         machine.plantedBugState.begin(at: configuration.id)

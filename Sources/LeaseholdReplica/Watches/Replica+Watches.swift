@@ -4,8 +4,7 @@ internal import LeaseholdWire
 internal import Raft
 
 extension Replica {
-    /// Handles a request to watch leases. Every node serves watches, up to the entries that it has applied. Under load,
-    /// watches are refused before anything else.
+    /// Handles a request to watch leases. Every node serves watches, up to the entries that it has applied.
     mutating func handleWatchRequest(_ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
         let request: WatchRequest
         do throws(ByteDecodingError) { request = try WatchRequest(decoding: body) } catch {
@@ -22,11 +21,9 @@ extension Replica {
             let message = "one connection has no more than \(ReplicaLimits.watchesPerConnection) watches"
             return refuseRequest(requester, with: Refusal(.tooManyWatches, message: message))
         }
-        guard watches.count < configuration.ordinaryLimits.watches,
-            proposals.pendingCount < ReplicaLimits.pendingCommandsForWatches
-        else {
+        guard watches.count < configuration.admissionLimits.watches else {
             output.hit(.watchRefused)
-            let message = "this node has too much to do to take on watches"
+            let message = "this node serves as many watches as it may; try another"
             return refuseRequest(
                 requester, with: Refusal(.overloaded, retryAfter: ReplicaLimits.watchRetryDelay, message: message))
         }

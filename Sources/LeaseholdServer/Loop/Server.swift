@@ -31,7 +31,7 @@ public struct Server: ~Copyable {
     /// The file of the audit log, if there is one.
     let audit: AuditFile?
     private let readinessReceiver: (@Sendable (MonotonicTime) -> Void)?
-    /// What ``readinessReceiver`` was told last.
+    /// The time that was last passed to ``readinessReceiver``.
     private var readyUntil = MonotonicTime.zero
     private let metricsReceiver: (@Sendable (MetricsPage) -> Void)?
     /// When the metrics are published next.
@@ -207,9 +207,8 @@ public struct Server: ~Copyable {
         replica.endTurn(now: SystemClocks.now)
         performEffects()
         while stopReason == nil {
-            do throws(SystemError) {
-                try loop.wait(until: min(replica.deadline, nextMetrics, nextCertificateCheck), into: &events)
-            } catch {
+            let deadline = hasResultsToReport ? .zero : min(replica.deadline, nextMetrics, nextCertificateCheck)
+            do throws(SystemError) { try loop.wait(until: deadline, into: &events) } catch {
                 throw .ioError("\(error)")
             }
             // Read the clock after receiving the data, so that no timestamp is older than its event.

@@ -5,8 +5,8 @@ extension RequestOperation {
     /// Whether a delay or a refusal of a request could lose a lease or block one.
     ///
     /// Clients, followers and the leader all ask here, and serve such requests beyond their limits for others. They are
-    /// renewals, releases and cancels, the reads with which clients of Kubernetes and Consul renew, and the requests
-    /// with which a gateway waits for a grant or looks for a leader.
+    /// renewals, releases and cancels, the reads with which clients of Kubernetes and Consul renew, the requests
+    /// with which a gateway waits for a grant or looks for a leader, and those with which an administrator ends a flood.
     /// - Parameter body: The encoded request.
     /// - Complexity: O(1) for commands other than writes of records, otherwise O(body).
     public func isUrgent(_ body: RawSpan) -> Bool {
@@ -30,12 +30,11 @@ extension RequestOperation {
     private static func isUrgent(command: RawSpan) -> Bool {
         guard command.byteCount >= 2 else { return false }
         switch CommandKind(rawValue: command[1]) {
-        case .renew, .release, .complete, .cancel: return true
+        case .renew, .release, .complete, .cancel, .changeRights, .changeBearerTokens: return true
         case .writeRecord:
             guard isForeignRenewalUrgent, let view = try? CommandView(command) else { return false }
             return view.writesRecordAndRenewsOrReleases
-        case .acquire, .update, .settings, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens, nil:
+        case .acquire, .update, .settings, .forceEnd, .transfer, .quota, .endQuarantine, nil:
             return false
         }
     }

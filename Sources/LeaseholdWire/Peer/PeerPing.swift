@@ -11,7 +11,7 @@ public import LeaseholdBase
     @frozen public struct Report: Hashable, Sendable {
         /// A reading of the node's monotonic clock.
         public var clock: MonotonicTime
-        /// The last entry that the node has applied.
+        /// The last entry that the node has applied, or knows as committed and is about to apply.
         public var applied: LogIndex
         /// Whether the node has no disk space for new leases. Nil if the receiver does not support
         /// ``FeatureSet/diskReports``.

@@ -100,7 +100,7 @@ public struct RaftLog: Sendable {
     }
 
     /// The size of the entries after an index, in bytes. The index must not be before the released ones.
-    func bytes(after index: LogIndex) -> Int {
+    package func bytes(after index: LogIndex) -> Int {
         guard let first = recordIndex(of: self.index(after: index)) else { return 0 }
         return Int(ring.end - records[first].offset) + (records.count - first) * Self.entryOverheadBytes
     }

@@ -11,14 +11,14 @@ struct ForwardedRequestsTests {
 
     private func request(expiresAt: UInt64 = 1_000, outlivesLeadership: Bool = false) -> ForwardedRequests.Request {
         ForwardedRequests.Request(
-            requester: client, route: route, sentAt: .zero, expiresAt: MonotonicTime(expiresAt), byteCount: 100,
+            requester: client, route: route, sentAt: .zero, expiresAt: MonotonicTime(expiresAt), ticket: .free,
             outlivesLeadership: outlivesLeadership)
     }
 
     @Test func responseFindsItsRequestOnce() {
         var requests = ForwardedRequests()
         let (first, second) = (requests.add(request()), requests.add(request()))
-        #expect(first != second && requests.count == 2 && requests.byteCount == 200)
+        #expect(first != second && requests.count == 2)
         let other = ConnectionID(slot: 8, generation: 1)
         let found = [other, route.connection, route.connection].map { requests.remove(first, answeredOn: $0) != nil }
         #expect(found == [false, true, false])
@@ -39,11 +39,11 @@ struct ForwardedRequestsTests {
         #expect(lost.map(\.count) == [0, 1, 1])
         #expect(requests.count == 0 && requests.deadline == .never && requests.violations() == [])
     }
+}
 
-    @Test func halfOfTheRoomIsForUrgentRequests() {
-        var requests = ForwardedRequests()
-        for _ in 0..<ReplicaLimits.forwardedRequests / 2 { _ = requests.add(request()) }
-        #expect(!requests.hasRoom(forBytes: 1, isUrgent: false) && requests.hasRoom(forBytes: 1, isUrgent: true))
-        #expect(!requests.hasRoom(forBytes: ReplicaLimits.forwardedBytes, isUrgent: true))
+extension Admission.Ticket {
+    /// A ticket that uses no units.
+    static var free: Admission.Ticket {
+        Admission.Ticket(owner: FairShare.Owner(number: 0), units: 0, resource: .reads)
     }
 }

@@ -6,8 +6,9 @@ import Testing
 @testable import LeaseholdReplica
 
 struct ProposalsTests {
-    private func requester(_ number: UInt64) -> Requester {
-        Requester(connection: ConnectionID(slot: 1, generation: 1), correlation: CorrelationID(number))
+    private func request(_ number: UInt64) -> PendingProposals.Request {
+        let requester = Requester(connection: ConnectionID(slot: 1, generation: 1), correlation: CorrelationID(number))
+        return PendingProposals.Request(requester: requester, ticket: .free)
     }
 
     /// The correlation numbers of the completed requests, and whether each has its own entry.
@@ -17,8 +18,8 @@ struct ProposalsTests {
 
     @Test func requestsAreCompletedInTheOrderOfTheirEntries() {
         var proposals = Proposals()
-        proposals.add(requester(1), index: LogIndex(5), term: Term(2))
-        proposals.add(requester(2), index: LogIndex(7), term: Term(2))
+        proposals.add(request(1), index: LogIndex(5), term: Term(2))
+        proposals.add(request(2), index: LogIndex(7), term: Term(2))
         proposals.entryApplied(LogIndex(5), term: Term(2))
         #expect(completed(proposals) == [[1, 1]] && proposals.pendingCount == 1)
         proposals.entryApplied(LogIndex(6), term: Term(2))
@@ -30,7 +31,7 @@ struct ProposalsTests {
 
     @Test func entryOfAnotherTermCompletesNoCommand() {
         var proposals = Proposals()
-        proposals.add(requester(1), index: LogIndex(5), term: Term(2))
+        proposals.add(request(1), index: LogIndex(5), term: Term(2))
         proposals.entryApplied(LogIndex(5), term: Term(3))
         #expect(completed(proposals) == [[1, 0]])
     }
@@ -38,11 +39,10 @@ struct ProposalsTests {
     @Test func losingLeadershipReturnsAllRequesters() {
         var proposals = Proposals()
         for number in 1...3 as ClosedRange<UInt64> {
-            proposals.add(requester(number), index: LogIndex(number), term: Term(1))
+            proposals.add(request(number), index: LogIndex(number), term: Term(1))
         }
         proposals.pulse.appended(at: LogIndex(4))
-        var lost: [UInt64] = []
-        proposals.leadershipLost { lost.append($0.correlation.rawValue) }
+        let lost = proposals.leadershipLost().map(\.requester.correlation.rawValue)
         #expect(lost == [1, 2, 3] && proposals.pendingCount == 0 && proposals.pulse.inFlight == nil)
         #expect(proposals.violations(isLeader: false) == [])
     }
@@ -55,14 +55,5 @@ struct ProposalsTests {
         #expect(!pulse.isAllowed(now: now) && pulse.isAllowed(now: MonotonicTime(2_000)))
         pulse.appended(at: LogIndex(9))
         #expect(!pulse.isAllowed(now: MonotonicTime(3_000)))
-    }
-
-    @Test func acquiresAreRefusedBeforeOtherCommands() {
-        var proposals = Proposals()
-        for number in 0..<UInt64(ReplicaLimits.pendingAcquires) {
-            proposals.add(requester(number), index: LogIndex(number + 1), term: Term(1))
-        }
-        #expect(proposals.overloadRefusal(for: .acquire)?.code == .overloaded)
-        #expect(proposals.overloadRefusal(for: .release) == nil && proposals.acceptsRenewals)
     }
 }

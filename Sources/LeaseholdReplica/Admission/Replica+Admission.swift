@@ -1,0 +1,40 @@
+internal import LeaseholdBase
+internal import LeaseholdWire
+
+extension Replica {
+    /// Takes units of a principal's share for a request, or refuses the request as `overloaded`.
+    /// - Returns: The ticket, which the caller must release. Nil if the request was refused.
+    mutating func admit(
+        _ requester: Requester, as principal: RawSpan, to resource: Admission.Resource, units: Int, isUrgent: Bool
+    ) -> Admission.Ticket? {
+        let units = resource == .proposals ? max(units, configuration.admissionLimits.minProposalWork) : units
+        let ticket = Admission.Ticket(
+            owner: admission.owner(principal), units: units, resource: resource, isUrgent: isUrgent)
+        guard admission.admits(ticket) else {
+            output.hit(.shareUsedUp)
+            admission.heldBack.record(ticket, of: principal)
+            let message = "this client has used its share of the requests that may wait at this node"
+            refuseRequest(requester, with: Refusal(.overloaded, retryAfter: retryDelay, message: message))
+            return nil
+        }
+        admission.take(ticket)
+        return ticket
+    }
+
+    /// Names the principal that is held back most, at a limited rate.
+    mutating func logHeldBackPrincipal(now: TimeReading) {
+        if let line = admission.heldBack.takeLogLine(now: now.monotonic) { log(.warning, "held_back", line) }
+    }
+
+    /// The invariants that do not hold. O(1).
+    var admissionViolations: [String] {
+        let queues: InlineArray<4, (Admission.Resource, Int)> = [
+            (.proposals, proposals.pendingCount), (.reads, reads.count), (.forwarding, forwarded.count),
+            (.deferredRefusals, pendingRefusals.watchCount),
+        ]
+        for position in queues.indices where queues[position].1 == 0 && admission.used(queues[position].0) != 0 {
+            return ["no \(queues[position].0.name) wait, and their tickets are not released"]
+        }
+        return []
+    }
+}

@@ -1,0 +1,289 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdWire
+import Raft
+import Testing
+
+@testable import LeaseholdReplica
+
+/// One principal asks for more than a node can take on.
+struct FloodTests {
+    /// A node with an administrator and three clients. Only `tenant` and `victim` have rights.
+    private struct Scene {
+        static let principals = ["admin/ana", "client/tenant", "client/victim", "client/nobody"]
+        var node: SingleNode
+        private var sequence: UInt64 = 0
+
+        init(_ configure: (inout AdmissionLimits) -> Void = { _ in }) throws {
+            node = try SingleNode(journalBytesMax: 64 << 20) {
+                $0.knownLevel = Settings.knownLevel
+                configure(&$0.admissionLimits)
+            }
+            for _ in 0..<400 where node.replica.machine.settings.level < Settings.knownLevel {
+                node.time += 10_000_000
+                node.runTurn()
+            }
+            for principal in Self.principals {
+                node.client = connection(of: principal)
+                node.connectClient(as: try #require(Principal(principal)))
+            }
+            try allow(["client/tenant", "client/victim"])
+        }
+
+        func connection(of principal: String) -> ConnectionID {
+            ConnectionID(slot: 3 + (Self.principals.firstIndex(of: principal) ?? 9), generation: 1)
+        }
+
+        mutating func allow(_ principals: [String]) throws {
+            let rules = principals.map { RightsRule(principal: $0, right: .hold, prefix: "") }
+            let version = node.replica.machine.rights.version
+            send(as: "admin/ana") { .changeRights($0, .setRules(rules, replacing: version)) }
+            _ = try responses(to: "admin/ana")
+        }
+
+        /// Delivers a command without ending the turn.
+        mutating func send(as principal: String, _ make: (RequestHeader) -> Command) {
+            sequence += 1
+            let header = RequestHeader(
+                request: RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence)),
+                lowestUnanswered: RequestSequence(sequence), newestSeen: node.replica.appliedLogTime,
+                principal: principal)
+            var body: [UInt8] = []
+            make(header).encode(into: &body)
+            send(.command, body, as: principal)
+        }
+
+        mutating func send(_ operation: RequestOperation, _ body: [UInt8], as principal: String) {
+            var frame: [UInt8] = []
+            _ = ClientRequestHeader(correlation: CorrelationID(sequence), timeout: .seconds(5), operation: operation)
+                .encodeFrame(body: body.span.bytes, into: &frame)
+            _ = node.replica.received(connection(of: principal), frame.span.bytes, now: node.now)
+        }
+
+        mutating func acquire(_ name: String, as principal: String, ttl: Int64 = 60, value: [UInt8] = []) {
+            send(as: principal) { .acquire($0, Acquire(name: name, holder: "h", ttl: .seconds(ttl), value: value)) }
+        }
+
+        mutating func renew(_ claim: ClaimID, as principal: String) {
+            send(as: principal) { _ in .renew([Renewal(claimID: claim, principal: principal)]) }
+        }
+
+        /// Runs turns until the node is idle, and returns the responses to one principal.
+        mutating func responses(to principal: String) throws -> [SingleNode.Response] {
+            node.client = connection(of: principal)
+            repeat { node.runTurn() } while node.replica.deadline <= node.now.monotonic
+            #expect(node.replica.violations() == [])
+            return try node.takeResponses()
+        }
+
+        mutating func claim(_ name: String, as principal: String, ttl: Int64 = 60) throws -> ClaimID {
+            acquire(name, as: principal, ttl: ttl)
+            _ = try responses(to: principal)
+            return ClaimID(node.replica.appliedIndex.rawValue)
+        }
+
+        /// The refusals of a principal's requests that are waiting to be sent.
+        func refusalCount(of principal: String) -> Int {
+            node.replica.effects.count { if case .send(connection(of: principal), _) = $0 { true } else { false } }
+        }
+    }
+
+    private func get(_ name: String, isStale: Bool = false) -> [UInt8] {
+        var body: [UInt8] = []
+        GetRequest.encode(name: name, stale: isStale, into: &body)
+        return body
+    }
+
+    // MARK: Shares
+
+    @Test func floodOfCommandsLeavesRoomForOthers() throws {
+        var scene = try Scene { ($0.ordinary.proposalWork, $0.urgent.proposalWork) = (400_000, 400_000) }
+        let claim = try scene.claim("victim/a", as: "client/victim")
+        for number in 0..<1_000 {
+            scene.acquire("tenant/\(number)", as: "client/tenant")
+            scene.renew(ClaimID(1), as: "client/tenant")
+        }
+        #expect(scene.refusalCount(of: "client/tenant") > 1_000 && scene.node.replica.pendingProposalWork <= 600_000)
+        scene.renew(claim, as: "client/victim")
+        scene.acquire("victim/b", as: "client/victim")
+        scene.send(as: "admin/ana") { .changeRights($0, .block("client/tenant")) }
+        #expect(scene.refusalCount(of: "admin/ana") == 0)
+        #expect(try scene.responses(to: "client/victim").map(\.header.kind) == [.outcome, .outcome])
+        #expect(scene.node.replica.machine.rights.blocked == ["client/tenant"])
+    }
+
+    @Test func largeCommandsCannotFillTheUncommittedLog() throws {
+        let bytes = 2 * ReplicaLimits.proposalWork / Work.byte
+        let scene = try Scene()
+        #expect(bytes + 2 * ReplicaLimits.commandBytes < scene.node.replica.configuration.uncommittedBytes)
+    }
+
+    @Test func floodOfReadsLeavesRoomForOthers() throws {
+        var scene = try Scene { ($0.ordinary.reads, $0.urgent.reads) = (100, 100) }
+        for name in ["a", "k8s/n/a"] {
+            for principal in ["client/tenant", "client/nobody"] {
+                for _ in 0..<200 { scene.send(.get, get(name), as: principal) }
+            }
+            scene.send(.get, get(name), as: "client/victim")
+        }
+        #expect(try scene.responses(to: "client/victim").map(\.header.kind) == [.lease, .lease])
+    }
+
+    @Test func floodOfStaleReadsLeavesRoomForOthers() throws {
+        var scene = try Scene()
+        for number in 0..<140 {
+            scene.acquire("tenant/\(number)", as: "client/tenant", value: [UInt8](repeating: 1, count: 4_096))
+        }
+        _ = try scene.responses(to: "client/tenant")
+        var body: [UInt8] = []
+        ListRequest.encode(prefix: "", after: "", limit: 0, stale: true, into: &body)
+        for _ in 0..<20 { scene.send(.list, body, as: "client/tenant") }
+        scene.send(.get, get("a", isStale: true), as: "client/victim")
+        #expect(scene.node.replica.outgoing.count < 2 << 20)
+        #expect(try scene.responses(to: "client/victim").map(\.header.kind) == [.lease])
+    }
+
+    @Test func floodLeavesRoomToForwardRenewals() throws {
+        var scene = try ForwardingTests.Scene()
+        let (victim, flooder) = (scene.follower.node.client, ConnectionID(slot: 30, generation: 1))
+        scene.follower.node.client = flooder
+        scene.follower.node.connectClient(as: try #require(Principal("client/nobody")))
+        var renewal: [UInt8] = []
+        Command.renew([Renewal(claimID: ClaimID(1))]).encode(into: &renewal)
+        scene.give(flooder) { bytes in
+            let header = ClientRequestHeader(correlation: CorrelationID(1), timeout: .seconds(5), operation: .command)
+            for _ in 0..<ReplicaLimits.forwardedRequests / 2 {
+                let start = header.begin(in: &bytes, isForwardable: true)
+                bytes += renewal
+                FrameWriter.finish(at: start, in: &bytes)
+            }
+        }
+        scene.follower.node.runTurn()
+        #expect(scene.follower.node.replica.marks.contains(.shareUsedUp))
+        scene.follower.node.client = victim
+        scene.ask(.command, renewal)
+        let (forwarded, responses) = try scene.take()
+        #expect(forwarded.count == 1 && responses.isEmpty)
+    }
+
+    @Test func heldBackPrincipalIsNamedOnceAndCounted() throws {
+        var scene = try Scene { $0.ordinary.reads = 4 }
+        for _ in 0..<2 {
+            for _ in 0..<10 { scene.send(.get, get("a"), as: "client/tenant") }
+            _ = try scene.responses(to: "client/tenant")
+        }
+        let lines = scene.node.logged.filter { $0.event == "held_back" }.map(\.message)
+        #expect(
+            lines == [
+                "client/tenant has used its share of reads: 7 of its requests were refused as overloaded; if it "
+                    + "misbehaves, run: leasehold rights block client/tenant"
+            ])
+        var page = MetricsPage()
+        scene.node.replica.writeMetrics(to: &page, now: scene.node.now.wall)
+        #expect(page.text.contains(#"leasehold_held_back_total{principal="client/tenant"} 14"#))
+    }
+
+    // MARK: The work of a turn
+
+    @Test func turnEndsWhenItHasDoneItsWork() throws {
+        var scene = try Scene { $0.applyWorkPerTurn = 10 * Work.entry }
+        let before = scene.node.replica.appliedIndex
+        for number in 0..<100 { scene.acquire("tenant/\(number)", as: "client/tenant") }
+        scene.node.runTurn()
+        #expect(scene.node.replica.raft.commitIndex == before + 100 && scene.node.replica.appliedIndex <= before + 20)
+        #expect(scene.node.replica.deadline <= scene.node.now.monotonic)
+        // The read sees every committed entry, although most are not applied yet.
+        scene.send(.get, get("tenant/99"), as: "client/victim")
+        let response = try #require(try scene.responses(to: "client/victim").first)
+        #expect(try ReadMetadata(decoding: response.body.span.bytes).index == before + 100)
+    }
+
+    @Test func commandsAreChargedForAMassExpiration() throws {
+        var scene = try Scene()
+        let count = ReplicaLimits.maxUnchargedDueWork / Work.claimChange + 1
+        for number in 0..<count { scene.acquire("t/\(number)", as: "client/tenant", ttl: 1) }
+        _ = try scene.responses(to: "client/tenant")
+        for _ in 0..<9 {
+            scene.node.time += 100_000_000
+            scene.node.runTurn()
+        }
+        #expect(scene.node.replica.machine.claimCount == count)
+        scene.node.time += 100_000_000
+        for number in 0..<100 { scene.acquire("u/\(number)", as: "client/tenant") }
+        #expect(scene.node.replica.pendingProposalCount < 30)
+    }
+
+    // MARK: Principals without rights
+
+    @Test func principalWithoutRightsAndClaimsCausesNoEntry() throws {
+        var scene = try Scene()
+        let claim = ClaimReference(id: try scene.claim("victim/a", as: "client/victim"))
+        let (last, nobody) = (scene.node.replica.raft.lastIndex, "client/nobody")
+        let unknown = ClaimReference(id: ClaimID(1 << 40))
+        scene.send(as: nobody) { .release($0, claim) }
+        scene.send(as: nobody) { .complete($0, claim) }
+        scene.send(as: nobody) { .update($0, Update(claim: unknown, value: [1])) }
+        scene.send(as: nobody) { .transfer($0, LeaseTransfer(claim: unknown, successor: claim.id)) }
+        scene.send(as: nobody) {
+            .cancel($0, Cancel(target: RequestID(instance: ClientInstance(1), sequence: RequestSequence(1)), name: "a"))
+        }
+        scene.renew(claim.id, as: nobody)
+        let outcomes = try scene.responses(to: nobody).map { try $0.outcome() }
+        #expect(
+            outcomes.map(\.0) == [Outcome](repeating: .refused(.claimUnknown), count: 4) + [
+                .refused(.denied(principal: nobody, .hold, name: "a")), .renewed,
+            ])
+        #expect(outcomes.last?.1 == [.unknown] && scene.node.replica.raft.lastIndex == last)
+    }
+
+    @Test func formerHolderLearnsHowItsClaimHasEnded() throws {
+        var scene = try Scene()
+        let claim = try scene.claim("victim/a", as: "client/victim")
+        try scene.allow(["client/tenant"])
+        scene.send(as: "client/victim") { .release($0, ClaimReference(id: claim)) }
+        #expect(try scene.responses(to: "client/victim").first?.outcome().0 == .released(claim: claim, .released))
+        let last = scene.node.replica.raft.lastIndex
+        scene.renew(claim, as: "client/victim")
+        #expect(try scene.responses(to: "client/victim").first?.outcome().1 == [.ended(.released)])
+        #expect(scene.node.replica.raft.lastIndex == last)
+    }
+
+    /// The node knows neither the rule nor the claim when the renewal arrives.
+    @Test func leaderThatLagsDoesNotCallALiveClaimUnknown() throws {
+        var scene = try Scene { $0.applyWorkPerTurn = 1 }
+        let version = scene.node.replica.machine.rights.version
+        let rule = RightsRule(principal: "client/*", right: .hold, prefix: "")
+        for number in 0..<20 { scene.acquire("tenant/\(number)", as: "client/tenant") }
+        scene.send(as: "admin/ana") { .changeRights($0, .setRules([rule], replacing: version)) }
+        let header = RequestHeader(
+            request: RequestID(instance: ClientInstance(5), sequence: RequestSequence(1)),
+            lowestUnanswered: RequestSequence(1), newestSeen: scene.node.replica.appliedLogTime,
+            principal: "client/nobody")
+        var acquire: [UInt8] = []
+        Command.acquire(header, Acquire(name: "a", holder: "h", ttl: .seconds(60))).encode(into: &acquire)
+        // As an earlier leader would have appended it.
+        _ = scene.node.replica.raft.propose(.command, payload: acquire.span.bytes, now: scene.node.now)
+        let claim = ClaimID(scene.node.replica.raft.lastIndex.rawValue)
+        scene.node.runTurn()
+        #expect(scene.node.replica.appliedIndex.rawValue < claim.rawValue - 1)
+        scene.renew(claim, as: "client/nobody")
+        #expect(try scene.responses(to: "client/nobody").map { try $0.refusal().code } == [.notReady])
+    }
+
+    @Test(arguments: [RequestOperation.get, .list, .history, .watch])
+    func overlongNameIsInvalidBeforeItIsDenied(operation: RequestOperation) throws {
+        var scene = try Scene()
+        let name = String(repeating: "\u{1}", count: 60_000)
+        var body: [UInt8] = []
+        switch operation {
+        case .list: ListRequest.encode(prefix: name, after: "", limit: 1, stale: true, into: &body)
+        case .history: HistoryRequest.encode(name: name, into: &body)
+        case .watch: WatchRequest.encode(.prefix(name), after: nil, into: &body)
+        default: body = get(name)
+        }
+        scene.send(operation, body, as: "client/nobody")
+        let response = try #require(try scene.responses(to: "client/nobody").first)
+        var reader = ByteReader(response.body.span.bytes)
+        #expect(try LeaseError(decoding: &reader) == .nameInvalid)
+    }
+}

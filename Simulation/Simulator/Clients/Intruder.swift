@@ -147,6 +147,7 @@ extension World {
         case is LibraryClient: name = "admin/library"
         case is HTTPProcess: name = "admin/http"
         case is BearerTokenClient: name = BearerTokenClient.certificate
+        case is Flooder: name = plan.flood?.principal ?? ""
         default: name = Intruder.principal
         }
         return Principal(name) ?? .anonymous

@@ -26,10 +26,9 @@ public struct CoverageException: Hashable, Sendable {
             "backups are not restored during a run")
         + unreachable(["client.otherClusterSeen", "client.clusterChanged"], "there is only one cluster")
         + unreachable(
-            ["replica.readsDeferred", "replica.readPaused", "replica.staleReadRefused"],
+            ["replica.readsDeferred", "replica.readPaused"],
             "no turn reads that much data")
-        + unreachable(["replica.forwardingRefused"], "no packet contains that many forwarded requests")
-        + unreachable(["replica.watchRefused"], "there are never that many watches or waiting commands")
+        + unreachable(["replica.watchRefused"], "there are never that many watches")
         + unreachable(
             ["raft.snapshotKeptLogSuffix", "raft.snapshotObsolete"], "a node first asks whether it needs the data"
         )

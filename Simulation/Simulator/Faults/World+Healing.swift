@@ -47,7 +47,7 @@ extension World {
             if isOfCore || plan.faults[position].kind.category != "disks" { endFault(position) }
         }
         manualBlocks = []
-        for node in nodes { node.running?.replica.restoreOrdinaryLimits() }
+        for node in nodes { node.running?.replica.restoreAdmissionLimits() }
         for path in network.paths.indices { network.paths[path].cloggedUntil = 0 }
         updatePaths()
         let degradedDuration = DegradedPhase.duration(for: plan)

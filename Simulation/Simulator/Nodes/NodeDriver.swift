@@ -9,6 +9,8 @@ struct NodeDriver {
         var bytes: [UInt8]
     }
 
+    /// How often the replica has ended a turn since the loop has looked for input.
+    var turnsSincePoll = 0
     /// Index of the next effect.
     var nextEffect = 0
     /// The effect before which the process is preempted, or nil.

@@ -71,7 +71,12 @@ public final class SimulatedNode: SimulatedProcess {
         super.init(processIndex: processIndex, label: "node \(listing.id)", clock: clock)
     }
 
-    override var deadline: MonotonicTime { running?.inPlace { $0.deadline } ?? .never }
+    /// The newest connection of the flooder.
+    private(set) var floodConnection: ConnectionID?
+
+    override var deadline: MonotonicTime {
+        driver.completions.isEmpty ? running?.inPlace { $0.deadline } ?? .never : .zero
+    }
 
     override func unconsumedBytes(on connection: ConnectionID) -> Int {
         unread.first { $0.connection == connection }?.bytes.count ?? 0
@@ -90,6 +95,7 @@ public final class SimulatedNode: SimulatedProcess {
     func start(in world: World) {
         unread = []
         callers = []
+        floodConnection = nil
         bearerTokens = []
         exitReason = nil
         isStopRequested = false
@@ -116,7 +122,10 @@ public final class SimulatedNode: SimulatedProcess {
             configuration.eventLogBytes = watching.eventBytes
             configuration.watchWindowBytes = watching.windowBytes
         }
-        if let http = world.plan.http, !world.faultEngine.hasStopped { configuration.ordinaryLimits = http.limits }
+        if !world.faultEngine.hasStopped {
+            world.plan.http?.reduce(&configuration.admissionLimits)
+            world.plan.flood?.reduce(&configuration.admissionLimits)
+        }
         configuration.electionTimeout = .milliseconds(Int64(world.plan.process.electionTimeout(of: processIndex)))
         configuration.heartbeat = .milliseconds(Int64(world.plan.process.heartbeat))
         driver = NodeDriver(electionTimeout: configuration.electionTimeout, now: world.now)
@@ -192,6 +201,7 @@ public final class SimulatedNode: SimulatedProcess {
         // Read the clock after the bytes arrived, so that a timestamp is never older than its input.
         let now = reading(at: world.now)
         turnStartedAt = now.monotonic
+        driver.turnsSincePoll = 0
         #if PLANTED_BUGS
         if planted(.stampFromFirstReading), let first = firstReading {
             for input in inputs { handleInput(input, first, world) }
@@ -208,6 +218,7 @@ public final class SimulatedNode: SimulatedProcess {
     /// Ends the replica's turn and starts to carry out its effects.
     private func endTurn(_ now: TimeReading, _ world: World) {
         running?.replica.endTurn(now: now)
+        driver.turnsSincePoll += 1
         world.checks.checkTurn(of: self, world)
         driver.nextEffect = 0
         driver.stallBefore = world.randomStallPoint(of: self, among: running?.inPlace { $0.effects.count } ?? 0)
@@ -234,7 +245,7 @@ public final class SimulatedNode: SimulatedProcess {
         }
         running?.replica.clearEffects()
         writeAuditLines(world)
-        if exitReason == nil, !driver.completions.isEmpty {
+        if exitReason == nil, !driver.completions.isEmpty, driver.turnsSincePoll < ReplicaLimits.turnsPerPoll {
             // Read the clock again, because a sync may have blocked the loop.
             let now = reading(at: world.now)
             deliverCompletions(now)
@@ -259,6 +270,7 @@ public final class SimulatedNode: SimulatedProcess {
         case .accepted(let connection, let kind, let principal):
             unread.append(Unread(connection: connection, bytes: []))
             if world.plan.identities?.rightsInterval != nil { callers.append((connection, principal)) }
+            if let flood = world.plan.flood, principal == Principal(flood.principal) { floodConnection = connection }
             running?.replica.accepted(connection, on: kind, as: principal, now: now)
         case .dialed(let tag, let connection, let address):
             unread.append(Unread(connection: connection, bytes: []))
@@ -290,6 +302,7 @@ public final class SimulatedNode: SimulatedProcess {
             let bytes = world.read(processIndex, connection, arrived, unconsumed: unread[position].bytes.count)
         else { return }
         if unread[position].bytes.isEmpty {
+            receiveFlood(before: bytes, now, world)
             let consumed = unsafe running?.replica.received(connection, bytes.span.bytes, now: now) ?? 0
             if consumed < bytes.count { unread[position].bytes = Array(bytes[min(consumed, bytes.count)...]) }
             return

@@ -32,7 +32,7 @@ public struct HTTPPlan: Codable, Hashable, Sendable {
     public var usesManyKeys = false
     /// The limit on the watches of a node during the fault phase. Nil: that of production, as for the next two.
     public var watches: Int?
-    /// The limit on forwarded requests that are not urgent.
+    /// The limit on forwarded requests that are not urgent, if they are small.
     public var forwardedRequests: Int?
     /// The limit on pending reads that are not urgent.
     public var pendingReads: Int?
@@ -40,13 +40,13 @@ public struct HTTPPlan: Codable, Hashable, Sendable {
     /// Creates the default plan.
     public init() {}
 
-    /// The limits of a node during the fault phase.
-    var limits: OrdinaryLimits {
-        var limits = OrdinaryLimits()
+    /// Reduces the limits of a node for the fault phase.
+    func reduce(_ limits: inout AdmissionLimits) {
         limits.watches = watches ?? limits.watches
-        limits.forwardedRequests = forwardedRequests ?? limits.forwardedRequests
-        limits.pendingReads = pendingReads ?? limits.pendingReads
-        return limits
+        if let forwardedRequests {
+            limits.ordinary.forwardedBytes = 2 * forwardedRequests * ReplicaLimits.forwardedResponseBytes
+        }
+        limits.ordinary.reads = pendingReads ?? limits.ordinary.reads
     }
 
     /// The valid ranges in a replay file.

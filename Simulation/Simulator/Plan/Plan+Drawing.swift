@@ -5,6 +5,12 @@ extension Plan {
     ///
     /// - Parameter faultDuration: Duration of the fault phase in milliseconds, or nil for a random one.
     public init(profile: Profile, seed: UInt64, faultDuration: Int? = nil) {
+        guard profile != .flood else {
+            self.init(profile: mix64(seed) % 2 == 0 ? .swarm : .http, seed: seed, faultDuration: faultDuration)
+            self.profile = profile
+            drawFlood()
+            return
+        }
         self.init(seed: seed)
         self.profile = profile
         var random = choices.randomSource(.plan)

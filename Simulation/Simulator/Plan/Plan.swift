@@ -50,6 +50,8 @@ public struct Plan: Codable, Hashable, Sendable {
     public var records: RecordPlan?
     /// Gateways and their clients. Nil means none.
     public var http: HTTPPlan?
+    /// A principal that floods the nodes. Nil means none.
+    public var flood: FloodPlan?
     /// Membership changes in order of time.
     public var members: [MemberChange]?
     /// Indices of the nodes that are healed at the end: a majority. The others stay broken.

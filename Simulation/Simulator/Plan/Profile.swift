@@ -13,6 +13,8 @@ public enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case membership
     /// Gateways and the programs that use them: libraries, scripts, and clients of Kubernetes and Consul.
     case http
+    /// A run of `swarm` or `http` with small limits and a principal that floods the nodes.
+    case flood
     /// No faults. Any disturbance is a bug of the program.
     case quiet
 }

@@ -43,6 +43,8 @@ public enum Property {
         (38, "HTTP clients keep their leases"),
         (39, "free leases reach HTTP clients"),
         (40, "gateways respond when they should"),
+        (41, "entries cost no more than estimated"),
+        (42, "powerless principals cause no entry"),
     ]
 
     /// The short name of a property.

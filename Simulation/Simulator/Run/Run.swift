@@ -45,6 +45,7 @@ public struct Run {
         world.addIntruder()
         world.addBearerTokenClient()
         world.addHTTP()
+        world.addFlooder()
         world.run(for: .milliseconds(Int64(plan.faultDuration)))
         world.http?.stop()
         let backup = world.violations.isEmpty ? BackupCheck(world) : nil

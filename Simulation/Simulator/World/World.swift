@@ -41,6 +41,8 @@ public final class World {
     var bearerTokenClient: BearerTokenClient?
     /// The gateways and their clients, while they run.
     var http: HTTPScene?
+    /// The client that floods the nodes, if the plan has one.
+    var flooder: Flooder?
     var faultEngine: FaultEngine
     /// The damage of disks, and where it is allowed.
     var atlas: FaultAtlas

@@ -119,6 +119,21 @@ final class ClaimLedger {
         leaseIndices[name].map { leaseIndex in leases[leaseIndex].claims.filter(\.isWaiting).map(\.claim) } ?? []
     }
 
+    /// The principal of the flooder, as long as it has never had the right to hold a lease.
+    var powerlessPrincipal: [UInt8]?
+
+    private func checkFlooderHasPower(_ payload: RawSpan, _ entry: StampedEntry, _ findings: inout Findings) {
+        guard let principal = powerlessPrincipal else { return }
+        guard unsafe machine.isPowerless(principal.span.bytes) else { return powerlessPrincipal = nil }
+        let name = String(decoding: principal, as: UTF8.self)
+        let isOwn =
+            switch try? Command(decoding: payload) {
+            case .renew(let items): items.contains { $0.principal == name }
+            case let command: command?.header?.principal == name
+            }
+        if isOwn { findings.add(42, by: entry.label, "has a command of \(name)", "it has never had a right") }
+    }
+
     /// Applies an entry that was committed for the first time on any node.
     /// - Parameter stampedAt: True time at which its leader created it.
     func apply(
@@ -132,10 +147,20 @@ final class ClaimLedger {
         let entry = StampedEntry(index: header.index, logTime: header.logTime.rawValue, stampedAt: stampedAt)
         logTime = max(logTime, entry.logTime)
         retentionStart = max(retentionStart, logTime - min(logTime, machine.settings.retention.rawValue.magnitude))
+        let work = WorkCheck(before: machine, header.kind == .command ? payload : RawSpan(), at: header.logTime)
+        defer {
+            if !isIncomplete, let bound = work.exceededBound(after: machine, output) {
+                let command = (try? Command(decoding: payload)).map { "\($0)" } ?? "no command"
+                findings.add(
+                    41, by: entry.label, "costs \(machine.workOfLastEntry) ns",
+                    "the estimate is \(bound) ns for \(command)")
+            }
+        }
         guard header.kind == .command else {
             machine.applyEmpty(at: stamp, into: &output)
             return checkOutput(entry, nil, &findings)
         }
+        checkFlooderHasPower(payload, entry, &findings)
         let settings = machine.settings
         do throws(UnsupportedCommandError) {
             try machine.apply(payload, at: stamp, into: &output)

@@ -26,6 +26,9 @@ enum ResourceLimits {
         let frame = 1 << 20
         return [
             Gauge(name: "pending commands", value: replica.pendingProposalCount, limit: ReplicaLimits.pendingCommands),
+            Gauge(
+                name: "nanoseconds of pending work", value: replica.pendingProposalWork,
+                limit: 2 * ReplicaLimits.proposalWork),
             Gauge(name: "pending reads", value: replica.pendingReadCount, limit: ReplicaLimits.pendingReads),
             Gauge(
                 name: "forwarded requests", value: replica.forwardedRequestCount, limit: ReplicaLimits.forwardedRequests

@@ -60,6 +60,7 @@ extension LogReplayChecker {
                 "entry \($0.index) at \($0.appliedAt / 1_000) us: \(Operation.Output.describe($0.outcome))"
             }
             if requestAttempts.isEmpty, wasResumed(operation, reported: outcome) { return }
+            if isAnswerWithoutEntry(outcome, to: operation) { return }
             if effects.isEmpty, outcome.requiresLogEntry {
                 let others = expected.isEmpty ? "" : ": " + expected.joined(separator: "; ")
                 return reportViolation(20, number, "no log entry executed it" + others)
@@ -105,7 +106,9 @@ extension LogReplayChecker {
         else { return false }
         let window = operation.invokedAt...operation.completedAt
         let isRenewed = (renewals[claim] ?? []).contains { $0.status == status && window.contains($0.appliedAt) }
+        if status == .unknown, isEndWithoutEntry(of: claim, nil, reportedAt: operation.completedAt) { return true }
         guard !isRenewed, case .ended(let reason, _) = status else { return isRenewed }
+        if isEndWithoutEntry(of: claim, reason, reportedAt: operation.completedAt) { return true }
         return history.operations.contains { other in
             guard other.client == operation.client, window.contains(other.invokedAt) else { return false }
             switch (other.input, reason) {
@@ -124,6 +127,7 @@ extension LogReplayChecker {
         return requestAttempts.contains { attempt in
             guard let claim = attempt.outcome.acquiredClaim else { return false }
             return attempt.outcome == .acquired(claim: claim, end) && window.contains(attempt.appliedAt)
+                || isEndWithoutEntry(of: claim, .cancelled, reportedAt: operation.completedAt)
                 || (renewals[claim] ?? []).contains { $0.status == end && window.contains($0.appliedAt) }
         }
     }
@@ -153,7 +157,14 @@ extension LogReplayChecker {
                 } ?? false
             }
         }
-        guard !isTrue else { return }
+        let needsNoEntry = zip(items, statuses).allSatisfy { item, status in
+            switch status {
+            case .ended(let reason, _): isEndWithoutEntry(of: item.claimID, reason, reportedAt: operation.completedAt)
+            case .unknown: isEndWithoutEntry(of: item.claimID, nil, reportedAt: operation.completedAt)
+            case .holding, .waiting, .ending: false
+            }
+        }
+        guard !isTrue, !needsNoEntry else { return }
         let expected = entries.map {
             "entry \($0.index): claim \(first.claimID) \(Operation.Output.describe($0.status))"
         }
@@ -176,6 +187,13 @@ extension LogReplayChecker {
             }
         }
         guard !isTrue, !isTransferOutcome(notification) else { return }
+        switch notification.event {
+        case .ended(let reason)
+        where isEndWithoutEntry(of: notification.claim, reason, reportedAt: notification.receivedAt):
+            return
+        case .unknown where isEndWithoutEntry(of: notification.claim, nil, reportedAt: notification.receivedAt): return
+        default: break
+        }
         result.violations.append(
             Violation(
                 15, detectedAt: notification.receivedAt, event: 0, by: "client \(notification.client)",

@@ -37,6 +37,45 @@ extension LogReplayChecker {
         }
     }
 
+    mutating func recordClaimEnds(_ applied: ReferenceModel.Result, at index: LogIndex) {
+        for event in applied.events {
+            switch event.kind {
+            case .granted, .queued: claimEnds.updateValue(nil, forKey: event.claim)
+            case .ended(let reason): claimEnds[event.claim] = (index, reason)
+            default: break
+            }
+        }
+    }
+
+    /// Whether a node may have reported the end of a claim without an entry. It does that for a client without rights,
+    /// and the claim must have ended before the answer.
+    /// - Parameter reason: Nil if the node has called the claim unknown.
+    func isEndWithoutEntry(of claim: ClaimID, _ reason: EndReason?, reportedAt time: UInt64) -> Bool {
+        let last = log.committedIndex(at: time)
+        guard rightsHistory.contains(where: { $0.from <= last && $0.rights != RightsModel() }) else { return false }
+        guard let known = claimEnds[claim] else { return reason == nil }
+        guard let end = known else { return false }
+        return end.index <= last && (reason == nil || reason == end.reason)
+    }
+
+    /// Like ``isEndWithoutEntry(of:_:reportedAt:)``, for the answer to a command.
+    func isAnswerWithoutEntry(_ outcome: Outcome, to operation: Operation) -> Bool {
+        let claim: ClaimID
+        switch operation.input {
+        case .release(let reference), .complete(let reference): claim = reference.id
+        case .update(let update): claim = update.claim.id
+        case .transfer(let transfer): claim = transfer.claim.id
+        case .cancel: if case .refused(.denied) = outcome { return rightsHistory.count > 1 } else { return false }
+        default: return false
+        }
+        switch outcome {
+        case .released(claim, let reason), .refused(.ended(let reason)):
+            return isEndWithoutEntry(of: claim, reason, reportedAt: operation.completedAt)
+        case .refused(.claimUnknown): return isEndWithoutEntry(of: claim, nil, reportedAt: operation.completedAt)
+        default: return false
+        }
+    }
+
     mutating func checkRights(_ observation: RightsObservation) {
         guard result.firstMissingEntry == nil else { return }
         result.comparedCount += 1

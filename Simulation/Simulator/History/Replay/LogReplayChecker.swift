@@ -80,6 +80,8 @@ public struct LogReplayChecker {
     var renewals: [ClaimID: [LoggedRenewal]] = [:]
     /// For claims whose grant came with a record: the record after each entry that acquired or renewed the claim.
     var recordsOfHolders: [ClaimID: [(appliedAt: UInt64, record: StoredRecord?)]] = [:]
+    /// The claims that the log has created, each with its end if it has one. Never iterated.
+    var claimEnds: [ClaimID: (index: LogIndex, reason: EndReason)?] = [:]
     var result = Result()
     /// Each version of the settings and the entry that created it.
     private var settingsHistory: [(from: LogIndex, settings: Settings)] = [(.zero, .initial)]
@@ -151,6 +153,7 @@ public struct LogReplayChecker {
             let payload = log.payload(of: entry)
             let applied = model.apply(entry.header, payload)
             recordOutcome(applied, payload, entry, model)
+            recordClaimEnds(applied, at: model.index)
             checkRecordReads(&recordReads, model)
             if model.settings != settingsHistory[settingsHistory.count - 1].settings {
                 settingsHistory.append((model.index, model.settings))

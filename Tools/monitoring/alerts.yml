@@ -57,7 +57,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests are refused with {{ $labels.code }}."
-          description: "Compare the load with leasehold settings and leasehold quota show."
+          description: "See leasehold_held_back_total for the principal. Compare the load with leasehold settings and leasehold quota show."
       - alert: LeaseholdCertificateExpires
         expr: >-
           leasehold_certificate_expiry_timestamp_seconds - time()

@@ -57,7 +57,8 @@ package struct Gateway: ~Copyable {
     ) throws(GatewayError) -> ClientLoop {
         let accepted = configuration.maxConnections + HTTPLimits.refusedConnections
         var limits = ConnectionLimits(maxOutputBytes: GatewayCore.maxOutputBytes)
-        limits.maxInputBytes = HTTPLimits.headerBytes + HTTPLimits.bodyBytes
+        // The parser needs a whole line. The body of a caller that is not identified yet waits in the kernel.
+        limits.maxInputBytes = HTTPLimits.headerBytes + 1
         limits.outputHighWatermark = GatewayCore.highWatermark
         limits.outputLowWatermark = GatewayCore.highWatermark / 4
         do throws(SystemError) {

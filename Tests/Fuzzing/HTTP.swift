@@ -62,8 +62,7 @@ extension FuzzTarget {
     /// Begins the call of a request, and answers its first step with a record.
     private static func perform(_ request: HTTPRequest) throws(HTTPError) {
         let now = MonotonicTime(1)
-        let policy = HTTPOriginPolicy(isEncrypted: true, knownHosts: [], trustedOrigin: nil)
-        var call = try RoutedRequest(request, caller: "a", policy: policy)
+        var call = try RoutedRequest(request, caller: "a")
             .makeCall(CallContext(receivedAt: now, endpoints: "a:1", timeout: .seconds(1), describe: { $0.code }))
         var core = ClientCore(
             configuration: ClientConfiguration(endpoints: ["a:1"]), instance: ClientInstance(1), seed: 1, now: now)
@@ -88,7 +87,7 @@ extension FuzzTarget {
             start += consumed
             switch progress {
             case .request(let request): requests.append(request)
-            case .expectsContinue: break
+            case .expectsContinue, .header: break
             case .needsInput where end < input.count: end = min(input.count, end + pieceBytes)
             case .needsInput, .failed: return requests
             }

@@ -104,10 +104,9 @@ import Testing
         var parser = HTTPRequestParser()
         let text =
             "POST /leasehold/v1/acquire HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: k\r\nContent-Length: 12\r\n\r\n"
-        let policy = HTTPOriginPolicy(isEncrypted: false, knownHosts: [], trustedOrigin: nil)
         guard case .request(let request) = parser.parse(Array((text + #"{"name":"a"}"#).utf8).span.bytes).progress,
             case .leasehold(_, .acquire(let acquire, _), let fields) = try RoutedRequest(
-                request, caller: "10.0.0.7:5", policy: policy)
+                request, caller: "10.0.0.7:5")
         else { throw HTTPError(.internalError, "internal", "the request is not an acquire") }
         #expect(fields.requestID == CallerFields.requestID(ofKey: "k") && acquire.holder == "http")
     }

@@ -33,8 +33,7 @@ struct CallDriver {
         guard case .request(let request) = parser.parse(Array(text.utf8).span.bytes).progress else {
             throw HTTPError(.internalError, "internal", "the request is not valid")
         }
-        let policy = HTTPOriginPolicy(isEncrypted: false, knownHosts: [], trustedOrigin: nil)
-        let routed = try RoutedRequest(request, caller: "10.0.0.7:5", policy: policy)
+        let routed = try RoutedRequest(request, caller: "10.0.0.7:5")
         self.init(routed.makeCall(Self.context), interface: HTTPInterface(request))
     }
 

@@ -16,6 +16,7 @@ import Testing
                 switch progress {
                 case .needsInput: break parsing
                 case .expectsContinue: results.append("continue")
+                case .header: break
                 case .request(let request):
                     let path = String(decoding: request.path, as: UTF8.self)
                     results.append(

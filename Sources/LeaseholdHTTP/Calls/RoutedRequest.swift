@@ -39,19 +39,41 @@ package enum HTTPInterface: Hashable, Sendable {
     }
 }
 
+/// Who may make a request. Its header decides that, so that nothing else of a stranger is parsed.
+package enum RequestAccess: Hashable, Sendable {
+    /// Everybody.
+    case anybody
+    /// Every identified caller, because the request does not concern leases.
+    case identified
+    /// Callers with a right to some leases.
+    case withRights
+
+    /// - Throws: If the JSON API has no such route, or the policy refuses the request.
+    package init(_ request: HTTPRequest, policy: HTTPOriginPolicy) throws(HTTPError) {
+        switch HTTPInterface(request) {
+        case .leasehold:
+            let operation = try APIRoute.find(request).operation
+            self = operation.isPublic ? .anybody : operation.needsRights ? .withRights : .identified
+        case .kubernetes:
+            self = KubernetesDiscovery.document(at: try request.pathComponents()) == nil ? .withRights : .identified
+        case .consul: self = ConsulRequest.isAboutAgent(request) ? .identified : .withRights
+        }
+        if self != .anybody, let refusal = policy.refusal(of: request) { throw refusal }
+    }
+}
+
 /// A valid request of any interface.
 package enum RoutedRequest: Sendable {
     case leasehold(APIOperation, APIRequest, CallerFields)
     case kubernetes(KubernetesRequest)
     case consul(ConsulRequest)
 
-    /// Reads a request.
+    /// Reads a request with its body, after ``RequestAccess`` has admitted it.
     /// - Parameter caller: The address of the caller, as the default label.
-    package init(_ request: HTTPRequest, caller: String, policy: HTTPOriginPolicy) throws(HTTPError) {
+    package init(_ request: HTTPRequest, caller: String) throws(HTTPError) {
         let interface = HTTPInterface(request)
-        let route = interface == .leasehold ? try APIRoute.find(request) : nil
-        if route?.operation.isPublic != true, let refusal = policy.refusal(of: request) { throw refusal }
-        if let route {
+        if interface == .leasehold {
+            let route = try APIRoute.find(request)
             let fields = route.operation.isPublic ? CallerFields() : try CallerFields(request)
             // A repeated request must have the same content, even over another connection.
             let api = try APIRequest(request, route, caller: fields.requestID == nil ? caller : "http")
@@ -60,20 +82,6 @@ package enum RoutedRequest: Sendable {
             self = .kubernetes(try KubernetesRequest(request))
         } else {
             self = .consul(try ConsulRequest(request, caller: caller))
-        }
-    }
-
-    /// Whether the request needs no identity.
-    package var isPublic: Bool {
-        if case .leasehold(let operation, _, _) = self { operation.isPublic } else { false }
-    }
-
-    /// Whether the request concerns leases. Every identified caller may make the others.
-    package var needsRights: Bool {
-        switch self {
-        case .leasehold(let operation, _, _): operation.needsRights
-        case .kubernetes(.document), .consul(.document), .consul(.leader): false
-        case .kubernetes, .consul: true
         }
     }
 

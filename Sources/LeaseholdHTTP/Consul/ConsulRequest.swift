@@ -46,6 +46,11 @@ package enum ConsulRequest: Sendable {
         guard method == allowed else { throw .methodNotAllowed("this path", allowing: [allowed]) }
     }
 
+    /// Whether a request asks for ``document(_:)`` or ``leader``.
+    static func isAboutAgent(_ request: HTTPRequest) -> Bool {
+        ["/v1/agent/self", "/v1/status/leader"].contains { request.path.elementsEqual($0.utf8) }
+    }
+
     /// What an agent says about itself. The status 1 means that it is alive.
     private static var agent: JSON {
         let name = JSON.string(ConsulSession.nodeName)

@@ -14,30 +14,36 @@ struct GatewayConnection {
 
     /// The identity of a caller, and the credential with which a client acts for it.
     typealias Caller = (identity: CallerIdentity, credential: ClientCredential)
-    /// A valid request, as parsed and as routed.
-    typealias Request = (http: HTTPRequest, routed: RoutedRequest)
+    /// A request whose caller is not known yet. Without `isComplete`, its body is still in the input.
+    typealias Request = (http: HTTPRequest, isComplete: Bool)
 
     /// Nil if the slot is free.
     var id: ConnectionID?
     /// The address of the client, as a label.
     var address = ""
-    /// The last valid identity in a request.
+    /// What the certificate of the client proves, or why it proves nothing. Nil without TLS.
+    var certificate: Result<Principal, HTTPError>?
+    /// The verified identity that ``owner`` stands for.
     var caller: CallerIdentity?
+    var owner = ConnectionOwner.anonymous
+    var holdings = GatewayShares.Holdings()
+    /// Whether the connection is in the queue of the gateway.
+    var isQueued = false
     /// What holders of Kubernetes leases have written over this connection.
     var holderWrites = HolderWrites()
-    var parser = HTTPRequestParser()
+    var parser = HTTPRequestParser(reportsHeaders: true)
+    /// The request that waits until its caller can be checked.
+    var deferred: Request?
+    /// The response that follows when the body of the request has been skipped.
+    var refusal: HTTPError?
     /// The request whose caller is being checked.
-    var check: (handle: RequestHandle, caller: Caller, request: Request)?
+    var check: (handle: RequestHandle, caller: Caller, access: RequestAccess, request: Request)?
     /// The client that performs the call or the stream.
     var client = GatewayCore.ownClient
     /// The request that the cluster has not answered yet.
     var call: (any HTTPCall)?
     /// Whether the call has begun a streaming response.
     var isCallStreaming = false
-    /// Whether the call collects several pages for one response.
-    var isCollecting = false
-    /// Whether the call or the stream counts against the limit of streams.
-    var hasReservedStream = false
     var stream: Stream?
 
     // The request that is being answered.

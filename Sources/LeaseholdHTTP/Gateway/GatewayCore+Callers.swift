@@ -22,8 +22,7 @@ extension GatewayCore {
             }
             return (.bearerToken(try driver.hash(bearerToken: secret)), .bearerToken(secret))
         }
-        guard settings.policy.isEncrypted else { return nil }
-        let principal = try driver.principal(of: id)
+        guard let principal = try connections[id.slot].certificate?.get() else { return nil }
         guard settings.isInNode else {
             throw .unauthenticated(
                 "a separate gateway cannot act for a certificate: send a bearer token, or ask a node")
@@ -31,11 +30,31 @@ extension GatewayCore {
         return (.certificate(principal), .verifiedByMember(principal))
     }
 
-    /// Asks the cluster about a caller. Its request continues with the answer.
+    /// Records who uses a connection.
+    /// - Parameter identity: A verified identity. Nil: the certificate of the connection, or a stranger.
+    mutating func setCaller(_ identity: CallerIdentity?, of id: ConnectionID) {
+        var caller = identity
+        if caller == nil, case .success(let principal)? = connections[id.slot].certificate {
+            caller = .certificate(principal)
+        }
+        connections[id.slot].caller = caller
+        if let caller {
+            connections[id.slot].owner = shares.owner(caller)
+        } else {
+            connections[id.slot].owner =
+                settings.policy.isEncrypted ? shares.owner(address: connections[id.slot].address) : .anonymous
+        }
+        shares.set(1, of: .connections, in: &connections[id.slot])
+    }
+
+    /// Asks the cluster about a caller, or defers the request. It continues with the answer.
     mutating func beginCheck(
-        of caller: GatewayConnection.Caller, for request: GatewayConnection.Request, _ id: ConnectionID,
-        _ now: MonotonicTime
+        of caller: GatewayConnection.Caller, _ access: RequestAccess, _ request: GatewayConnection.Request,
+        _ id: ConnectionID, _ now: MonotonicTime
     ) throws(HTTPError) {
+        guard shares.admits(1, of: .checks, for: connections[id.slot].owner) else {
+            return connections[id.slot].deferred = request
+        }
         let own = Self.ownClient
         guard let handle = try? driver[own].checkCaller(caller.identity, timeout: Self.callerCheckTimeout, now: now)
         else {
@@ -44,12 +63,13 @@ extension GatewayCore {
         }
         driver.scheduleTurn(of: own)
         clients[own].wait(for: handle, on: id)
-        connections[id.slot].check = (handle, caller, request)
+        connections[id.slot].check = (handle, caller, access, request)
+        shares.set(1, of: .checks, in: &connections[id.slot])
     }
 
     /// The client that performs a request, after its caller was checked.
     mutating func client(
-        for caller: GatewayConnection.Caller, _ request: RoutedRequest, after check: RequestResult,
+        for caller: GatewayConnection.Caller, _ access: RequestAccess, after check: RequestResult,
         _ now: MonotonicTime
     ) throws(HTTPError) -> Int {
         guard case .done(.callerStatus(let status)) = check else { throw failedCheckError }
@@ -57,7 +77,7 @@ extension GatewayCore {
         case (.refused, .bearerToken):
             throw .unauthenticated("the bearer token is wrong or revoked, or its client is blocked")
         case (.refused, .certificate(let principal)): throw .unauthenticated("\(principal) is blocked")
-        case _ where !request.needsRights: return Self.ownClient
+        case _ where access == .identified: return Self.ownClient
         case (.withoutRights, _):
             throw HTTPError(
                 .forbidden, "denied",
@@ -124,6 +144,7 @@ extension GatewayCore {
                     endStream(of: watch.connection, with: refusal.report, now)
                 } else {
                     failCall(of: watch.connection, refusal, now)
+                    enqueue(watch.connection)
                 }
             }
             removeClient(client, now)

@@ -9,30 +9,22 @@ extension GatewayCore {
     /// The shortest time between two searches for calls whose timers have ended.
     private static var timerResolution: Nanoseconds { .milliseconds(50) }
 
-    /// How many calls may collect pages at once. Each can take 8 MiB.
-    private static var maxCollectingCalls: Int { 16 }
-    /// A response of this size is sent only while all clients together have less than ``maxUnreadTotal`` to read.
+    /// A larger response needs room in its caller's share of the unread output.
     private static var largeResponseBytes: Int { 64 << 10 }
-    private static var maxUnreadTotal: Int { 128 << 20 }
-
-    private static var tooManyLargeReads: HTTPError {
-        HTTPError(.tooManyRequests, "overloaded", "this server has too many large responses in progress; try again")
-    }
 
     /// Begins the call of a request.
-    mutating func beginCall(_ valid: GatewayConnection.Request, _ id: ConnectionID, _ now: MonotonicTime)
+    mutating func beginCall(_ request: RoutedRequest, _ http: HTTPRequest, _ id: ConnectionID, _ now: MonotonicTime)
         throws(HTTPError)
     {
-        let request = valid.routed
         var context = CallContext(
             receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: settings.endpointList,
             timeout: settings.requestTimeout, describe: settings.describe)
         context.wallTime = driver.wallTime
-        if case .kubernetes(.write) = request, isOfOneClient(valid.http) {
+        if case .kubernetes(.write) = request, isOfOneClient(http) {
             context.holderWrites = connections[id.slot].holderWrites
         }
         if request.needsNonce { context.nonce = UInt128(try driver.drawBits()) << 64 | UInt128(try driver.drawBits()) }
-        if request.usesWatch { try reserveStream(for: id) }
+        if request.usesWatch { try reserve(1, of: .streams, for: id) }
         connections[id.slot].call = request.makeCall(context)
         if connections[id.slot].call?.channel.isBlocking == true { blockingCount += 1 }
         callers.beginUse(of: connections[id.slot].client)
@@ -65,36 +57,22 @@ extension GatewayCore {
             continueCall(of: id, .result(result), now)
             // A call that has asked for a further page keeps the earlier ones, unless it streams them.
             guard isCurrent(id), connections[id.slot].call?.channel.pending.isEmpty == false,
-                !connections[id.slot].isCallStreaming
+                !connections[id.slot].isCallStreaming, connections[id.slot].holdings[.lists].units == 0
             else { return }
-            if !beginCollecting(for: id) { failCall(of: id, Self.tooManyLargeReads, now) }
+            do throws(HTTPError) { try reserve(1, of: .lists, for: id) } catch { failCall(of: id, error, now) }
         default: continueCall(of: id, .result(result), now)
         }
     }
 
-    /// Counts a call that reads further pages. Returns false if there are too many.
-    /// - Complexity: O(connections)
-    private mutating func beginCollecting(for id: ConnectionID) -> Bool {
-        if connections[id.slot].isCollecting { return true }
-        guard connections.indices.count(where: { connections[$0].isCollecting }) < Self.maxCollectingCalls else {
-            return false
-        }
-        connections[id.slot].isCollecting = true
-        return true
-    }
-
-    /// Why there is no memory for a response, or nil.
-    /// - Complexity: O(connections) for a large response.
-    private func sizeError(of response: HTTPResponse) -> HTTPError? {
-        guard response.body.count > Self.largeResponseBytes else { return nil }
+    /// Makes room for a large response.
+    /// - Complexity: O(connections) near the limit.
+    private mutating func reserveOutput(for response: HTTPResponse, to id: ConnectionID) throws(HTTPError) {
+        guard response.body.count > Self.largeResponseBytes else { return }
         guard response.body.count < Self.maxOutputBytes - 2 * Self.highWatermark else {
-            return HTTPError(.badRequest, "usage", "the response would be too long: ask for less")
+            throw HTTPError(.badRequest, "usage", "the response would be too long: ask for less")
         }
-        var unread = 0
-        for slot in connections.indices {
-            if let id = connections[slot].id { unread += driver.queuedBytes(for: id) }
-        }
-        return unread < Self.maxUnreadTotal ? nil : Self.tooManyLargeReads
+        if !shares.admits(response.body.count, of: .output, for: connections[id.slot].owner) { measureOutput() }
+        try reserve(response.body.count, of: .output, for: id)
     }
 
     /// Lets a call take a step, and sends what it produces.
@@ -115,12 +93,14 @@ extension GatewayCore {
         }
         nextTimer = min(nextTimer, call.channel.timer)
         connections[id.slot].call = call
-        if call.channel.pending.isEmpty { connections[id.slot].isCollecting = false }
+        if call.channel.pending.isEmpty { release(.lists, of: id) }
         switch step {
         case .success(.wait): break
         case .success(.respond(let response)):
             // Only reads have large responses, so nothing has to be undone.
-            if let error = sizeError(of: response) { return failCall(of: id, error, now) }
+            do throws(HTTPError) { try reserveOutput(for: response, to: id) } catch {
+                return failCall(of: id, error, now)
+            }
             endCall(of: id, now)
             if !respond(completing(response, for: id), to: id, now) { call.undo(&driver[client], now: now) }
         case .success(.stream(let lines, let isLast)): send(lines, isLast: isLast, to: id, now)
@@ -152,8 +132,8 @@ extension GatewayCore {
         call.channel.close(&driver[client], now: now)
         if let writes = call.channel.context.holderWrites { connections[id.slot].holderWrites = writes }
         if call.channel.isBlocking { blockingCount -= 1 }
-        releaseStream(of: id)
-        connections[id.slot].isCollecting = false
+        release(.streams, of: id)
+        release(.lists, of: id)
         callers.endUse(of: client, now: now)
         driver.scheduleTurn(of: client)
     }
@@ -185,7 +165,7 @@ extension GatewayCore {
             }
             connections[slot].call?.channel.timer = .never
             continueCall(of: id, .timer, now)
-            continueRequests(of: id, now)
+            enqueue(id)
         }
         nextTimer = max(nextTimer, now + Self.timerResolution)
     }

@@ -5,8 +5,8 @@ internal import LeaseholdWire
 
 /// Requests and responses.
 extension GatewayCore {
-    /// How many requests of one connection a turn handles. Further ones wait, so that other connections are served.
-    private static var requestsPerTurn: Int { 16 }
+    /// How many headers and bodies of one connection a turn handles, so that other connections of its owner are served.
+    private static var stepsPerTurn: Int { 16 }
 
     // MARK: Connections
 
@@ -19,33 +19,16 @@ extension GatewayCore {
         connections[id.slot].address = address.isEmpty ? "http" : address
         connections[id.slot].idleSince = now
         connections[id.slot].lastReadAt = now
-        connectionCount += 1
+        if settings.policy.isEncrypted {
+            connections[id.slot].certificate = Result { () throws(HTTPError) in try driver.principal(of: id) }
+        }
+        setCaller(nil, of: id)
         guard connectionCount > settings.maxConnections, !makeRoom(for: id, now) else { return }
         refuse(
             id,
             HTTPError(
                 .unavailable, "too_many_connections", "this server has \(settings.maxConnections) connections"),
             now)
-    }
-
-    /// Closes the longest idle connection that has never shown a valid identity. If there is none, closes the longest
-    /// idle connection of a caller that uses more than a quarter of the limit. Otherwise one client could lock out all
-    /// others and the health probes. Returns false if no connection qualifies, and always without TLS.
-    /// - Complexity: O(connections)
-    private mutating func makeRoom(for new: ConnectionID, _ now: MonotonicTime) -> Bool {
-        guard settings.policy.isEncrypted else { return false }
-        let others = connections.indices.filter { connections[$0].id != nil && $0 != new.slot }
-        var slotsByCaller: [CallerIdentity?: [Int]] = [:]
-        for slot in others { slotsByCaller[connections[slot].caller, default: []].append(slot) }
-        let share = settings.maxConnections / 4
-        let candidates =
-            slotsByCaller[nil] ?? others.compactMap { slotsByCaller[connections[$0].caller] }.first { $0.count > share }
-        guard let slot = candidates?.min(by: { connections[$0].idleSince < connections[$1].idleSince }),
-            let id = connections[slot].id
-        else { return false }
-        end(id, now)
-        driver.abort(id)
-        return true
     }
 
     func isCurrent(_ id: ConnectionID) -> Bool {
@@ -55,7 +38,6 @@ extension GatewayCore {
     /// Frees the slot of a connection that has ended or is about to be closed, and abandons its request.
     package mutating func end(_ id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
-        connectionCount -= 1
         if let check = connections[id.slot].check {
             driver[Self.ownClient].abandon(check.handle, now: now)
             driver.scheduleTurn(of: Self.ownClient)
@@ -65,10 +47,10 @@ extension GatewayCore {
         if let stream = connections[id.slot].stream {
             clients[client].forget(stream.watch)
             driver[client].unwatch(stream.watch, now: now)
-            releaseStream(of: id)
             callers.endUse(of: client, now: now)
             driver.scheduleTurn(of: client)
         }
+        for resource in GatewayShares.Resource.allCases { release(resource, of: id) }
         connections[id.slot] = GatewayConnection()
     }
 
@@ -78,67 +60,97 @@ extension GatewayCore {
     package mutating func receive(_ id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         if connections[id.slot].requestBeganAt == nil { connections[id.slot].requestBeganAt = now }
-        continueRequests(of: id, now)
+        enqueue(id)
     }
 
-    /// Parses and begins the requests of a connection, until one has to wait for the cluster.
+    /// Parses and begins the requests of a connection, until one has to wait for the cluster or for a later turn.
     mutating func continueRequests(of id: ConnectionID, _ now: MonotonicTime) {
-        for _ in 0..<Self.requestsPerTurn {
+        for _ in 0..<Self.stepsPerTurn {
             guard isCurrent(id), connections[id.slot].canBegin else { return }
-            // A client that does not read its responses gets no further ones.
-            if driver.queuedBytes(for: id) > Self.highWatermark { break }
-            switch driver.parse(id, by: &connections[id.slot].parser) {
+            guard mayContinue(id) else { break }
+            shares.charge(work: HTTPLimits.workPerStep, to: connections[id.slot].owner)
+            if let request = connections[id.slot].deferred.take() {
+                begin(request, id, now)
+                continue
+            }
+            let progress = driver.parse(id, by: &connections[id.slot].parser)
+            shares.charge(work: connections[id.slot].parser.consumedBytes, to: connections[id.slot].owner)
+            switch progress {
             case .needsInput:
                 let isIdle = connections[id.slot].parser.isBetweenRequests && !driver.hasInput(id)
                 if isIdle { connections[id.slot].requestBeganAt = nil }
                 return
             case .expectsContinue: driver.send(HTTPResponse.continuation, to: id)
             case .failed(let error): return refuse(id, error, now)
-            case .request(let request): begin(request, id, now)
+            case .header(let request): begin((request, isComplete: false), id, now)
+            case .request(let request): begin((request, isComplete: true), id, now)
             }
         }
-        // The remaining requests wait for a later turn, and until the client has read its responses.
-        if isCurrent(id), connections[id.slot].canBegin { unfinished.append(id) }
+        enqueue(id)
     }
 
-    private mutating func begin(_ request: HTTPRequest, _ id: ConnectionID, _ now: MonotonicTime) {
-        connections[id.slot].interface = HTTPInterface(request)
-        connections[id.slot].hasBody = request.method != .head
-        connections[id.slot].isChunked = request.isVersion11
-        connections[id.slot].keepsConnection = request.keepsConnection
-        connections[id.slot].allowedOrigin = settings.policy.allowedOrigin(of: request)
-        if request.method == .options, connections[id.slot].allowedOrigin != nil {
+    /// Identifies the caller of a request. One with a body is identified twice: before the body is stored, and before it
+    /// is parsed, because the caller may have been blocked meanwhile.
+    private mutating func begin(_ request: GatewayConnection.Request, _ id: ConnectionID, _ now: MonotonicTime) {
+        let http = request.http
+        connections[id.slot].interface = HTTPInterface(http)
+        connections[id.slot].hasBody = http.method != .head
+        connections[id.slot].isChunked = http.isVersion11
+        connections[id.slot].keepsConnection = http.keepsConnection
+        connections[id.slot].allowedOrigin = settings.policy.allowedOrigin(of: http)
+        // A client may have sent the bytes over many turns.
+        defer {
+            if isCurrent(id) { shares.charge(work: http.bytes.count + http.body.count, to: connections[id.slot].owner) }
+        }
+        if let refusal = connections[id.slot].refusal.take() { return respond(refusal, to: id, now) }
+        if http.method == .options, connections[id.slot].allowedOrigin != nil {
+            guard request.isComplete else { return connections[id.slot].parser.discardBody() }
             respond(HTTPResponse(""), to: id, now)
             return
         }
         do throws(HTTPError) {
-            let valid: GatewayConnection.Request = (
-                request, try RoutedRequest(request, caller: connections[id.slot].address, policy: settings.policy)
-            )
-            guard !valid.routed.isPublic, let caller = try caller(of: request, on: id) else {
-                return try perform(valid, by: Self.ownClient, id, now)
+            let access = try RequestAccess(http, policy: settings.policy)
+            // These requests take no body.
+            guard request.isComplete || access == .withRights else { return connections[id.slot].parser.discardBody() }
+            guard access != .anybody, let caller = try caller(of: http, on: id) else {
+                return try perform(request, access, by: Self.ownClient, id, now)
             }
-            guard valid.routed.needsRights, let client = callers.client(of: caller.identity) else {
-                return try beginCheck(of: caller, for: valid, id, now)
-            }
-            connections[id.slot].caller = caller.identity
-            try perform(valid, by: client, id, now)
-        } catch { respond(error, to: id, now) }
+            let client = callers.client(of: caller.identity)
+            setCaller(client == nil ? nil : caller.identity, of: id)
+            guard access == .withRights, let client else { return try beginCheck(of: caller, access, request, id, now) }
+            try perform(request, access, by: client, id, now)
+        } catch { reject(request, error, id, now) }
     }
 
+    /// Responds with an error, after the body has been skipped. Many clients read nothing before they have sent it.
+    private mutating func reject(
+        _ request: GatewayConnection.Request, _ error: HTTPError, _ id: ConnectionID, _ now: MonotonicTime
+    ) {
+        guard !request.isComplete else { return respond(error, to: id, now) }
+        connections[id.slot].parser.discardBody()
+        connections[id.slot].refusal = error
+    }
+
+    /// Continues with a request whose caller may make it: makes room for its body, or parses and begins it.
     private mutating func perform(
-        _ request: GatewayConnection.Request, by client: Int, _ id: ConnectionID, _ now: MonotonicTime
+        _ request: GatewayConnection.Request, _ access: RequestAccess, by client: Int, _ id: ConnectionID,
+        _ now: MonotonicTime
     ) throws(HTTPError) {
+        guard request.isComplete else {
+            return try reserve(connections[id.slot].parser.maxBodyBytes, of: .bodies, for: id)
+        }
+        shares.set(request.http.body.count, of: .bodies, in: &connections[id.slot])
+        let routed = try RoutedRequest(request.http, caller: connections[id.slot].address)
         connections[id.slot].client = client
-        connections[id.slot].mayKnowCluster = connections[id.slot].interface == .leasehold && !request.routed.isPublic
-        switch request.routed {
+        connections[id.slot].mayKnowCluster = connections[id.slot].interface == .leasehold && access != .anybody
+        switch routed {
         case .leasehold(.ready, _, _):
             if let error = readinessError(now: now) { throw error }
             respond(HTTPResponse("ok\n"), to: id, now)
         case .leasehold(.metrics, _, _): respond(metricsResponse, to: id, now)
         case .leasehold(_, .watch(let scope, let position, let showsContent), _):
             try beginStream(scope, after: position, showsContent: showsContent, request.http, id, now)
-        default: try beginCall(request, id, now)
+        default: try beginCall(routed, request.http, id, now)
         }
     }
 
@@ -157,20 +169,22 @@ extension GatewayCore {
         case .completed(let handle, let result):
             guard let id, isCurrent(id) else { return }
             if connections[id.slot].check?.handle == handle, let check = connections[id.slot].check.take() {
+                // Other requests keep their unit, because the gateway's own client performs them too.
+                if check.access == .withRights { release(.checks, of: id) }
                 do throws(HTTPError) {
-                    let client = try client(for: check.caller, check.request.routed, after: result, now)
-                    connections[id.slot].caller = check.caller.identity
-                    try perform(check.request, by: client, id, now)
+                    let client = try client(for: check.caller, check.access, after: result, now)
+                    setCaller(check.caller.identity, of: id)
+                    try perform(check.request, check.access, by: client, id, now)
                 } catch {
                     if error.status == .forbidden {
                         driver.reportRefusal(of: connections[id.slot].address, error.report.message)
                     }
-                    respond(error, to: id, now)
+                    reject(check.request, error, id, now)
                 }
             } else {
                 continueCall(of: id, handle, result, now)
             }
-            continueRequests(of: id, now)
+            enqueue(id)
         case .watchUpdated(let watch, let update): handle(update, of: watch, by: event.client, now)
         case .dial, .cancelDial, .send, .close, .leaseChanged, .clusterChanged: break
         }
@@ -189,14 +203,16 @@ extension GatewayCore {
     @discardableResult
     mutating func respond(_ response: HTTPResponse, to id: ConnectionID, _ now: MonotonicTime) -> Bool {
         guard isCurrent(id) else { return false }
-        let connection = connections[id.slot]
+        let keepsConnection = connections[id.slot].keepsConnection
+        release(.bodies, of: id)
+        release(.checks, of: id)
         metrics.count(response.status)
         output.removeAll(keepingCapacity: true)
         response.encode(
-            into: &output, hasBody: connection.hasBody, keepsConnection: connection.keepsConnection,
-            allowedOrigin: connection.allowedOrigin, time: driver.wallTime)
-        let isSent = driver.send(output, to: id)
-        guard connection.keepsConnection, isSent else {
+            into: &output, hasBody: connections[id.slot].hasBody, keepsConnection: keepsConnection,
+            allowedOrigin: connections[id.slot].allowedOrigin, time: driver.wallTime)
+        let isSent = sendOutput(to: id)
+        guard keepsConnection, isSent else {
             end(id, now)
             driver.close(id)
             return isSent

@@ -12,35 +12,18 @@ extension GatewayCore {
         HTTPError(.tooManyRequests, "overloaded", "this server has too many event streams")
     }
 
-    /// Counts a response that holds a watch against the limits of the server and of its caller.
-    mutating func reserveStream(for id: ConnectionID) throws(HTTPError) {
-        let client = connections[id.slot].client
-        let hasShareLeft = client == Self.ownClient || clients[client].streamCount < HTTPLimits.streamsPerCaller
-        guard streamCount < HTTPLimits.streams, hasShareLeft else { throw Self.tooManyStreams }
-        streamCount += 1
-        clients[client].streamCount += 1
-        connections[id.slot].hasReservedStream = true
-    }
-
-    /// Reverts ``reserveStream(for:)``, if the connection has a reservation.
-    mutating func releaseStream(of id: ConnectionID) {
-        guard exchange(&connections[id.slot].hasReservedStream, with: false) else { return }
-        streamCount -= 1
-        clients[connections[id.slot].client].streamCount -= 1
-    }
-
     mutating func beginStream(
         _ scope: WatchScope, after position: EventPosition?, showsContent: Bool, _ request: HTTPRequest,
         _ id: ConnectionID, _ now: MonotonicTime
     ) throws(HTTPError) {
         guard request.method != .head else { throw HTTPError(.badRequest, "usage", "use GET to follow events") }
-        try reserveStream(for: id)
+        try reserve(1, of: .streams, for: id)
         let client = connections[id.slot].client
         let watch: WatchHandle
         do throws(SubmissionError) {
             watch = try driver[client].watch(scope, after: position, now: now)
         } catch {
-            releaseStream(of: id)
+            release(.streams, of: id)
             if case .invalid(let reason) = error {
                 throw HTTPError(ErrorReport(reason, describe: settings.describe))
             }
@@ -53,7 +36,7 @@ extension GatewayCore {
         connections[id.slot].stream = GatewayConnection.Stream(format: format, watch: watch, showsContent: showsContent)
         output.removeAll(keepingCapacity: true)
         encodeStreamHead(format, for: id)
-        driver.send(output, to: id)
+        sendOutput(to: id)
     }
 
     /// Appends the header of a streaming response to the output.
@@ -72,7 +55,7 @@ extension GatewayCore {
         let id = following.connection
         guard let stream = connections[id.slot].stream else {
             continueCall(of: id, .watch(update), now)
-            return continueRequests(of: id, now)
+            return enqueue(id)
         }
         let isChunked = connections[id.slot].isChunked
         output.removeAll(keepingCapacity: true)
@@ -99,10 +82,9 @@ extension GatewayCore {
     mutating func sendToStream(_ id: ConnectionID, _ now: MonotonicTime) {
         guard !output.isEmpty else { return }
         if driver.queuedBytes(for: id) > Self.maxUnreadBytes {
-            end(id, now)
-            driver.abort(id)
+            abort(id, now)
         } else {
-            driver.send(output, to: id)
+            sendOutput(to: id)
         }
     }
 
@@ -111,7 +93,7 @@ extension GatewayCore {
         guard let stream = connections[id.slot].stream else { return }
         output.removeAll(keepingCapacity: true)
         stream.format.encodeEnd(error.json, into: &output, isChunked: connections[id.slot].isChunked)
-        driver.send(output, to: id)
+        sendOutput(to: id)
         end(id, now)
         driver.close(id)
     }
@@ -120,6 +102,6 @@ extension GatewayCore {
         output.removeAll(keepingCapacity: true)
         let format = connections[id.slot].stream?.format ?? .jsonValues
         format.encodeHeartbeat(into: &output, isChunked: connections[id.slot].isChunked)
-        driver.send(output, to: id)
+        sendOutput(to: id)
     }
 }

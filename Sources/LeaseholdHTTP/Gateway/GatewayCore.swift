@@ -18,8 +18,8 @@ package struct GatewayCore {
 
     /// Indexed by the slot of the connection.
     var connections: [GatewayConnection] = []
-    var connectionCount = 0
-    var streamCount = 0
+    var shares: GatewayShares
+    var connectionCount: Int { shares[.connections].used }
     /// The calls with ``CallChannel/isBlocking``.
     var blockingCount = 0
     private var probe = LeaderProbe()
@@ -33,8 +33,8 @@ package struct GatewayCore {
     var removedClients: [Int] = []
     /// Indices of clients that can be used again.
     var freeClients: [Int] = []
-    /// Connections with more requests than one turn handles.
-    var unfinished: [ConnectionID] = []
+    /// The connections that have requests to continue, each once. Some may have ended.
+    var queue: [ConnectionID] = []
     /// The bytes of one response.
     var output: [UInt8] = []
 
@@ -58,6 +58,7 @@ package struct GatewayCore {
     package init(_ settings: GatewaySettings, client: ClientCore, driver: any GatewayDriver) {
         (self.settings, self.driver) = (settings, driver)
         callers = CallerTable(capacity: settings.maxCallers)
+        shares = GatewayShares(maxConnections: settings.maxConnections, seed: (try? driver.drawBits()) ?? 0)
         metrics = HTTPMetrics(version: settings.version)
         driver.start(client, at: Self.ownClient, as: nil)
     }
@@ -66,11 +67,11 @@ package struct GatewayCore {
 
     /// Whether requests wait for a later turn. They can continue once their client has read its responses, so the
     /// driver sends its output before it reads ``deadline``.
-    package var hasUnfinishedRequests: Bool { !unfinished.isEmpty }
+    package var hasUnfinishedRequests: Bool { !queue.isEmpty }
 
     /// When the next turn is due.
     package var deadline: MonotonicTime {
-        if unfinished.contains(where: { driver.queuedBytes(for: $0) <= Self.highWatermark }) { return .zero }
+        if queue.contains(where: { !isBlocked($0) }) { return .zero }
         let timers = connectionCount > 0 || callers.count > 0 ? min(nextCheck, nextTimer) : .never
         return min(timers, probeDeadline, leaderLossDeadline)
     }
@@ -87,10 +88,11 @@ package struct GatewayCore {
         freeClients += finishedClients
     }
 
-    /// Continues requests that had to wait, and handles the timers that are due.
+    /// Handles the timers that are due, and the requests that fit into the turn.
     package mutating func endTurn(_ now: MonotonicTime) {
-        for connection in exchange(&unfinished, with: []) { continueRequests(of: connection, now) }
+        reclaimOutput(now)
         if now >= nextTimer { handleTimers(now) }
+        serveQueue(now)
         if now >= nextCheck { check(now) }
         if now >= probeDeadline {
             probe.send(through: &driver[Self.ownClient], now: now)
@@ -136,6 +138,7 @@ package struct GatewayCore {
                 now - channel.context.receivedAt >= HTTPLimits.leaderlessWait
             else { continue }
             continueCall(of: id, .leaderLost, now)
+            enqueue(id)
         }
     }
 
@@ -162,14 +165,14 @@ package struct GatewayCore {
         checkCount += 1
         let isHeartbeatDue = checkCount % Self.checksPerHeartbeat == 0
         removeIdleClients(now)
+        measureOutput()
         for slot in connections.indices {
             guard let id = connections[slot].id else { continue }
             let unreadBytes = driver.queuedBytes(for: id)
             if unreadBytes == 0 || unreadBytes < connections[slot].unreadBytes { connections[slot].lastReadAt = now }
             connections[slot].unreadBytes = unreadBytes
             if now - connections[slot].lastReadAt > HTTPLimits.unreadTime {
-                end(id, now)
-                driver.abort(id)
+                abort(id, now)
                 continue
             }
             if connections[slot].stream != nil || connections[slot].isCallStreaming {

@@ -8,8 +8,6 @@ struct WaitingConnections {
     private var requests: [RequestHandle: ConnectionID] = [:]
     /// The connections that follow a watch, indexed by its slot.
     private(set) var watches: [(handle: WatchHandle, connection: ConnectionID)?] = []
-    /// The number of event streams and blocking reads.
-    var streamCount = 0
     /// Why the nodes no longer accept the caller, if so.
     var refusal: HTTPError?
 

@@ -75,6 +75,17 @@ package struct LeaseObject: Hashable, Sendable {
     /// The holder's identity, or an empty string.
     var holder: String { holderIdentity ?? "" }
 
+    /// The value of a label.
+    /// - Complexity: O(log n).
+    func label(_ key: String) -> String? {
+        var (low, high) = (0, labels.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if labels[middle].key < key { low = middle + 1 } else { high = middle }
+        }
+        return low < labels.count && labels[low].key == key ? labels[low].value : nil
+    }
+
     /// Sorts labels and annotations, so that equal objects have equal bytes.
     mutating func normalize() {
         annotations.removeAll { $0.key == Self.tokenAnnotation }

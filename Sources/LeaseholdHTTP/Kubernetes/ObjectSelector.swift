@@ -40,7 +40,7 @@ struct ObjectSelector: Sendable {
     }
 
     func matchesLabels(of object: LeaseObject) -> Bool {
-        labels.allSatisfy { label in label.isMet(by: object.labels.first { $0.key == label.key }?.value) }
+        labels.allSatisfy { label in label.isMet(by: object.label(label.key)) }
     }
 
     /// Parses requirements such as `a=b`, `a!=b`, `a in (b, c)`, `a notin (b)`, `a` and `!a`, separated by commas.

@@ -21,8 +21,20 @@ package enum HTTPLimits {
     package static let callerIdleTime = Nanoseconds.seconds(60)
     /// Event streams of all callers (``HTTPStatus/tooManyRequests``).
     package static let streams = 1_000
-    /// Event streams of one bearer token or certificate (``HTTPStatus/tooManyRequests``).
-    package static let streamsPerCaller = 250
+    /// The bodies of all requests without a response (``HTTPStatus/tooManyRequests``).
+    package static let allBodyBytes = 32 << 20
+    /// Calls that collect several pages for one response (``HTTPStatus/tooManyRequests``).
+    static let lists = 16
+    /// The output that clients have not read. Large responses need room (``HTTPStatus/tooManyRequests``). Beyond the
+    /// limit, connections of the caller with the most are closed.
+    package static let unreadBytes = 128 << 20
+    /// Checks of callers and reads of the status in flight. Further requests wait.
+    package static let checks = 256
+    /// The work of one turn, in bytes that are parsed or written: 20 ms with the most expensive input. Further requests
+    /// wait.
+    package static let workPerTurn = 256 << 10
+    /// The work of a step of a connection, beside its bytes.
+    package static let workPerStep = 256
     /// The time from the first byte of a request to its last (``HTTPStatus/requestTimeout``).
     package static let requestTime = Nanoseconds.seconds(30)
     /// How long a connection may stay idle between requests. Then it is closed. Clients that renew a lease every minute

@@ -18,6 +18,9 @@ package struct HTTPRequestParser: Sendable {
         case needsInput
         /// The client waits before it sends the body: send ``HTTPResponse/continuation``, then continue.
         case expectsContinue
+        /// The header is complete, and a body follows. Continue, perhaps after ``HTTPRequestParser/discardBody()``. Only if
+        /// the parser reports headers.
+        case header(HTTPRequest)
         /// Answer the request. The next call parses the next one.
         case request(HTTPRequest)
         /// Answer with this error, and close the connection: the beginning of the next request is unknown.
@@ -40,25 +43,49 @@ package struct HTTPRequestParser: Sendable {
     private var scanned = 0
     private var trailerBytes = 0
     private var hasSkippedLine = false
+    private let reportsHeaders: Bool
+    private var owesContinuation = false
+    private var discardsBody = false
+    /// The length of the chunks so far, including discarded ones.
+    private var chunkedBytes = 0
+
+    /// The bytes that the last call of ``parse(_:)`` has consumed.
+    package private(set) var consumedBytes = 0
+
+    /// Whether the header of a request is complete, and the request is not.
+    package var isInBody: Bool {
+        switch phase {
+        case .requestLine, .fields: false
+        default: true
+        }
+    }
+
+    /// The most bytes that the body after a header can have.
+    package var maxBodyBytes: Int { if case .body(let remaining) = phase { remaining } else { HTTPLimits.bodyBytes } }
 
     /// Whether no byte of the next request was consumed. An empty line before it is not part of it.
     package var isBetweenRequests: Bool { if case .requestLine = phase { true } else { false } }
 
     /// Creates a parser for a new connection.
-    package init() {}
+    /// - Parameter reportsHeaders: Whether the parser stops before each body.
+    package init(reportsHeaders: Bool = false) { self.reportsHeaders = reportsHeaders }
+
+    /// Skips the body of the current request, so that it takes no memory. The request will have an empty body.
+    package mutating func discardBody() { discardsBody = true }
 
     /// Continues with the bytes that were not consumed, and all that have arrived since.
     package mutating func parse(_ input: RawSpan) -> (consumed: Int, progress: Progress) {
         var offset = 0
         do throws(HTTPError) {
             let progress = try advance(through: input, from: &offset)
-            scanned = max(scanned - offset, 0)
+            (scanned, consumedBytes) = (max(scanned - offset, 0), offset)
             return (offset, progress)
         } catch { return (offset, .failed(error)) }
     }
 
     private mutating func advance(through input: RawSpan, from offset: inout Int) throws(HTTPError) -> Progress {
         while true {
+            if exchange(&owesContinuation, with: false), offset == input.byteCount { return .expectsContinue }
             switch phase {
             case .requestLine:
                 guard let line = try takeLine(input, &offset, HTTPLimits.headerBytes, .lineTooLong) else {
@@ -78,8 +105,8 @@ package struct HTTPRequestParser: Sendable {
                     try parseField(input, line)
                     continue
                 }
-                let isWaiting = try beginBody()
-                if isWaiting, offset == input.byteCount { return .expectsContinue }
+                owesContinuation = try beginBody()
+                if reportsHeaders, maxBodyBytes > 0 { return .header(request) }
             case .body(let remaining):
                 guard takeBody(input, &offset, remaining) else {
                     phase = .body(remaining: remaining - (input.byteCount - offset))
@@ -92,7 +119,8 @@ package struct HTTPRequestParser: Sendable {
                     return .needsInput
                 }
                 let size = try chunkSize(input, line)
-                guard size <= HTTPLimits.bodyBytes - request.body.count else { throw .bodyTooLong }
+                guard size <= HTTPLimits.bodyBytes - chunkedBytes else { throw .bodyTooLong }
+                chunkedBytes += size
                 phase = size == 0 ? .trailer : .chunk(remaining: size)
             case .chunk(let remaining):
                 guard takeBody(input, &offset, remaining) else {
@@ -117,14 +145,14 @@ package struct HTTPRequestParser: Sendable {
     }
 
     private mutating func takeRequest() -> HTTPRequest {
-        defer { self = HTTPRequestParser() }
+        defer { self = HTTPRequestParser(reportsHeaders: reportsHeaders) }
         return request
     }
 
     /// Appends the rest of a body or chunk. If it is not complete, appends what there is, and returns false.
     private mutating func takeBody(_ input: RawSpan, _ offset: inout Int, _ remaining: Int) -> Bool {
         let count = min(remaining, input.byteCount - offset)
-        if count > 0 { request.body.append(bytes: input.extracting(offset..<offset + count)) }
+        if count > 0, !discardsBody { request.body.append(bytes: input.extracting(offset..<offset + count)) }
         guard count == remaining else { return false }
         offset += count
         return true

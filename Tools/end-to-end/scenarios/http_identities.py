@@ -172,12 +172,12 @@ def guessing(cluster, trust, secret):
 
 def greedy_streams(address, trust, greedy, modest):
     """One caller cannot take all event streams."""
-    callers = [Caller(address, tls=trust, token=token) for token in [greedy] * 251 + [modest]]
+    callers = [Caller(address, tls=trust, token=token) for token in [greedy] * 751 + [modest]]
     responses = []
     for caller in callers:
         caller.send("GET", f"{API}watch?prefix=jobs/")
         responses.append(caller.connection.getresponse())
-    expect_equal([response.status for response in responses], [200] * 250 + [429, 200], "statuses of event streams")
+    expect_equal([response.status for response in responses], [200] * 750 + [429, 200], "statuses of event streams")
 
 
 def begin_streams(address, name, ttl, **identity):

@@ -1,0 +1,146 @@
+internal import LeaseholdBase
+internal import LeaseholdWire
+
+/// How callers share the thread, the connections and the memory.
+///
+/// Connections with input wait in one queue. A turn serves them in their order, and skips those whose owner has used its
+/// share of the turn. So the delay of a request depends on the number of other callers, not on what they send.
+extension GatewayCore {
+    // MARK: The queue
+
+    /// Lets a connection continue with its requests at the end of the turn, or later.
+    mutating func enqueue(_ id: ConnectionID) {
+        guard isCurrent(id), connections[id.slot].canBegin, !connections[id.slot].isQueued else { return }
+        guard connections[id.slot].deferred != nil || driver.hasInput(id) || connections[id.slot].parser.isInBody else {
+            return
+        }
+        connections[id.slot].isQueued = true
+        queue.append(id)
+    }
+
+    /// Whether a connection waits for more than its turn: its client has to read, or checks of callers have to end.
+    func isBlocked(_ id: ConnectionID) -> Bool {
+        guard isCurrent(id) else { return false }
+        return driver.queuedBytes(for: id) > Self.highWatermark
+            || connections[id.slot].deferred != nil && !shares.admits(1, of: .checks, for: connections[id.slot].owner)
+    }
+
+    /// Whether a connection may take a step in this turn.
+    func mayContinue(_ id: ConnectionID) -> Bool {
+        shares.admits(HTTPLimits.workPerStep, of: .work, for: connections[id.slot].owner) && !isBlocked(id)
+    }
+
+    /// Continues the connections in the queue. Those that get no step stay at its front.
+    /// - Complexity: O(queued connections), plus the work of a turn.
+    mutating func serveQueue(_ now: MonotonicTime) {
+        shares.beginTurn()
+        var skipped: [ConnectionID] = []
+        for id in exchange(&queue, with: []) where isCurrent(id) {
+            guard mayContinue(id) else {
+                skipped.append(id)
+                continue
+            }
+            connections[id.slot].isQueued = false
+            continueRequests(of: id, now)
+        }
+        if !skipped.isEmpty { queue = skipped + queue }
+    }
+
+    // MARK: Shares
+
+    /// Takes units of a resource for a connection.
+    /// - Throws: 429 if its owner has used its share.
+    mutating func reserve(_ units: Int, of resource: GatewayShares.Resource, for id: ConnectionID) throws(HTTPError) {
+        guard shares.admits(units, of: resource, for: connections[id.slot].owner) else {
+            let name =
+                switch resource {
+                case .streams: "event streams"
+                case .bodies: "large requests in progress"
+                default: "large responses in progress"
+                }
+            let caller =
+                switch connections[id.slot].caller {
+                case .certificate(let principal)?: "\(principal)"
+                case .bearerToken?: "the bearer token"
+                case nil: "the server"
+                }
+            let reason = "\(caller) has too many \(name)"
+            driver.reportRefusal(of: connections[id.slot].address, reason)
+            throw HTTPError(.tooManyRequests, "overloaded", "nothing was done: \(reason); try again")
+        }
+        shares.set(units, of: resource, in: &connections[id.slot])
+    }
+
+    /// Returns what a connection has of a resource.
+    mutating func release(_ resource: GatewayShares.Resource, of id: ConnectionID) {
+        shares.set(0, of: resource, in: &connections[id.slot])
+    }
+
+    // MARK: Connections
+
+    /// Closes the longest idle connection of the strangers, or of the caller with the most. Otherwise one client could
+    /// lock out all others and the health probes. Strangers keep a sixteenth, because every bearer token begins as one.
+    /// Returns false if no connection qualifies, and always without TLS.
+    /// - Complexity: O(connections)
+    mutating func makeRoom(for new: ConnectionID, _ now: MonotonicTime) -> Bool {
+        guard settings.policy.isEncrypted else { return false }
+        let safeCount = max(1, settings.maxConnections / 16)
+        var loser = ConnectionOwner.strangers
+        if shares[.connections].usage(of: loser) <= safeCount, let largest = shares[.connections].largestUser,
+            shares[.connections].usage(of: largest) > safeCount
+        {
+            loser = largest
+        }
+        var (oldest, idleSince) = (ConnectionID?.none, MonotonicTime.never)
+        for slot in connections.indices where slot != new.slot && connections[slot].idleSince < idleSince {
+            guard let id = connections[slot].id, connections[slot].holdings[.connections].owner == loser else {
+                continue
+            }
+            (oldest, idleSince) = (id, connections[slot].idleSince)
+        }
+        guard let id = oldest else { return false }
+        abort(id, now)
+        return true
+    }
+
+    /// Closes a connection, and discards its output.
+    mutating func abort(_ id: ConnectionID, _ now: MonotonicTime) {
+        end(id, now)
+        driver.abort(id)
+    }
+
+    // MARK: Output
+
+    /// Queues ``output`` for a connection. Returns false if the client is gone.
+    @discardableResult
+    mutating func sendOutput(to id: ConnectionID) -> Bool {
+        let isSent = driver.send(output, to: id)
+        shares.charge(work: output.count, to: connections[id.slot].owner)
+        shares.set(driver.queuedBytes(for: id), of: .output, in: &connections[id.slot])
+        return isSent
+    }
+
+    /// Counts the unread output again, because the driver does not report what clients have read.
+    /// - Complexity: O(connections)
+    mutating func measureOutput() {
+        for slot in connections.indices where connections[slot].holdings[.output].units > 0 {
+            if let id = connections[slot].id {
+                shares.set(driver.queuedBytes(for: id), of: .output, in: &connections[slot])
+            }
+        }
+    }
+
+    /// Above the limit of unread output, closes connections of the owners that have the most, until an eighth is free.
+    /// - Complexity: O(connections) for each such owner.
+    mutating func reclaimOutput(_ now: MonotonicTime) {
+        guard shares[.output].used > HTTPLimits.unreadBytes else { return }
+        measureOutput()
+        let target = HTTPLimits.unreadBytes - HTTPLimits.unreadBytes / 8
+        while shares[.output].used > target, let largest = shares[.output].largestUser {
+            for slot in connections.indices where shares[.output].used > target {
+                let (owner, units) = connections[slot].holdings[.output]
+                if units > 0, owner == largest, let id = connections[slot].id { abort(id, now) }
+            }
+        }
+    }
+}

@@ -1,0 +1,119 @@
+internal import LeaseholdBase
+internal import LeaseholdWire
+
+/// Who pays for what a connection uses.
+enum ConnectionOwner {
+    /// A port without TLS cannot tell its callers apart, so they may use everything.
+    case anonymous
+    /// A client whose identity is not verified, by its host.
+    case stranger(FairShare.Owner)
+    /// A certificate, or a bearer token that the cluster has accepted.
+    case caller(FairShare.Owner)
+
+    /// All strangers together. An attacker can have many addresses.
+    static var strangers: FairShare.Owner { FairShare.Owner(number: 1) }
+
+    /// The owner of a resource.
+    func account(for resource: GatewayShares.Resource) -> FairShare.Owner {
+        switch self {
+        case .anonymous: FairShare.Owner(number: 0)
+        case .stranger(let host): resource == .work || resource == .checks ? host : Self.strangers
+        case .caller(let owner): owner
+        }
+    }
+}
+
+/// The resources of a gateway that its callers share.
+struct GatewayShares {
+    /// A resource, with its unit.
+    enum Resource: Int, CaseIterable {
+        /// Open connections.
+        case connections
+        /// The processor time of one turn, in bytes that are parsed or written.
+        case work
+        /// Requests of the gateway's own client: checks of callers, and reads of the status.
+        case checks
+        /// The bytes in the bodies of requests that have no response yet.
+        case bodies
+        /// Event streams and blocking reads.
+        case streams
+        /// Calls that collect several pages for one response. Each can take 8 MiB.
+        case lists
+        /// The bytes that clients have not read, as last measured.
+        case output
+    }
+
+    /// What one connection has taken, by resource.
+    struct Holdings {
+        fileprivate var entries = InlineArray<7, (owner: FairShare.Owner, units: Int)>(
+            repeating: (ConnectionOwner.strangers, 0))
+
+        /// The owner and the units of a resource.
+        subscript(resource: Resource) -> (owner: FairShare.Owner, units: Int) { entries[resource.rawValue] }
+    }
+
+    private var shares: [FairShare]
+    private let hash: SeededHash
+
+    /// - Parameter seed: A secret, so that no caller can choose the share of another.
+    init(maxConnections: Int, seed: UInt64) {
+        hash = SeededHash(seed: seed)
+        shares = Resource.allCases.map { resource in
+            switch resource {
+            case .connections: FairShare(capacity: maxConnections)
+            case .work: FairShare(capacity: HTTPLimits.workPerTurn)
+            case .checks: FairShare(capacity: HTTPLimits.checks)
+            case .bodies: FairShare(capacity: HTTPLimits.allBodyBytes)
+            case .streams: FairShare(capacity: HTTPLimits.streams)
+            case .lists: FairShare(capacity: HTTPLimits.lists)
+            case .output: FairShare(capacity: HTTPLimits.unreadBytes)
+            }
+        }
+    }
+
+    /// The use of a resource.
+    subscript(resource: Resource) -> FairShare { shares[resource.rawValue] }
+
+    /// The owner for a verified identity.
+    func owner(_ identity: CallerIdentity) -> ConnectionOwner {
+        switch identity {
+        case .bearerToken(let token): .caller(FairShare.Owner(number: hash(token.prefix)))
+        case .certificate(let principal): .caller(FairShare.Owner(unsafe principal.bytes.span.bytes, hash: hash))
+        }
+    }
+
+    /// The owner for a stranger at an address with a port.
+    func owner(address: String) -> ConnectionOwner {
+        let host = Array((address.split(atLast: ":")?.before ?? address).utf8)
+        return .stranger(FairShare.Owner(unsafe host.span.bytes, hash: hash))
+    }
+
+    /// Whether an owner may take more of a resource.
+    func admits(_ units: Int, of resource: Resource, for owner: ConnectionOwner) -> Bool {
+        let account = owner.account(for: resource)
+        switch owner {
+        case .anonymous: return self[resource].used + units <= self[resource].capacity
+        // However many others wait, a caller gets one step in each turn. Only administrators can add callers.
+        case .caller where (resource == .work || resource == .checks) && self[resource].usage(of: account) == 0:
+            return true
+        case .caller, .stranger: return self[resource].admits(units, for: account)
+        }
+    }
+
+    /// Replaces what a connection has of a resource, even beyond the share of its owner.
+    mutating func set(_ units: Int, of resource: Resource, in connection: inout GatewayConnection) {
+        let (old, account) = (connection.holdings[resource], connection.owner.account(for: resource))
+        guard old.units != units || units > 0 && old.owner != account else { return }
+        shares[resource.rawValue].release(old.units, of: old.owner)
+        shares[resource.rawValue].take(units, for: account)
+        connection.holdings.entries[resource.rawValue] = (account, units)
+    }
+
+    /// Counts work against the share of an owner in this turn.
+    mutating func charge(work units: Int, to owner: ConnectionOwner) {
+        shares[Resource.work.rawValue].take(units, for: owner.account(for: .work))
+    }
+
+    /// Gives all owners the work of a new turn.
+    mutating func beginTurn() { shares[Resource.work.rawValue].releaseAll() }
+}

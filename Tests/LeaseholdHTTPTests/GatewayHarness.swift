@@ -1,0 +1,129 @@
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdClientCore
+import LeaseholdHTTP
+import LeaseholdWire
+
+/// A gateway with TLS, without sockets or a cluster. The test plays the clients, and answers the checks of callers.
+final class GatewayHarness: GatewayDriver {
+    struct Connection {
+        let principal: Principal?
+        var input: ArraySlice<UInt8> = []
+        var statuses: [Int] = []
+        var unreadBytes = 0
+        var isOpen = true
+    }
+
+    private(set) var connections: [Connection] = []
+    private(set) var refusals: [String] = []
+    /// The principals that read none of their responses.
+    var silentReaders: [Principal] = []
+    private var clients: [ClientCore] = []
+    private var gateway: GatewayCore?
+    private let now = MonotonicTime(1_000_000_000)
+
+    init(maxConnections: Int = 10_000) {
+        var settings = GatewaySettings(
+            endpoints: ["node:1"], policy: HTTPOriginPolicy(isEncrypted: true, knownHosts: []), version: "",
+            describe: { $0.code })
+        (settings.isInNode, settings.maxConnections) = (true, maxConnections)
+        gateway = GatewayCore(settings, client: settings.makeClient(instance: 1, seed: 1, now: now), driver: self)
+    }
+
+    /// The text of a request such as `GET /livez`.
+    static func request(_ line: String, fields: String = "", body: String = "") -> [UInt8] {
+        Array("\(line) HTTP/1.1\r\nHost: a\r\n\(fields)Content-Length: \(body.utf8.count)\r\n\r\n\(body)".utf8)
+    }
+
+    /// Opens a connection with the certificate of a principal, or without one, and sends bytes. Returns its index.
+    @discardableResult
+    func connect(_ principal: String?, from host: String = "10.0.0.1", sending bytes: [UInt8] = []) -> Int {
+        let id = ConnectionID(slot: connections.count, generation: 1)
+        connections.append(Connection(principal: principal.flatMap { Principal($0) }, input: bytes[...]))
+        gateway?.accept(id, from: "\(host):\(id.slot)", now)
+        if !bytes.isEmpty { gateway?.receive(id, now) }
+        return id.slot
+    }
+
+    /// Lets the cluster accept principals, so that their next requests need no check.
+    func introduce(_ principals: String...) {
+        for name in principals { connect(name, sending: Self.request("POST /leasehold/v1/renew")) }
+        turn()
+        answerChecks(.accepted)
+    }
+
+    /// Ends a turn, and returns how many bytes it has consumed.
+    @discardableResult func turn() -> Int {
+        let before = connections.reduce(0) { $0 + $1.input.count }
+        gateway?.endTurn(now)
+        return before - connections.reduce(0) { $0 + $1.input.count }
+    }
+
+    var hasWork: Bool { gateway?.deadline == .zero }
+
+    /// Answers all checks of callers, and returns their number.
+    @discardableResult func answerChecks(_ status: CallerStatus) -> Int {
+        // A client that shuts down names its requests.
+        var client = exchange(
+            &clients[0],
+            with: ClientCore(
+                configuration: ClientConfiguration(endpoints: ["node:1"]), instance: ClientInstance(1), seed: 1,
+                now: now))
+        client.shutDown(now: now)
+        client.endTurn(now: now)
+        var events: [GatewayCore.ClientEvent] = []
+        for case .completed(let request, _) in client.effects {
+            events.append((0, .completed(request, .done(.callerStatus(status)))))
+        }
+        gateway?.handleClientEvents(events, used: [], now)
+        return events.count
+    }
+
+    // MARK: The driver
+
+    subscript(client: Int) -> ClientCore {
+        _read { yield clients[client] }
+        _modify { yield &clients[client] }
+    }
+
+    func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?) { clients.append(core) }
+
+    func parse(_ id: ConnectionID, by parser: inout HTTPRequestParser) -> HTTPRequestParser.Progress {
+        let input = connections[id.slot].input
+        let (consumed, progress) = parser.parse(input.span.bytes)
+        connections[id.slot].input.removeFirst(consumed)
+        return progress
+    }
+
+    func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool {
+        connections[id.slot].statuses.append(Int(String(decoding: bytes[9..<12], as: UTF8.self)) ?? 0)
+        if connections[id.slot].principal.map(silentReaders.contains) == true {
+            connections[id.slot].unreadBytes += bytes.count
+        }
+        return true
+    }
+
+    func principal(of id: ConnectionID) throws(HTTPError) -> Principal {
+        guard let principal = connections[id.slot].principal else { throw .unauthenticated("no certificate") }
+        return principal
+    }
+
+    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash {
+        let bytes = Array((secret + repeatElement(0, count: 32)).prefix(32))
+        guard let hash = BearerTokenHash(bytes.span.bytes) else { throw .unauthenticated("no hash") }
+        return hash
+    }
+
+    func close(_ id: ConnectionID) { (connections[id.slot].isOpen, connections[id.slot].unreadBytes) = (false, 0) }
+    func abort(_ id: ConnectionID) { close(id) }
+    func hasInput(_ id: ConnectionID) -> Bool { !connections[id.slot].input.isEmpty }
+    func queuedBytes(for id: ConnectionID) -> Int { connections[id.slot].unreadBytes }
+    func reportRefusal(of address: String, _ reason: String) { refusals.append(reason) }
+    func scheduleTurn(of client: Int) {}
+    func isPrivate(_ id: ConnectionID) -> Bool { true }
+    func drawBits() -> UInt64 { 1 }
+    func processMetrics() -> MetricsPage { MetricsPage() }
+    var dialFailure: String? { nil }
+    var wallTime: WallTime { .zero }
+    var isNodeReady: Bool { true }
+}

@@ -1,0 +1,98 @@
+import LeaseholdBase
+import LeaseholdHTTP
+import LeaseholdWire
+import Testing
+
+struct GatewaySharingTests {
+    private static let paths = [
+        "POST /leasehold/v1/acquire", "POST /apis/coordination.k8s.io/v1/namespaces/a/leases", "PUT /v1/session/create",
+    ]
+    /// Gets 400 when its body is parsed, without the cluster.
+    private static let small = GatewayHarness.request(paths[0], body: "?")
+    private static let large = GatewayHarness.request(paths[0], body: String(repeating: "?", count: 60_000))
+
+    @Test(arguments: zip(paths, [401, 401, 403])) func bodyOfAStrangerIsNotParsed(line: String, status: Int) {
+        let gateway = GatewayHarness()
+        let stranger = gateway.connect(
+            nil, sending: GatewayHarness.request(line, body: "?") + GatewayHarness.request("GET /livez"))
+        gateway.turn()
+        #expect(gateway.connections[stranger].statuses == [status, 200])
+    }
+
+    @Test(arguments: zip([CallerStatus.refused, .withoutRights, .accepted], [401, 403, 400]))
+    func bodyWaitsUntilItsCallerIsChecked(answer: CallerStatus, status: Int) {
+        let gateway = GatewayHarness()
+        let request = GatewayHarness.request(Self.paths[0], fields: "Authorization: Bearer a\r\n", body: "???")
+        let caller = gateway.connect(nil, sending: request)
+        gateway.turn()
+        #expect(gateway.connections[caller].input.count == 3 && !gateway.hasWork)
+        gateway.answerChecks(answer)
+        gateway.turn()
+        #expect(gateway.connections[caller].statuses == [status])
+    }
+
+    @Test(arguments: ["client/tenant", nil]) func floodDoesNotDelayAnotherCaller(attacker: String?) {
+        let gateway = GatewayHarness()
+        gateway.introduce("client/tenant", "client/victim")
+        let flood = (0..<100).map { gateway.connect(attacker, from: "10.1.0.\($0)", sending: Self.large + Self.large) }
+        let victim = gateway.connect("client/victim", sending: Self.small)
+        #expect(gateway.turn() <= HTTPLimits.workPerTurn + Self.large.count + Self.small.count)
+        gateway.turn()
+        #expect(gateway.connections[victim].statuses == [400])
+        for _ in 0..<1_000 where gateway.hasWork { gateway.turn() }
+        #expect(flood.allSatisfy { gateway.connections[$0].statuses.count == 2 })
+    }
+
+    @Test func wrongTokensLeaveChecksForOtherAddresses() {
+        let gateway = GatewayHarness()
+        let request = GatewayHarness.request("GET /leasehold/v1/leases", fields: "Authorization: Bearer a\r\n")
+        let flood = (0..<2 * HTTPLimits.checks).map { _ in gateway.connect(nil, sending: request) }
+        let other = gateway.connect(nil, from: "10.0.0.2", sending: request)
+        for _ in 0..<10 { gateway.turn() }
+        #expect(!gateway.hasWork)
+        #expect(gateway.answerChecks(.refused) <= HTTPLimits.checks)
+        #expect(gateway.connections[other].statuses == [401])
+        for _ in 0..<10 {
+            gateway.turn()
+            gateway.answerChecks(.refused)
+        }
+        #expect(flood.allSatisfy { gateway.connections[$0].statuses == [401] })
+    }
+
+    @Test func unfinishedBodiesLeaveMemoryForOthers() {
+        let gateway = GatewayHarness()
+        gateway.introduce("client/tenant", "client/victim")
+        for _ in 0..<HTTPLimits.allBodyBytes / 60_000 {
+            gateway.connect("client/tenant", sending: Array(Self.large.prefix(200)))
+        }
+        for _ in 0..<100 where gateway.hasWork { gateway.turn() }
+        let late = ["client/tenant", "client/victim"].map { gateway.connect($0, sending: Self.large) }
+        for _ in 0..<100 where gateway.hasWork { gateway.turn() }
+        #expect(late.map { gateway.connections[$0].statuses } == [[429], [400]])
+        #expect(gateway.refusals.last?.hasPrefix("client/tenant has too many") == true)
+    }
+
+    @Test(arguments: ["client/tenant", nil]) func newConnectionReplacesOneOfTheLargestUser(attacker: String?) {
+        let gateway = GatewayHarness(maxConnections: 64)
+        let victims = [gateway.connect("client/victim")]
+        for host in 0..<200 { gateway.connect(attacker, from: "10.1.0.\(host)") }
+        let late = [gateway.connect(nil, from: "10.0.0.2"), gateway.connect("client/victim")]
+        for _ in 0..<10 { gateway.connect(attacker) }
+        #expect((victims + late).allSatisfy { gateway.connections[$0].isOpen })
+        #expect(gateway.connections.count(where: \.isOpen) == 64)
+    }
+
+    @Test func unreadOutputIsTakenFromTheLargestUser() throws {
+        let gateway = GatewayHarness()
+        gateway.silentReaders = ["client/tenant", "client/victim"].compactMap { Principal($0) }
+        let pages = Array(repeatElement(GatewayHarness.request("GET /"), count: 8).joined())
+        let victim = gateway.connect("client/victim", sending: pages)
+        for _ in 0..<HTTPLimits.unreadBytes / GatewayCore.highWatermark + 50 {
+            gateway.connect("client/tenant", sending: pages)
+        }
+        for _ in 0..<10_000 where gateway.hasWork { gateway.turn() }
+        gateway.turn()
+        #expect(gateway.connections.reduce(0) { $0 + $1.unreadBytes } <= HTTPLimits.unreadBytes)
+        #expect(gateway.connections[victim].isOpen && gateway.connections.contains { !$0.isOpen })
+    }
+}

@@ -24,6 +24,24 @@ import Testing
         #expect(driver.text.contains("fencing-token") == (status == 201))
     }
 
+    @Test(arguments: [(128, nil), (129, 422), (257, 400)] as [(Int, Int?)])
+    func labelsAreLimited(count: Int, status: Int?) throws {
+        let labels = (0..<count).map { #""k\#($0)": """# }.joined(separator: ",")
+        do {
+            var driver = try CallDriver(Self.create, #"{"metadata": {"name": "a", "labels": {\#(labels)}}}"#)
+            driver.answer([])
+            #expect(driver.status == status)
+        } catch let error as HTTPError { #expect(error.status.rawValue == status) }
+    }
+
+    @Test(arguments: [
+        ("GET /v1/kv/a?", "a&", 64), ("GET /apis/coordination.k8s.io/v1/leases?labelSelector=z", ",a", 31),
+    ])
+    func listsInAQueryAreLimited(start: String, item: String, most: Int) {
+        #expect(throws: Never.self) { try CallDriver(start + String(repeating: item, count: most)) }
+        #expect(throws: HTTPError.self) { try CallDriver(start + String(repeating: item, count: most + 1)) }
+    }
+
     @Test func writeIsNotSentAfterASlowRead() throws {
         var driver = try CallDriver(Self.create, Self.lease)
         driver.answer([], after: .seconds(1))

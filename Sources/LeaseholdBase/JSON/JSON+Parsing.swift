@@ -10,7 +10,7 @@ extension JSON {
         package var description: String { "\(message) (byte \(offset + 1))" }
     }
 
-    /// Parses the only value in a UTF-8 text. Numbers must be integers, and values may be nested 8 deep.
+    /// Parses the only value in a UTF-8 text. Numbers must be integers, values may be nested 8 deep, and an object may have 256 members.
     package init(parsing bytes: ArraySlice<UInt8>) throws(SyntaxError) {
         var parser = Parser(bytes)
         self = try parser.parse()
@@ -23,6 +23,7 @@ private struct Parser {
     /// The bytes of the current string.
     private var content: [UInt8] = []
     private static let maxDepth = 8
+    private static let maxMembers = 256
     /// A number below this has room for another digit.
     private static let integerLimit = Int128.max / 10
     /// Up to this number of keys, comparing each pair is faster than sorting them.
@@ -179,6 +180,9 @@ private struct Parser {
         if consume("}") { return members }
         repeat {
             guard next == UInt8(ascii: "\"") else { throw error("expected a key") }
+            guard members.count < Self.maxMembers else {
+                throw error("an object has more than \(Self.maxMembers) members")
+            }
             let key = try parseString()
             try expect(":")
             members.append((key, try parseValue(depth: depth + 1)))

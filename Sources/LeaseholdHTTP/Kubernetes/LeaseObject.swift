@@ -51,6 +51,8 @@ package struct LeaseObject: Hashable, Sendable {
 
     /// The annotation with the fencing token of the last holder. Copies that clients send back are ignored.
     static let tokenAnnotation = "leasehold/fencing-token"
+    /// The most labels, and the most annotations. The JSON parser must be able to read a stored object.
+    private static let maxPairs = 128
     static let apiVersion = "coordination.k8s.io/v1"
 
     var name = ""
@@ -93,9 +95,12 @@ package struct LeaseObject: Hashable, Sendable {
         annotations = Self.sortedWithoutDuplicates(annotations)
     }
 
-    /// Checks the characters that Kubernetes allows. Others cannot be selected, or are directives of a strategic merge
+    /// Checks their number, and the characters that Kubernetes allows. Others cannot be selected, or are directives of a strategic merge
     /// patch, such as `$patch`.
     func validateLabelsAndAnnotations() throws(HTTPError) {
+        guard max(labels.count, annotations.count) <= Self.maxPairs else {
+            throw .invalid("an object can have \(Self.maxPairs) labels and \(Self.maxPairs) annotations")
+        }
         for pair in labels + annotations {
             guard pair.key.isAlphanumeric(or: "-_./"), pair.key.utf8.count(where: { $0 == UInt8(ascii: "/") }) <= 1,
                 !pair.key.isEmpty, !pair.key.hasPrefix("/"), !pair.key.hasSuffix("/")

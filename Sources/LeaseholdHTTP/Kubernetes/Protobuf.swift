@@ -9,6 +9,8 @@ struct ProtobufMessage {
 
     private var fields: [(number: UInt64, value: Value)] = []
 
+    /// Enough for the labels and annotations of an object.
+    private static var maxFields: Int { 512 }
     private static var malformed: HTTPError { .usage("the body is not a valid protobuf message") }
 
     /// Reads the message in the envelope of Kubernetes: `k8s`, a zero byte, then a message with the type and the bytes.
@@ -22,6 +24,9 @@ struct ProtobufMessage {
     private init(_ bytes: ArraySlice<UInt8>) throws(HTTPError) {
         var rest = bytes
         while !rest.isEmpty {
+            guard fields.count < Self.maxFields else {
+                throw .usage("a protobuf message has more than \(Self.maxFields) fields")
+            }
             let key = try Self.readVarint(&rest)
             let length: UInt64
             switch key & 7 {

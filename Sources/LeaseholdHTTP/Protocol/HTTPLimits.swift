@@ -6,6 +6,8 @@ package enum HTTPLimits {
     package static let headerBytes = 16 << 10
     /// The fields of a header (``HTTPStatus/headerTooLarge``).
     package static let fields = 100
+    /// The parameters of a query (``HTTPStatus/badRequest``).
+    static let parameters = 64
     /// The body, without the framing of its chunks (``HTTPStatus/contentTooLarge``).
     package static let bodyBytes = 64 << 10
     /// The line before a chunk (``HTTPStatus/badRequest``).

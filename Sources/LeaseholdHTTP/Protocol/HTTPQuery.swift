@@ -8,7 +8,9 @@ struct HTTPQuery {
     /// Decodes the query. Refuses one that contains a secret, because it ends up in logs and in the history of
     /// browsers.
     init(_ request: HTTPRequest) throws(HTTPError) {
-        guard let pairs = parseQuery(request.query) else { throw .usage("the query cannot be decoded") }
+        guard let pairs = parseQuery(request.query) else {
+            throw .usage("the query cannot be decoded, or has more than \(HTTPLimits.parameters) parameters")
+        }
         guard !pairs.contains(where: { $0.name == "token" || $0.name == "access_token" }) else {
             throw .usage(
                 "the URL contains a secret, which may already be in a log: revoke it, and send the next one in the field "
@@ -36,10 +38,10 @@ extension HTTPRequest {
         }
     }
 
-    /// The decoded parts of the path.
+    /// The decoded parts of the path. No route has more than eight, so the rest is one part.
     func pathComponents() throws(HTTPError) -> [String] {
         var components: [String] = []
-        for part in path.split(separator: UInt8(ascii: "/")) {
+        for part in path.split(separator: UInt8(ascii: "/"), maxSplits: 8) {
             guard let text = percentDecode(part) else { throw .usage("the path cannot be decoded") }
             components.append(text)
         }

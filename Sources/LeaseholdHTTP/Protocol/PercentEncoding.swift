@@ -22,10 +22,11 @@ package func percentDecode(_ text: ArraySlice<UInt8>, isQuery: Bool = false) -> 
     return String(validating: bytes, as: UTF8.self)
 }
 
-/// Splits a query into names and values. Nil if a part cannot be decoded.
+/// Splits a query into names and values. Nil if a part cannot be decoded, or if there are too many.
 package func parseQuery(_ query: ArraySlice<UInt8>) -> [(name: String, value: String)]? {
     var pairs: [(name: String, value: String)] = []
-    for pair in query.split(separator: UInt8(ascii: "&")) {
+    for pair in query.split(separator: UInt8(ascii: "&"), maxSplits: HTTPLimits.parameters) {
+        guard pairs.count < HTTPLimits.parameters else { return nil }
         let name = pair.prefix { $0 != UInt8(ascii: "=") }
         guard let decodedName = percentDecode(name, isQuery: true),
             let value = percentDecode(pair.dropFirst(name.count + 1), isQuery: true)

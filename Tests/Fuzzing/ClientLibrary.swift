@@ -121,7 +121,7 @@ struct ClientInMemory {
             }
         }
         core.clearEffects()
-        let violation = core.brokenInvariant
+        let violation = isTimed ? nil : core.brokenInvariant
         require(violation == nil, violation ?? "")
         require(core.deadline > now, "a client does not keep a processor busy")
     }

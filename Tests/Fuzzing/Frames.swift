@@ -16,7 +16,7 @@ extension FuzzTarget {
             var rest = input[...]
             checkFirstBytes(input)
             while true {
-                switch FrameParser.next(in: Array(rest).span.bytes) {
+                switch FrameParser.next(in: input.span.bytes.extracting(rest.indices)) {
                 case .invalid: return
                 case .incomplete(let total): return require(total > rest.count, "an incomplete frame needs more bytes")
                 case .frame(let header, let body, let consumed):
@@ -51,8 +51,11 @@ extension FuzzTarget {
     static let texts = FuzzTarget(
         name: "texts",
         seeds: {
-            ["127.0.0.1:7401", "[::1]:7401", "unix:/run/a", "12.7", "node/2", #"{"a":[1,-2,"\u00e9",null,true,{}]}"#]
-                .map { Array($0.utf8) }
+            [
+                "a\r\n\u{9B}\u{202E}", "1m1.5s", "127.0.0.1:7401", "[::1]:7401", "unix:/run/a", "12.7", "node/2",
+                #"{"a":[1,-2,"\u00e9",null,true,{}]}"#,
+            ]
+            .map { Array($0.utf8) }
         },
         run: { input in
             let text = String(decoding: input, as: UTF8.self)
@@ -67,6 +70,13 @@ extension FuzzTarget {
                 require(principal.bytes == input, "a principal consists of the bytes that were given")
             }
             _ = CertificateRequest.isHost(text)
-            _ = try? JSON(parsing: input[...])
+            _ = parseDuration(text)
+            if let value = try? JSON(parsing: input[...]) {
+                require(
+                    (try? JSON(parsing: Array(value.text.utf8)[...]))?.text == value.text, "JSON can be parsed again")
+            }
+            require(
+                !(printable(text) + JSON.string(text).text).unicodeScalars.contains { $0.isDisplayControl },
+                "escaped text has no controls")
         })
 }

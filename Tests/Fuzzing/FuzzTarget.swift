@@ -11,14 +11,24 @@ struct FuzzTarget: Sendable {
 
     static let all = [
         frames, messages, texts, rights, commands, snapshots, backups, journal, clientPort, peerPort, clientLibrary,
-        certificates, tls, http,
+        certificates, handshakeMessages, tls, http, httpParts,
     ]
 }
 
+#if TIMED
+/// Whether this build measures processor time. It skips the rules, whose checks would count as time of the program.
+let isTimed = true
+#else
+let isTimed = false
+#endif
+
 /// Ends the process if a condition does not hold. The fuzzer then saves the input.
-func require(_ condition: Bool, _ message: @autoclosure () -> String) {
-    if !condition { fatalError("this must hold for every input: \(message())") }
+func require(_ condition: @autoclosure () -> Bool, _ message: @autoclosure () -> String) {
+    if !isTimed, !condition() { fatalError("this must hold for every input: \(message())") }
 }
+
+/// Ends the process if an invariant is broken.
+func requireNone(_ violations: @autoclosure () -> [String]) { require(violations().isEmpty, "\(violations())") }
 
 // MARK: Called by libFuzzer
 
@@ -42,6 +52,12 @@ public func initializeFuzzer(_ count: UnsafeMutableRawPointer?, _ arguments: Uns
 /// Handles one input.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
-    target?.run(Array(UnsafeBufferPointer(start: bytes, count: count)))
+    guard let target else { return 0 }
+    let input = Array(UnsafeBufferPointer(start: bytes, count: count))
+    #if TIMED
+    runTimed(input, target.run)
+    #else
+    target.run(input)
+    #endif
     return 0
 }

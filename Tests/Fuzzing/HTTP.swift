@@ -19,16 +19,25 @@ extension FuzzTarget {
                 }
         },
         run: { input in
-            let whole = requests(in: input, pieceBytes: input.count)
             require(
                 requests(in: input, pieceBytes: 7).map { [Array($0.path), $0.body] }
-                    == whole.map { [Array($0.path), $0.body] },
+                    == requests(in: input, pieceBytes: input.count).map { [Array($0.path), $0.body] },
                 "the requests do not depend on how their bytes arrive")
-            for request in whole {
-                _ = HTTPOriginPolicy(isEncrypted: false, knownHosts: [], trustedOrigin: "http://a").refusal(of: request)
-                do throws(HTTPError) { try perform(request) } catch { _ = HTTPInterface(request).response(for: error) }
-            }
+            serve(input)
         })
+
+    /// Handles the requests in the bytes of a connection. Only the first one is timed: a gateway spreads pipelined
+    /// requests over its turns.
+    /// - Parameter record: The content of the record that a request reads.
+    static func serve(_ input: [UInt8], record: [UInt8] = Array(leaseObject.utf8)) {
+        let policy = HTTPOriginPolicy(isEncrypted: false, knownHosts: [], trustedOrigin: "http://a")
+        for request in requests(in: input, pieceBytes: input.count, limit: isTimed ? 1 : .max) {
+            _ = try? RequestAccess(request, policy: policy)
+            do throws(HTTPError) { try perform(request, Array(record.prefix(Limits.recordBytes))) } catch {
+                _ = HTTPInterface(request).response(for: error)
+            }
+        }
+    }
 
     /// Requests of Kubernetes and Consul clients.
     private static var foreignRequests: [[UInt8]] {
@@ -54,13 +63,13 @@ extension FuzzTarget {
         }
     }
 
-    private static let leaseObject = """
+    static let leaseObject = """
         {"metadata":{"name":"a","resourceVersion":"5","labels":{"a":"b"}},\
         "spec":{"holderIdentity":"h","leaseDurationSeconds":15,"renewTime":"2026-01-02T03:04:05.000006+01:00"}}
         """
 
     /// Begins the call of a request, and answers its first step with a record.
-    private static func perform(_ request: HTTPRequest) throws(HTTPError) {
+    private static func perform(_ request: HTTPRequest, _ record: [UInt8]) throws(HTTPError) {
         let now = MonotonicTime(1)
         var call = try RoutedRequest(request, caller: "a")
             .makeCall(CallContext(receivedAt: now, endpoints: "a:1", timeout: .seconds(1), describe: { $0.code }))
@@ -71,7 +80,7 @@ extension FuzzTarget {
         }
         let name = HTTPInterface(request) == .kubernetes ? "k8s/n/a" : "consul/a"
         let page = RecordPage(records: [
-            StoredRecord(name: name, content: Array(leaseObject.utf8), version: 5, createdIndex: 5)
+            StoredRecord(name: name, content: record, version: 5, createdIndex: 5)
         ])
         call.channel.complete(first)
         let response = RecordsResponse(metadata: ReadMetadata(index: LogIndex(5)), page: page)
@@ -79,10 +88,10 @@ extension FuzzTarget {
     }
 
     /// The requests before the first error.
-    private static func requests(in input: [UInt8], pieceBytes: Int) -> [HTTPRequest] {
-        var parser = HTTPRequestParser()
+    private static func requests(in input: [UInt8], pieceBytes: Int, limit: Int = .max) -> [HTTPRequest] {
+        var parser = HTTPRequestParser(reportsHeaders: true)
         var (requests, start, end) = ([HTTPRequest](), 0, 0)
-        while true {
+        while requests.count < limit {
             let (consumed, progress) = parser.parse(input.span.bytes.extracting(start..<end))
             start += consumed
             switch progress {
@@ -92,5 +101,6 @@ extension FuzzTarget {
             case .needsInput, .failed: return requests
             }
         }
+        return requests
     }
 }

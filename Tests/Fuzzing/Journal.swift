@@ -34,8 +34,7 @@ extension FuzzTarget {
                 while inspector.next(on: &inspected) != nil {}
             }
             if let node = try? StoppedNode(recoveredFrom: &stopped, seed: 1, includesUncommitted: true) {
-                let violations = node.backup.machine.violations()
-                require(violations.isEmpty, "\(violations)")
+                requireNone(node.backup.machine.violations())
             }
             guard var node = try? NodeInMemory(opening: disk) else { return }
             for _ in 0..<5 { node.wait(milliseconds: 400) }
@@ -58,8 +57,8 @@ extension FuzzTarget {
                 try reader.feed(input.span.bytes.extracting(0..<middle))
                 try reader.feed(input.span.bytes.extracting(middle..<input.count))
                 guard reader.isComplete else { return }
-                let violations = try reader.finish().0.machine.violations()
-                require(violations.isEmpty, "\(violations)")
+                let machine = try reader.finish().0.machine
+                requireNone(machine.violations())
             } catch {}
         })
 }

@@ -223,7 +223,6 @@ struct NodeInMemory {
     }
 
     private func checkInvariants() {
-        let violations = replica.violations()
-        require(violations.isEmpty, "\(violations)")
+        requireNone(replica.violations())
     }
 }

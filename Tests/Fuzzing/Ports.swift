@@ -44,8 +44,7 @@ extension FuzzTarget {
             case .greetAsDialed: node.greet(slot, isClient: false, isResponse: true)
             }
         }
-        let violations = node.replica.machine.violations()
-        require(violations.isEmpty, "\(violations)")
+        requireNone(node.replica.machine.violations())
         return node
     }
 

@@ -71,6 +71,34 @@ extension FuzzTarget {
             }
         })
 
+    /// A message of a handshake. If the check accepts a chain, OpenSSL decodes it, as in a handshake.
+    static let handshakeMessages = FuzzTarget(
+        name: "handshake-messages",
+        seeds: {
+            func vector(_ content: [UInt8]) -> [UInt8] {
+                [16, 8, 0].map { UInt8(truncatingIfNeeded: content.count >> $0) } + content
+            }
+            let entries = [Identities.client, Identities.authority].map { vector(binary($0.certificate)) + [0, 0] }
+            return [entries[0], entries[0] + entries[1]].map { [11] + vector([0] + vector($0)) } + [
+                [1, 0, 0, 0], [2, 0, 0, 0],
+            ]
+        },
+        run: { input in
+            var limit = HandshakeSizeLimit()
+            limit.add(input.span.bytes)
+            // OpenSSL refuses a longer chain by itself. The issued certificate has loaded the library.
+            guard HandshakeMessage.refusal(of: input.span.bytes) == nil, input.first == 11, input.count <= 16 << 10,
+                input.count > 4, !Identities.client.certificate.isEmpty
+            else { return }
+            var rest = input.dropFirst(8 + Int(input[4]))
+            func vector(_ lengthBytes: Int) -> [UInt8] {
+                let count = rest.prefix(lengthBytes).reduce(0) { $0 << 8 | Int($1) }
+                defer { rest = rest.dropFirst(lengthBytes + count) }
+                return Array(rest.dropFirst(lengthBytes).prefix(count))
+            }
+            while !rest.isEmpty, (try? Certificate.parse(text(vector(3)), path: "")) != nil { _ = vector(2) }
+        })
+
     /// Only a Leasehold CA makes nodes, administrators and clients.
     private static func checkPrincipals(_ own: Certificate, _ authority: Certificate, _ company: Certificate) {
         if let principal = try? Certificate.principal(ofVerified: [own, authority], authorityKeys: [authority.keyHash])

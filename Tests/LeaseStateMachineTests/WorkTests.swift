@@ -174,6 +174,23 @@ struct WorkTests {
             ))
     }
 
+    @Test func workAtTheDefaultLimitsStaysWithinTheStatedBound() {
+        var bench = Bench()
+        let count = Int(Settings.initial.claimsPerLease)
+        let members = (0..<count).map { number in
+            bench.acquire("service", ttl: number == 0 ? 3_600 : 1, capacity: Limits.unlimited, lockDelay: 3_600)
+        }
+        bench.recordExpirations(after: 2)
+        for number in 0..<Limits.budgetsPerService / 10 { bench.acquire("drain/\(number)", budget: never) }
+        bench.acquire("service", capacity: Limits.unlimited)
+        // The work grows in proportion to the budgets, and the first new member sorts all missing ones.
+        let sorting = bench.log.machine.workOfLastEntry
+        let budgets = 10 * bench.apply { .release($0, ClaimReference(id: members[0])) }
+        #expect(sorting > count * Work.visit && sorting + budgets < Work.maxRepeatable)
+        let renewals = (256 << 10) * Work.byte + Limits.claimsPerRenewalEntry * Work.renewal
+        #expect(renewals + Limits.records * 4 * Work.visit < Work.maxRepeatable, "each record may be a key of a session")
+    }
+
     @Test func longExtensionIsMalformed() {
         var log = TestLog()
         for (length, outcome) in [(16, Outcome.refused(.claimUnknown)), (17, .refused(.malformed))] {

@@ -21,11 +21,11 @@ public enum Work {
     static let rule = 5_000
 
     /// The most work that an entry can repeat with the default settings: on a lease with 20,000 claims and a service
-    /// with 1,000 disruption budgets, or on 100,000 records.
+    /// with 1,000 disruption budgets, on 100,000 records, or in the largest batch of renewals.
     ///
     /// All further work ends claims or removes records and requests. Each can end only once, so the entry that created
     /// it has paid for that.
-    public static let maxRepeatable = 15_000_000
+    public static let maxRepeatable = 20_000_000
 }
 
 /// What the unapplied entries of a leader may add to the state. It makes later commands more expensive than the applied

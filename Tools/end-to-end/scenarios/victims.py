@@ -37,8 +37,9 @@ RULES = "".join(
     for prefix in (f"{name}/", f"k8s/{name}/", f"consul/{name}/", "consul-session/")) + "client/newcomer read victim/\n"
 #: In seconds.
 TTL, CONSUL_TTL, CONNECT_LIMIT, BLOCK_LIMIT = 5, 10, 2, 2
-#: By how many MiB the resident memory of a node may grow over all attacks. The tenant may use 8 of them for values.
-MEMORY_LIMIT = 256
+#: By how many MiB the resident memory of a node may grow over all attacks. The buffers of connections may take 384 of them.
+#: The tenant's leases, stored requests and log entries take the rest.
+MEMORY_LIMIT = 768
 #: How many bytes a second callers without rights may add to the audit log of a node.
 AUDIT_LIMIT = 16_384
 HOUR = 3_600 * attackers.SECOND

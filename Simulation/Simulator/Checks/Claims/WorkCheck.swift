@@ -34,8 +34,10 @@ struct WorkCheck {
             $0.kind == .ended(.revoked) || $0.kind == .granted && $0.token.rawValue != $0.claimID.rawValue
         }
         paid += waiterChanges * (2 * Work.claimChange + machine.claimCount * 12 * Work.visit)
-        // A limit for each entry bounds how many queue positions its renewals count.
-        let bound = estimate + paid + output.statuses.count * waiterCount * Work.visit
-        return machine.workOfLastEntry > bound ? bound : nil
+        // Limits for each entry bound the queue positions that its renewals count, and the claims that they examine.
+        let examined = output.statuses.count * (waiterCount + machine.claimCount + 16)
+        let bound = estimate + paid + examined * Work.visit
+        let limit = min(bound, Work.maxRepeatable + paid + output.events.count * 4 * Work.claimChange)
+        return machine.workOfLastEntry > limit ? limit : nil
     }
 }

@@ -6,6 +6,8 @@ public struct JournalConfiguration: Hashable, Sendable {
     public var segmentBytes: Int
     /// How much of the next segment is preallocated in one step, in bytes. At most 1 MiB.
     public var preallocationStepBytes: Int
+    /// How many steps are taken at once when the preallocation is behind.
+    static let maxStepsAtOnce = 32
     /// The disk space for all files, in bytes, or eight times the size of the snapshot if that is more. See
     /// ``Journal/isDiskLow``.
     public var budgetBytes: Int

@@ -28,6 +28,17 @@ struct FailureTests {
         #expect(harness.violations.isEmpty)
     }
 
+    /// A leader whose batch waits for a segment gives up its leadership, so a tenant could cause elections.
+    @Test func preallocationKeepsUpWithLargeBatches() throws {
+        var harness = try JournalHarness(segmentBytes: 256 << 10)
+        for _ in 0..<40 {
+            harness.append(1, bytes: 16 << 10)
+            harness.flush()
+        }
+        #expect(harness.journal.marks.contains(.segmentRolledOver))
+        #expect(!harness.journal.marks.contains(.batchAwaitedSegment) && harness.violations.isEmpty)
+    }
+
     @Test func batchWaitsForDiskSpace() throws {
         var harness = try JournalHarness()
         harness.append(10, bytes: 100)

@@ -28,7 +28,7 @@ public import LeaseholdBase
         case open(FileID, name: String)
         /// Creates an empty file or truncates an existing one, and opens it.
         case create(FileID, name: String)
-        /// Writes zeros at an offset, at most ``JournalConfiguration/preallocationStepBytes``.
+        /// Writes zeros at an offset, at most 32 times ``JournalConfiguration/preallocationStepBytes``.
         case fill(FileID, offset: Int, count: Int)
         /// Writes a range of ``Journal/batchBytes`` at an offset, completely or not at all.
         case write(FileID, offset: Int, bytes: Range<Int>)

@@ -65,14 +65,18 @@ extension Journal {
         return configuration.segmentBytes(holding: batch)
     }
 
-    /// Preallocates a part of the next segment, in proportion to the use of the current one.
+    /// How much of the next segment should be preallocated by now, in proportion to the use of the current one.
     ///
     /// This starts when a quarter of the current segment is used, and ends at three quarters.
-    mutating func pacePreallocation(now: MonotonicTime, into effects: inout [DiskEffect]) {
+    private var duePreallocationBytes: Int {
         let current = segments[segments.count - 1]
-        let begin = current.size / 4
-        guard current.end > begin else { return }
-        let due = (current.end - begin) / 2 * 4
+        return stage == .awaitingSegment ? preallocationTarget : max(0, current.end - current.size / 4) * 2
+    }
+
+    /// Preallocates a part of the next segment, if one is due.
+    mutating func pacePreallocation(now: MonotonicTime, into effects: inout [DiskEffect]) {
+        let due = duePreallocationBytes
+        guard due > 0 else { return }
         switch nextSegment {
         case .none: preallocateSegment(now: now, into: &effects)
         case .preparing(_, let filled, _) where filled <= due: preallocateSegment(now: now, into: &effects)
@@ -137,7 +141,11 @@ extension Journal {
     }
 
     private mutating func zeroFill(_ file: FileID, from offset: Int, target: Int, into effects: inout [DiskEffect]) {
-        let count = min(max(configuration.preallocationStepBytes, 4096), target - offset)
+        // There is one step for each batch. Small steps would fall behind large batches, which would then wait for the
+        // segment long enough to look like a stalled disk.
+        let step = max(configuration.preallocationStepBytes, 4096)
+        let due = min(max(duePreallocationBytes - offset, step), step * JournalConfiguration.maxStepsAtOnce)
+        let count = min(due, target - offset)
         nextSegment = .preparing(file, filled: offset + count, target: target)
         preallocationIO.insert(emit(.fill(file, offset: offset, count: count), into: &effects))
         preallocationIO.insert(emit(.sync(file), into: &effects))

@@ -3,9 +3,9 @@ from scenarios import (
     all_killed, attacks, audit, backups, bad_input, commands, company_certificates, consul, consul_electors,
     data_directory, disk, distant, examples, exhaustion, floods, forgeries, forwarding, full_disk, http, http_crowd,
     http_identities, http_libraries, http_mistakes, insiders, kills, kubernetes, kubernetes_electors, kubernetes_timing,
-    live_page, lossy, members, monitoring, moving, never_early, node_faults, openapi, outages, patroni, proxies,
-    python_client, queue, records, reinstall, rights, rolling, schedule, security, security_guide, slow_name, snapshots,
-    soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, victims, watching)
+    live_page, lossy, mass_expiration, members, monitoring, moving, never_early, node_faults, openapi, outages, patroni,
+    proxies, python_client, queue, records, reinstall, rights, rolling, schedule, security, security_guide, slow_name,
+    snapshots, soak, stopped_leader, swift_server, syncs, tokens, trouble, under_lease, victims, watching)
 
 SCENARIOS = {
     "commands": commands.commands,
@@ -79,6 +79,7 @@ LONG_SCENARIOS = {
     "consul-electors": consul_electors.consul_electors,
     "patroni": patroni.patroni,
     "node-faults": node_faults.node_faults,
+    "mass-expiration": mass_expiration.mass_expiration,
     "victims": victims.victims,
     "victims-full": victims.victims_full,
     "openapi": openapi.openapi,

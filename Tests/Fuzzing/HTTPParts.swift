@@ -59,7 +59,8 @@ extension FuzzTarget {
         let marks = String(repeating: "\u{301}", count: 16_000) + String(repeating: "\u{316}", count: 16_000)
         let values = [
             #"{"\#(marks)":1,\#(list(16) { #""k\#($0)":1"# })}"#, "{\(list(7_900) { #""\#($0)":1"# })}", labels(7_000),
-            labels(128), "{\(list(30) { #""\#($0)":\#(labels(256))"# })}", #"{"name":[\#(list(32_000) { _ in "1" })]}"#,
+            labels(128), "[\(list(360) { _ in labels(16) })]", "{\(list(30) { #""\#($0)":\#(labels(256))"# })}",
+            #"{"name":[\#(list(32_000) { _ in "1" })]}"#,
             #"{"name":[\#(list(16_000) { _ in "[1]" })]}"#,
             #"{"ttl":"\#(String(repeating: "1s", count: 32_000))","name":"a"}"#,
             #"{"claims":[\#(list(1_000) { #"{"name":"\#($0)","claim":"4"}"# })]}"#,

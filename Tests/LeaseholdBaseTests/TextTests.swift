@@ -40,6 +40,15 @@ struct TextTests {
         #expect(try JSON(parsing: Array(json.utf8)[...]).stringValue == text)
     }
 
+    @Test func largeObjectsAreLimited() {
+        let object = "{" + (0..<256).map { #""k\#($0)": 1"# }.joined(separator: ",") + "}"
+        func list(_ count: Int) -> ArraySlice<UInt8> {
+            Array("[\(repeatElement(object, count: count).joined(separator: ","))]".utf8)[...]
+        }
+        #expect(throws: Never.self) { try JSON(parsing: list(4)) }
+        #expect(throws: JSON.SyntaxError.self) { try JSON(parsing: list(5)) }
+    }
+
     @Test(arguments: [2, 40]) func duplicateKeysAreFound(count: Int) {
         let members = (0..<count).map { #""k\#($0)": 1"# }.joined(separator: ",")
         #expect(throws: Never.self) { try JSON(parsing: Array("{\(members)}".utf8)[...]) }

@@ -11,6 +11,7 @@ extension JSON {
     }
 
     /// Parses the only value in a UTF-8 text. Numbers must be integers, values may be nested 8 deep, and an object may have 256 members.
+    /// Objects with more than 16 members may have 1,024 together.
     package init(parsing bytes: ArraySlice<UInt8>) throws(SyntaxError) {
         var parser = Parser(bytes)
         self = try parser.parse()
@@ -24,6 +25,9 @@ private struct Parser {
     private var content: [UInt8] = []
     private static let maxDepth = 8
     private static let maxMembers = 256
+    /// The members of all objects whose keys have to be sorted.
+    private static let maxSortedKeys = 1_024
+    private var sortedKeyCount = 0
     /// A number below this has room for another digit.
     private static let integerLimit = Int128.max / 10
     /// Up to this number of keys, comparing each pair is faster than sorting them.
@@ -187,6 +191,8 @@ private struct Parser {
             try expect(":")
             members.append((key, try parseValue(depth: depth + 1)))
         } while consume(",")
+        if members.count > Self.maxComparedKeys { sortedKeyCount += members.count }
+        guard sortedKeyCount <= Self.maxSortedKeys else { throw error("there are too many large objects") }
         if let key = Self.duplicateKey(in: members) { throw error("duplicate key \"\(key)\"") }
         try expect("}")
         return members

@@ -75,6 +75,8 @@ public enum ReplicaLimits {
     /// What a read of a lease costs for each of its claims, in bytes of ``readBytesPerTurn``. Even a short response may
     /// require a scan of all claims.
     public static let readBytesPerClaim = 16
+    /// What a read of the settings costs for each quota, in the same unit. Each is checked against the reader's rights.
+    static let readBytesPerQuota = 256
     /// How many bytes of responses to linearizable reads one turn sends, exceeded by one response at most.
     ///
     /// Then confirmed reads wait for the next turn. All responses of a turn may be for one connection, so they must fit
@@ -105,8 +107,9 @@ public enum ReplicaLimits {
     public static let forwardedPageBytes = 64 << 10
     /// A response that has reached this size gets no further record. Its client asks again.
     public static let recordBytesPerResponse = 64 << 10
-    /// Once a turn has this much output, grants are answered without their records. Their clients ask again.
-    public static let recordBytesPerTurn = 8 << 20
+    /// The bytes of records in the responses of one turn. One principal gets at most three quarters. Further grants are
+    /// answered without their records, and their clients ask again.
+    public static let recordBytesPerTurn = 2 << 20
     /// The watches of one principal that is not an administrator.
     public static let watchesPerPrincipal = watches / 4
     /// How long a forwarded request waits for its response, even if its client would wait longer.

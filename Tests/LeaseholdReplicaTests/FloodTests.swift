@@ -112,6 +112,71 @@ struct FloodTests {
         #expect(scene.node.replica.machine.rights.blocked == ["client/tenant"])
     }
 
+    /// A completion is charged for all waiters of its lease, even if it is refused and can be repeated.
+    @Test(arguments: [false, true]) func commandLargerThanItsQueueLeavesRoomForOthers(isQueueInUse: Bool) throws {
+        var scene = try Scene { $0.urgent.proposalWork = 50 * Work.claimChange }
+        let own = try scene.claim("victim/a", as: "client/victim")
+        let held = try scene.claim("tenant/a", as: "client/tenant")
+        let waiter = Acquire(name: "tenant/a", holder: "h", ttl: .seconds(60), wait: .forever)
+        for _ in 0..<100 { scene.send(as: "client/tenant") { .acquire($0, waiter) } }
+        _ = try scene.responses(to: "client/tenant")
+        if isQueueInUse { scene.renew(own, as: "client/victim") }
+        for _ in 0..<3 {
+            scene.send(as: "client/tenant") { .complete($0, ClaimReference(id: held, name: "tenant/b")) }
+        }
+        scene.renew(own, as: "client/victim")
+        #expect(scene.refusalCount(of: "client/tenant") == 2 && scene.refusalCount(of: "client/victim") == 0)
+    }
+
+    @Test func floodOfRecordsLeavesRoomForOthers() throws {
+        var scene = try Scene()
+        var renewals: [(principal: String, renewal: Renewal)] = []
+        for principal in ["client/tenant", "client/victim"] {
+            let write = RecordWrite(
+                name: principal, content: [UInt8](repeating: 1, count: Limits.recordBytes), version: 0)
+            scene.send(as: principal) { .writeRecord($0, write) }
+            var renewal = Renewal(claimID: try scene.claim(principal, as: principal), principal: principal)
+            renewal.wantsRecord = true
+            renewals.append((principal, renewal))
+        }
+        for ((principal, renewal), count) in zip(renewals, [1_000, 1]) {
+            for _ in 0..<count { scene.send(as: principal) { _ in .renew([renewal]) } }
+        }
+        #expect(try #require(try scene.responses(to: "client/victim").first).body.count > Limits.recordBytes)
+        // A follower reserves room for the record, and reveals its size to no other principal.
+        let sizes = try [renewals[0].renewal, Renewal(claimID: renewals[0].renewal.claimID)].map { item -> Int in
+            var renewal = item
+            var body: [UInt8] = []
+            renewal.wantsRecord = true
+            Command.renew([renewal]).encode(into: &body)
+            return scene.node.replica.machine.heldRecordBytes(wantedBy: try CommandView(body.span.bytes), upTo: 1 << 20)
+        }
+        #expect(sizes[0] > Limits.recordBytes && sizes[1] == 0)
+    }
+
+    @Test func deniedReadsCountAgainstTheShare() throws {
+        var scene = try Scene()
+        let rules = (0..<Limits.rulesPerPrincipal).map {
+            RightsRule(principal: "client/tenant", right: .read, prefix: "\($0)/" + String(repeating: "a", count: 250))
+        }
+        let version = scene.node.replica.machine.rights.version
+        scene.send(as: "admin/ana") { .changeRights($0, .setRules(rules, replacing: version)) }
+        _ = try scene.responses(to: "admin/ana")
+        for _ in 0..<200 { scene.send(.get, get("b", isStale: true), as: "client/tenant") }
+        #expect((1 << 20..<ReplicaLimits.localReadBytesPerTurn).contains(scene.node.replica.outgoing.count))
+    }
+
+    @Test func readsOfSettingsAreChargedForTheQuotas() throws {
+        var scene = try Scene()
+        for number in 0..<Limits.quotas {
+            scene.send(as: "admin/ana") { .quota($0, Quota(prefix: "\(number)/", maxClaims: 1)) }
+        }
+        _ = try scene.responses(to: "admin/ana")
+        for _ in 0..<200 { scene.send(.settings, [], as: "client/nobody") }
+        scene.node.replica.endTurn(now: scene.node.now)
+        #expect((1..<200).contains(scene.node.replica.pendingReadCount))
+    }
+
     @Test func largeCommandsCannotFillTheUncommittedLog() throws {
         let bytes = 2 * ReplicaLimits.proposalWork / Work.byte
         let scene = try Scene()

@@ -27,6 +27,9 @@ extension StateMachine {
         return claimStore.claims[slot].ttl
     }
 
+    /// The number of quotas for name prefixes.
+    public var quotaCount: Int { quotaStore.quotas.count }
+
     /// The number of stored requests with a key (``Limits/keyedRequests``).
     public var keyedRequestCount: UInt64 { requestStore.keyedCount }
 

@@ -104,6 +104,21 @@ extension StateMachine {
         return record(named: claimStore.name(ofLease: claimStore.claims[slot].lease))
     }
 
+    /// The size of the records that a renewal asks for and whose leases it holds. Counting stops at `limit` bytes.
+    /// - Complexity: O(claims × log records).
+    public func heldRecordBytes(wantedBy renewal: borrowing CommandView, upTo limit: Int) -> Int {
+        var reader = ByteReader(renewal.items)
+        var bytes = 0
+        for _ in 0..<renewal.wantedRecordCount where bytes < limit {
+            guard let item = try? RenewalView(&reader), let slot = claimStore.claim(item.claimID),
+                claimStore.claims[slot].phase == .holding,
+                claimStore.matches(slot, name: item.name, principal: item.principal)
+            else { continue }
+            bytes += record(heldBy: item.claimID)?.maxEncodedBytes ?? 0
+        }
+        return bytes
+    }
+
     /// The record of a lease, and its holder.
     /// - Complexity: O(log records + expired holders of the lease).
     public func recordPage(named name: RawSpan, withContent hasContent: Bool = true) -> RecordPage {
@@ -137,6 +152,9 @@ extension StateMachine {
 }
 
 extension StoredRecord {
+    /// An upper bound of the size of the encoded record, in bytes.
+    public var maxEncodedBytes: Int { 64 + name.utf8.count + holder.utf8.count + content.count }
+
     fileprivate func shown(withContent hasContent: Bool) -> StoredRecord {
         var record = self
         if !hasContent { record.content = [] }

@@ -135,7 +135,7 @@ public struct ClusterRights: Hashable, Sendable {
             prefixes += prefixPatterns[pattern].grants.map(\.prefix)
         }
         // Nodes and blocked principals have no rights, even if a rule matches them.
-        prefixes.removeAll { unsafe !allows(principal, .read, $0.span.bytes) }
+        guard allowsAnyLease(principal, .read) else { return [] }
         let narrower = prefixes.filter { unsafe $0.span.bytes.hasPrefix(name) }
         var distinct: [[UInt8]] = []
         for prefix in (narrower.isEmpty ? prefixes : narrower).sorted(by: { $0.lexicographicallyPrecedes($1) }) {

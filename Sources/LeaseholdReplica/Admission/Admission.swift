@@ -18,6 +18,8 @@ struct Admission: Sendable {
         case deferredRefusals
         /// Responses from this node's own state, by their bytes in the current turn.
         case localReads
+        /// Records in the responses to grants, by their bytes in the current turn.
+        case grantedRecords
 
         /// What the resource holds, for people.
         var name: String {
@@ -27,6 +29,7 @@ struct Admission: Sendable {
             case .forwarding: "forwarded requests"
             case .deferredRefusals: "denied watches"
             case .localReads: "stale reads"
+            case .grantedRecords: "records of grants"
             }
         }
     }
@@ -84,10 +87,11 @@ struct Admission: Sendable {
         pools[Self.pool(ticket.resource, isUrgent: ticket.isUrgent)].release(ticket.units, of: ticket.owner)
     }
 
-    /// Returns the units of the local reads of a turn.
+    /// Returns the units of the local reads and the records of a turn.
     mutating func beginTurn() {
         pools[Self.pool(.localReads, isUrgent: false)].releaseAll()
         pools[Self.pool(.localReads, isUrgent: true)].releaseAll()
+        pools[Self.pool(.grantedRecords, isUrgent: false)].releaseAll()
     }
 
     /// The units that all owners use.
@@ -124,6 +128,7 @@ package struct AdmissionLimits: Sendable {
             case .forwarding: forwardedBytes
             case .deferredRefusals: ReplicaLimits.pendingRefusals
             case .localReads: ReplicaLimits.localReadBytesPerTurn
+            case .grantedRecords: ReplicaLimits.recordBytesPerTurn
             }
         }
     }
@@ -141,4 +146,12 @@ package struct AdmissionLimits: Sendable {
 
     /// Creates the limits of production.
     package init() {}
+
+    /// The units of a command with this estimated work: at most three fifths of its pool.
+    ///
+    /// A command that filled the pool would have all others refused until it is applied, and its sender can repeat it.
+    /// It would also never be admitted at a busy leader. A principal still has only one such command at a time.
+    func charge(_ work: Int, isUrgent: Bool) -> Int {
+        max(min(work, (isUrgent ? urgent : ordinary).proposalWork / 5 * 3), minProposalWork, 1)
+    }
 }

@@ -7,7 +7,7 @@ extension Replica {
     mutating func admit(
         _ requester: Requester, as principal: RawSpan, to resource: Admission.Resource, units: Int, isUrgent: Bool
     ) -> Admission.Ticket? {
-        let units = resource == .proposals ? max(units, configuration.admissionLimits.minProposalWork) : units
+        let units = resource == .proposals ? configuration.admissionLimits.charge(units, isUrgent: isUrgent) : units
         let ticket = Admission.Ticket(
             owner: admission.owner(principal), units: units, resource: resource, isUrgent: isUrgent)
         guard admission.admits(ticket) else {

@@ -43,7 +43,7 @@ extension Replica {
 
     /// A denial repeats the name, and is audited with it. So its length is checked first.
     private func readError(for principal: RawSpan, name: RawSpan) -> LeaseError? {
-        CommandView.validationError(forPrefix: name) ?? machine.readError(for: principal, name: name)
+        CommandView.validationError(forPrefix: name) ?? machine.authorizationError(for: principal, .read, name: name)
     }
 
     /// Returns the error if a principal may no longer read what it has asked for, or nil.
@@ -79,13 +79,23 @@ extension Replica {
                 of: requester.connection,
                 for: .deniedWatch(requester.correlation, name: request.text.copiedBytes, ticket))
         }
-        if isServedByEveryNode(operation, body) { return refuseInvalidRequest(requester, with: error) }
-        addRead(.denial(error), from: requester, as: principal, now: now)
+        guard isServedByEveryNode(operation, body) else {
+            return addRead(.denial(error, isOfRead: operation != .command), from: requester, as: principal, now: now)
+        }
+        respondFromOwnState(to: .denial(error, isOfRead: true), from: requester, as: principal, now: now)
     }
 
-    /// Denies a request after a quorum has confirmed this node as the leader. The client repeats the request if it has
-    /// gained the right since.
-    mutating func respondToDeniedRequest(_ requester: Requester, with error: LeaseError) {
+    /// Denies a request. The client repeats it if it has gained the right while a quorum confirmed this node as the
+    /// leader.
+    /// - Parameter isOfRead: Whether to add the prefixes that the client may read. They can be 500 times as large as
+    ///   the request, so they are collected only here, where the response counts against its share.
+    mutating func respondToDeniedRequest(_ requester: Requester, with error: LeaseError, isOfRead: Bool) {
+        if isOfRead, case .denied(let principal, .read, let name, _) = error,
+            let error = unsafe machine.readError(
+                for: Array(principal.utf8).span.bytes, name: Array(name.utf8).span.bytes)
+        {
+            return refuseInvalidRequest(requester, with: error)
+        }
         if case .denied(let principal, let right, let name, _) = error,
             unsafe machine.rights.allows(Array(principal.utf8).span.bytes, right, Array(name.utf8).span.bytes)
         {

@@ -101,7 +101,7 @@ extension Replica {
             return ReplicaLimits.forwardedResponseBytes
         }
         if operation == .command {
-            return ReplicaLimits.forwardedResponseBytes + estimatedRecordBytes(inResponseTo: body)
+            return ReplicaLimits.forwardedResponseBytes + estimatedRecordBytes(inResponseTo: body, for: principal)
         }
         if operation == .records, let request = try? RecordsRequest(decoding: body) {
             let name = Array(request.name.utf8)
@@ -122,11 +122,14 @@ extension Replica {
     }
 
     /// The estimated size of the records in the response to a command.
-    private func estimatedRecordBytes(inResponseTo body: RawSpan) -> Int {
-        guard machine.recordCount > 0, let command = try? CommandView(body), command.wantedRecordCount > 0 else {
-            return 0
+    private func estimatedRecordBytes(inResponseTo body: RawSpan, for principal: RawSpan) -> Int {
+        guard machine.recordCount > 0, let command = try? CommandView(body), command.wantedRecordCount > 0,
+            command.acts(onlyFor: principal)
+        else { return 0 }
+        // Most renewals of a waiting claim grant nothing, but a holder gets its record each time that it asks.
+        if command.kind == .renew {
+            return machine.heldRecordBytes(wantedBy: command, upTo: ReplicaLimits.recordBytesPerResponse)
         }
-        // Most renewals of a waiting claim grant nothing.
         guard command.kind == .acquire, machine.authorizationError(for: command) == nil else { return 0 }
         return machine.record(named: command.name)?.byteCount ?? 0
     }

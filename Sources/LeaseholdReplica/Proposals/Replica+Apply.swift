@@ -84,19 +84,19 @@ extension Replica {
                 respondOutcomeUnknown(to: request.requester)
                 continue
             }
-            let start = output.bytes.count
+            let (start, owner) = (output.bytes.count, request.ticket.owner)
             let frame = responseHeader(for: request.requester, .outcome).begin(in: &output.bytes)
             if turn.applyOutput.outcome == .renewed {
                 let claims = firstClaim..<firstClaim + request.claimCount
                 turn.applyOutput.encodeRenewal(of: claims, into: &output.bytes)
                 if request.wantedRecordCount > 0 {
-                    appendRecords(ofRenewed: claims.prefix(request.wantedRecordCount), after: start)
+                    appendRecords(ofRenewed: claims.prefix(request.wantedRecordCount), for: owner, after: start)
                 }
                 firstClaim = claims.upperBound
             } else {
                 turn.applyOutput.encodeOutcome(into: &output.bytes)
                 if request.wantedRecordCount > 0, case .acquired(let claim, .holding) = turn.applyOutput.outcome {
-                    appendRecord(heldBy: claim, at: 0, after: start)
+                    appendRecord(heldBy: claim, at: 0, for: owner, after: start)
                 }
             }
             FrameWriter.finish(at: frame, in: &output.bytes)
@@ -105,23 +105,26 @@ extension Replica {
     }
 
     /// Appends the records of the renewed claims that hold their leases.
-    private mutating func appendRecords(ofRenewed claims: Range<Int>, after start: Int) {
+    private mutating func appendRecords(ofRenewed claims: Range<Int>, for owner: FairShare.Owner, after start: Int) {
         #if PLANTED_BUGS
         if planted(.queuedGrantWithoutRecord) { return }
         #endif
         for position in claims.clamped(to: turn.applyOutput.renewedClaims.indices) {
             guard case .holding = turn.applyOutput.statuses[position] else { continue }
             appendRecord(
-                heldBy: turn.applyOutput.renewedClaims[position], at: position - claims.lowerBound, after: start)
+                heldBy: turn.applyOutput.renewedClaims[position], at: position - claims.lowerBound, for: owner,
+                after: start)
         }
     }
 
     /// Appends the record of a lease to the response that begins at `start`, or a note that there is no room for it.
-    private mutating func appendRecord(heldBy claim: ClaimID, at position: Int, after start: Int) {
+    private mutating func appendRecord(
+        heldBy claim: ClaimID, at position: Int, for owner: FairShare.Owner, after start: Int
+    ) {
         guard let record = machine.record(heldBy: claim) else { return }
-        let hasRoom =
-            output.bytes.count - start < ReplicaLimits.recordBytesPerResponse
-            && output.bytes.count < ReplicaLimits.recordBytesPerTurn
+        let ticket = Admission.Ticket(owner: owner, units: record.maxEncodedBytes, resource: .grantedRecords)
+        let hasRoom = output.bytes.count - start < ReplicaLimits.recordBytesPerResponse && admission.admits(ticket)
+        if hasRoom { admission.take(ticket) }
         GrantedRecord(position: position, record: hasRoom ? record : nil).encode(into: &output.bytes)
     }
 }

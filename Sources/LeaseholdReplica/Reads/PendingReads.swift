@@ -24,7 +24,7 @@ enum ReadQuery: Sendable {
     /// Who may do what.
     case rights
     /// Nothing. The request is denied once this node is known to be up to date.
-    indirect case denial(LeaseError)
+    indirect case denial(LeaseError, isOfRead: Bool)
     /// The outcome of a command whose principal can change nothing.
     case outcomeWithoutEntry([UInt8])
     /// The bearer tokens after this one.

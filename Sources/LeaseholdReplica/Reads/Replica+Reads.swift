@@ -22,13 +22,7 @@ extension Replica {
                 return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
             }
         }
-        if isStale {
-            guard var ticket = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: false) else {
-                return
-            }
-            ticket.units = respondToRead(query, from: requester, staleness: staleness(at: now))
-            return admission.take(ticket)
-        }
+        if isStale { return respondFromOwnState(to: query, from: requester, as: principal, now: now) }
         #if PLANTED_BUGS
         if raft.isLeader, planted(.oldLeaderServesReads) || planted(.tokenCheckedAlone) && operation == .token {
             respondToRead(query, from: requester, staleness: .zero)
@@ -36,6 +30,15 @@ extension Replica {
         }
         #endif
         addRead(query, from: requester, as: principal, isUrgent: operation.isUrgent(body), now: now)
+    }
+
+    /// Answers a read at once, if the share of its principal in this turn has room.
+    mutating func respondFromOwnState(
+        to query: ReadQuery, from requester: Requester, as principal: RawSpan, now: TimeReading
+    ) {
+        guard var ticket = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: false) else { return }
+        ticket.units = respondToRead(query, from: requester, staleness: staleness(at: now))
+        admission.take(ticket)
     }
 
     /// Adds a read that is answered once a quorum has confirmed that this node still leads.
@@ -173,7 +176,9 @@ extension Replica {
     mutating func respondToRead(_ query: ReadQuery, from requester: Requester, staleness: Nanoseconds) -> Int {
         let start = output.bytes.count
         let examinedClaims = sendResponse(to: query, from: requester, staleness: staleness)
+        let checkedQuotas = if case .settings = query { machine.quotaCount } else { 0 }
         return output.bytes.count - start + examinedClaims * ReplicaLimits.readBytesPerClaim
+            + checkedQuotas * ReplicaLimits.readBytesPerQuota
     }
 
     /// - Returns: How many claims were examined, at most.
@@ -186,8 +191,8 @@ extension Replica {
         case .members:
             respondMembers(to: requester)
             return 0
-        case .denial(let error):
-            respondToDeniedRequest(requester, with: error)
+        case .denial(let error, let isOfRead):
+            respondToDeniedRequest(requester, with: error, isOfRead: isOfRead)
             return 0
         case .outcomeWithoutEntry: preconditionFailure("such a read is confirmed, and answered with its principal")
         case .get(let name, let after, let wantsCompletion, let wantsRecordVersion):

@@ -385,11 +385,11 @@ extension PlantedBug {
         case .foreignRenewalsNotUrgent:
             Trial([38, 39], "http", seeds: 300, "renewals of Kubernetes and Consul are refused like other requests")
         case .workNotEstimated: Trial([41], "flood", seeds: 20, "every command is charged the same work")
-        case .sharesIgnorePrincipal: Trial([38, 39], "flood", seeds: 60, "all principals have one share")
+        case .sharesIgnorePrincipal: Trial([38, 39], "flood", seeds: 200, "all principals have one share")
         case .powerlessCommandLogged:
-            Trial([42], "flood", seeds: 60, "commands of a principal without rights and claims are logged")
+            Trial([42], "flood", seeds: 100, "commands of a principal without rights and claims are logged")
         case .readBeforeApply:
-            Trial([17, 18], "flood", seeds: 300, "a read is answered before its read index is applied")
+            Trial([17, 18], "flood", seeds: 1_000, "a read is answered before its read index is applied")
         case .auditedAtProposal:
             Trial([34], "swarm", seeds: 50, "audit lines are written when a command is proposed")
         }

@@ -12,6 +12,14 @@ struct DiskSpaceState: Sendable {
     private var isLowLogged = false
     private var nextLog = MonotonicTime.zero
     private var wasLow = false
+    private var nextStallLog = MonotonicTime.zero
+
+    /// Whether to log now that a leader's disk is stalled. True at most once in ten seconds.
+    mutating func shouldLogStall(now: MonotonicTime) -> Bool {
+        guard now >= nextStallLog else { return false }
+        nextStallLog = now + .seconds(10)
+        return true
+    }
 
     /// Whether the disk is low, and was not at the last call.
     mutating func hasBecomeLow(_ isLow: Bool) -> Bool { !exchange(&wasLow, with: isLow) && isLow }

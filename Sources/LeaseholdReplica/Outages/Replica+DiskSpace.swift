@@ -44,6 +44,12 @@ extension Replica {
 
     /// Logs changes of the disk's state, and transfers leadership to a voter with free space.
     mutating func checkDiskSpace(now: TimeReading) {
+        if raft.isLeader, raft.isDiskStalled, health.diskSpace.shouldLogStall(now: now.monotonic) {
+            log(
+                .warning, "disk_slow",
+                "entries have waited for the journal for half an election timeout, so this leader lets another node "
+                    + "lead if there is one; the disk is slow, or the machine is overloaded")
+        }
         let isLow = journal.isDiskLow
         if health.diskSpace.hasBecomeLow(isLow) { reportLowDisk(now: now) }
         if health.diskSpace.shouldLog(isLow: isLow, now: now.monotonic) { logDiskSpace(isLow: isLow) }

@@ -50,15 +50,15 @@ public struct FairShare: Sendable {
 
     /// Whether an owner may take more units.
     ///
-    /// An owner that has nothing may take all that is free. An unused resource admits any amount, so that a request
-    /// larger than the capacity is not refused forever.
+    /// The last free units go only to an owner that has nothing and asks for little: at most a thousandth of the
+    /// capacity, or one unit. An unused resource admits any amount, so that a large request is not refused forever.
     /// - Complexity: O(1).
     public func admits(_ units: Int, for owner: Owner) -> Bool {
         let remaining = capacity - used - units
         if used == 0 || used + units <= Self.weight * remaining { return true }
         guard remaining >= 0 else { return false }
         let own = usage(of: owner)
-        return own == 0 || own + units <= Self.weight * remaining
+        return own == 0 && units <= max(1, capacity / 1_000) || own + units <= Self.weight * remaining
     }
 
     /// Adds units to an owner, even beyond its share.

@@ -13,8 +13,18 @@ struct FairShareTests {
         var share = FairShare(capacity: 1_000)
         fill(&share, for: owners[0])
         #expect(share.usage(of: owners[0]) == 750)
-        #expect(share.admits(250, for: owners[1]))
-        #expect(!share.admits(251, for: owners[1]))
+        #expect(share.admits(187, for: owners[1]))
+        #expect(!share.admits(188, for: owners[1]))
+    }
+
+    /// Each asks for exactly the most that it can get.
+    @Test func fourOwnersCannotFillAResourceTogether() {
+        var share = FairShare(capacity: 10_000)
+        fill(&share, for: owners[0])
+        for owner in owners[1..<4] {
+            share.take((1...10_000).last { share.admits($0, for: owner) } ?? 0, for: owner)
+        }
+        #expect(share.admits(10, for: owners[4]))
     }
 
     @Test(arguments: [2, 5, 30]) func greedyOwnersConvergeAndLeaveRoom(count: Int) {

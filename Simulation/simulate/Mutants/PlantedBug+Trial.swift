@@ -389,7 +389,7 @@ extension PlantedBug {
         case .powerlessCommandLogged:
             Trial([42], "flood", seeds: 100, "commands of a principal without rights and claims are logged")
         case .readBeforeApply:
-            Trial([17, 18], "flood", seeds: 1_000, "a read is answered before its read index is applied")
+            Trial([17, 18], "flood", seeds: 1000, "a read is answered before its read index is applied")
         case .auditedAtProposal:
             Trial([34], "swarm", seeds: 50, "audit lines are written when a command is proposed")
         }

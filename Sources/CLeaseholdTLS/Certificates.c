@@ -37,21 +37,20 @@ static BIO *reader_of(const void *text, size_t count) {
 }
 
 leasehold_certificate *leasehold_certificate_parse(
-    const void *text, size_t count, int32_t index, int32_t *is_malformed) {
+    const void *text, size_t count, size_t *offset, int32_t *is_malformed) {
     *is_malformed = 0;
-    BIO *reader = reader_of(text, count);
+    if (*offset >= count) return NULL;
+    BIO *reader = reader_of((const char *)text + *offset, count - *offset);
     if (reader == NULL) return NULL;
     openssl.ERR_clear_error();
-    X509 *found = NULL;
-    for (int32_t next = 0; next <= index; next += 1) {
-        if (found != NULL) openssl.X509_free(found);
-        found = openssl.PEM_read_bio_X509(reader, NULL, no_passphrase, NULL);
-        if (found != NULL) continue;
+    X509 *found = openssl.PEM_read_bio_X509(reader, NULL, no_passphrase, NULL);
+    if (found == NULL) {
         // The end of the text is reported as an error too.
         const char *reason = openssl.ERR_reason_error_string(openssl.ERR_peek_error());
         *is_malformed = reason == NULL || strcmp(reason, "no start line") != 0;
-        break;
     }
+    // BIO_CTRL_PENDING: the bytes that were not read.
+    *offset = count - (size_t)openssl.BIO_ctrl(reader, 10, 0, NULL);
     openssl.ERR_clear_error();
     openssl.BIO_free(reader);
     return owned_certificate(found);
@@ -140,8 +139,9 @@ void leasehold_certificate_names(
 int32_t leasehold_certificate_of_key(const void *text, size_t count, const void *key_text, size_t key_count) {
     EVP_PKEY *key = leasehold_key_parse(key_text, key_count);
     int32_t found = -1, is_malformed = 0;
+    size_t offset = 0;
     for (int32_t index = 0; key != NULL && found < 0; index += 1) {
-        leasehold_certificate *next = leasehold_certificate_parse(text, count, index, &is_malformed);
+        leasehold_certificate *next = leasehold_certificate_parse(text, count, &offset, &is_malformed);
         if (next == NULL) break;
         if (openssl.X509_check_private_key(raw_certificate(next), key) == 1) found = index;
         leasehold_certificate_free(next);
@@ -233,9 +233,11 @@ int32_t leasehold_certificate_create(
         int32_t is_malformed = 0;
         int32_t index = leasehold_certificate_of_key(
             request->issuer, request->issuer_count, request->issuer_key, request->issuer_key_count);
-        if (index >= 0) {
+        size_t offset = 0;
+        for (; index >= 0; index -= 1) {
+            if (issuer != NULL) openssl.X509_free(issuer);
             issuer = raw_certificate(
-                leasehold_certificate_parse(request->issuer, request->issuer_count, index, &is_malformed));
+                leasehold_certificate_parse(request->issuer, request->issuer_count, &offset, &is_malformed));
         }
         issuer_key = leasehold_key_parse(request->issuer_key, request->issuer_key_count);
     }

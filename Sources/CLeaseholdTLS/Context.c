@@ -83,9 +83,10 @@ static int add_authorities(SSL_CTX *context, const leasehold_tls_options *option
     // A chain ends at the first certificate of ca.crt, which may be an intermediate CA (X509_V_FLAG_PARTIAL_CHAIN).
     openssl.X509_STORE_set_flags(store, 0x80000);
     int32_t index = 0, is_malformed = 0;
+    size_t offset = 0;
     for (; index < certificates_max; index += 1) {
         leasehold_certificate *authority =
-            leasehold_certificate_parse(options->authorities, options->authorities_count, index, &is_malformed);
+            leasehold_certificate_parse(options->authorities, options->authorities_count, &offset, &is_malformed);
         if (authority == NULL) break;
         int added = openssl.X509_STORE_add_cert(store, raw_certificate(authority));
         // Without the names of the CAs, a browser would offer its user unrelated certificates.
@@ -105,9 +106,10 @@ static int add_authorities(SSL_CTX *context, const leasehold_tls_options *option
 
 static int use_certificates(SSL_CTX *context, const leasehold_tls_options *options, char *reason, size_t capacity) {
     int32_t index = 0, is_malformed = 0;
+    size_t offset = 0;
     for (; index <= chain_max; index += 1) {
         leasehold_certificate *next =
-            leasehold_certificate_parse(options->certificates, options->certificates_count, index, &is_malformed);
+            leasehold_certificate_parse(options->certificates, options->certificates_count, &offset, &is_malformed);
         if (next == NULL) break;
         X509 *raw = raw_certificate(next);
         // The context counts its own references.

@@ -100,6 +100,7 @@ typedef int pem_password_cb(char *buffer, int size, int is_written, void *contex
     F(void, BIO_clear_flags, (BIO *, int))                                                                             \
     F(const BIO_METHOD *, BIO_s_mem, (void))                                                                           \
     F(BIO *, BIO_new_mem_buf, (const void *, int))                                                                     \
+    F(long, BIO_ctrl, (BIO *, int, long, void *))                                                                      \
     F(int, BIO_read, (BIO *, void *, int))                                                                             \
     F(int, EVP_Digest, (const void *, size_t, unsigned char *, unsigned *, const EVP_MD *, ENGINE *))                  \
     /* Reading certificates */                                                                                         \

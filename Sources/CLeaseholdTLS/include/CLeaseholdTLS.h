@@ -29,10 +29,10 @@ enum {
     leasehold_name_address = 7,
 };
 
-// Parses the certificate with an index from the text of a PEM file. Returns NULL if there is none. Sets *is_malformed if
-// the text at this index is damaged.
+// Parses the first certificate from *offset on in the text of a PEM file, and moves *offset behind it. Returns NULL if
+// there is none. Sets *is_malformed if the text is damaged.
 leasehold_certificate *leasehold_certificate_parse(
-    const void *text, size_t count, int32_t index, int32_t *is_malformed);
+    const void *text, size_t count, size_t *offset, int32_t *is_malformed);
 void leasehold_certificate_free(leasehold_certificate *certificate);
 // The period of validity, in seconds since 1970. Returns -1 if the certificate has an invalid time.
 int32_t leasehold_certificate_validity(const leasehold_certificate *certificate, int64_t *from, int64_t *until);

@@ -120,7 +120,7 @@ extension ConnectionLoop {
     /// Frees memory until an eighth of the budget is free, so that this is rarely needed.
     ///
     /// Output that the kernel accepts and empty buffers go first. Then the owner with the most memory loses its largest
-    /// connection. So an owner may use all memory that nobody else needs, and never loses a connection for another's.
+    /// connection. So an owner may use all memory that no other needs, and never loses a connection for another's.
     /// - Complexity: O(connections) for each connection that ends.
     mutating func enforceBufferBudget() {
         flush()

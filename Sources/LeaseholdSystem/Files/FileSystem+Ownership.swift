@@ -7,7 +7,7 @@ extension FileSystem {
 
     /// Returns the path through which another user could choose what a directory contains. Nil if there is none.
     ///
-    /// The directory and its entries must belong to this user, and nobody else may write to it. Its parents and the
+    /// The directory and its entries must belong to this user, and no other user may write to it. Its parents and the
     /// links on the way may also belong to root. Others may write to a parent only if it is sticky, like `/tmp`, or if
     /// they are in this user's group. Of a directory that does not exist, the existing parents are checked.
     /// - Parameter directory: An absolute path.

@@ -22,12 +22,14 @@ public struct Certificate: Hashable, Sendable {
 
     /// Returns the certificates in the text of a PEM file. Needs a loaded library.
     /// - Parameter path: The path for error messages.
+    /// - Complexity: O(n).
     public static func parse(_ text: [UInt8], path: String) throws(TLSError) -> [Certificate] {
         var found: [Certificate] = []
+        var offset = 0
         while true {
             var isMalformed: Int32 = 0
             let next = unsafe text.withUnsafeBytes { bytes in
-                unsafe leasehold_certificate_parse(bytes.baseAddress, bytes.count, Int32(found.count), &isMalformed)
+                unsafe leasehold_certificate_parse(bytes.baseAddress, bytes.count, &offset, &isMalformed)
             }
             guard let next = unsafe next else {
                 if isMalformed == 0, !found.isEmpty { return found }

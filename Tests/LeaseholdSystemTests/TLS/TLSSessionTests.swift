@@ -15,6 +15,21 @@ struct TLSSessionTests {
         #expect(pair.client.refusalOfNode(1, at: "elsewhere") != nil)
     }
 
+    /// A node reads `ca.crt` on the thread of consensus, and a company's bundle can have a hundred CAs.
+    @Test func bundleIsParsedInLinearTime() throws {
+        let certificate = try TestAuthority().node(1).certificates
+        func nanoseconds(_ count: Int) throws -> Int {
+            var (start, end) = (timespec(), timespec())
+            clock_gettime(CLOCK_THREAD_CPUTIME_ID, &start)
+            let parsed = try Certificate.parse(Array(repeatElement(certificate, count: count).joined()), path: "")
+            clock_gettime(CLOCK_THREAD_CPUTIME_ID, &end)
+            #expect(parsed.count == count)
+            return (end.tv_sec - start.tv_sec) * 1_000_000_000 + end.tv_nsec - start.tv_nsec
+        }
+        // Linear time gives a ratio of 20, quadratic time one of 360.
+        #expect(try nanoseconds(200) < 120 * nanoseconds(10))
+    }
+
     @Test func dataIsTransferredInBothDirections() throws {
         let authority = try TestAuthority()
         let pair = try SessionPair(client: authority.folder("leasehold:client/worker"), server: authority.node(1))

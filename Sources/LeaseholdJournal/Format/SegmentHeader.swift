@@ -106,6 +106,8 @@ public struct SegmentHeader: Hashable, Sendable {
         let segment = try reader.uint64()
         let firstIndex = LogIndex(try reader.uint64())
         let firstBatch = try reader.uint64()
+        // Recovery counts from these numbers.
+        guard (1...1 << 63).contains(firstBatch), firstIndex > .zero else { throw .invalid }
         let identity = JournalIdentity(
             group: group, node: NodeID(try reader.uint64()), incarnation: Incarnation(try reader.uint64()),
             cluster: ClusterID(high: try reader.uint64(), low: try reader.uint64()))

@@ -263,6 +263,23 @@ struct FloodTests {
         #expect(try ReadMetadata(decoding: response.body.span.bytes).index == before + 100)
     }
 
+    @Test func bearerTokenIsNotAcceptedWhileItsRevocationWaitsForATurn() throws {
+        var scene = try Scene { $0.applyWorkPerTurn = 1 }
+        let secret = [UInt8](repeating: 1, count: BearerTokenHash.byteCount)
+        let decoded = BearerTokenHash(secret.span.bytes)
+        let hash = try #require(decoded)
+        scene.send(as: "admin/ana") {
+            .changeBearerTokens($0, .create(hash, principal: "client/victim", note: ""))
+        }
+        _ = try scene.responses(to: "admin/ana")
+        let token = BearerTokenID(scene.node.replica.appliedIndex.rawValue)
+        #expect(scene.node.replica.refusal(ofBearerToken: token) == nil)
+        for number in 0..<20 { scene.acquire("tenant/\(number)", as: "client/tenant") }
+        scene.send(as: "admin/ana") { .changeBearerTokens($0, .revoke(token)) }
+        scene.node.runTurn()
+        #expect(scene.node.replica.refusal(ofBearerToken: token)?.code == .notReady)
+    }
+
     @Test func commandsAreChargedForAMassExpiration() throws {
         var scene = try Scene()
         let count = ReplicaLimits.maxUnchargedDueWork / Work.claimChange + 1

@@ -8,7 +8,7 @@ internal import LeaseholdBase
 struct Admission: Sendable {
     /// What requests compete for.
     enum Resource: UInt8, CaseIterable, Sendable {
-        /// Entries that are not applied yet, by their estimated work. That includes their bytes.
+        /// Entries that the leader has not applied and written yet, by their estimated work. That includes their bytes.
         case proposals
         /// Reads that wait for a quorum or for their turn.
         case reads

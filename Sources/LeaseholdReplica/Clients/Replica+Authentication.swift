@@ -127,10 +127,12 @@ extension Replica {
     /// The refusal of a request, if the bearer token of its client was revoked.
     ///
     /// A new leader may not have applied a revocation that an earlier leader has acknowledged. Until it has applied an
-    /// entry of its own term, it refuses all requests with a bearer token.
+    /// entry of its own term, it refuses all requests with a bearer token. So does a leader that has left a committed
+    /// change of tokens to a later turn.
     func refusal(ofBearerToken id: BearerTokenID) -> Refusal? {
         guard id.rawValue > 0, raft.isLeader else { return nil }
-        guard raft.log.term(at: appliedIndex) == raft.term else {
+        let mayLackChange = appliedIndex < min(committedIndex, proposals.lastBearerTokenChange)
+        guard raft.log.term(at: appliedIndex) == raft.term, !mayLackChange else {
             return Refusal(.notReady, retryAfter: .milliseconds(5))
         }
         if machine.bearerTokens[id] != nil { return nil }

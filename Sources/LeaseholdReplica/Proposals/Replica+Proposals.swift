@@ -95,6 +95,7 @@ extension Replica {
                 requester: requester, ticket: ticket, growth: PendingGrowth(view),
                 wantedRecordCount: view.wantedRecordCount)
             proposals.add(request, index: index, term: term)
+            if view.kind == .changeBearerTokens { proposals.lastBearerTokenChange = index }
             return proposals.recordLowestUnanswered(view.lowestUnanswered, of: client, owner)
         case .notLeader, .transferring: respondNotLeader(to: requester)
         case .tooManyUncommitted: refuseRequest(requester, with: logFullRefusal())

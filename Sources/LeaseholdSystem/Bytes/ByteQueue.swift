@@ -103,6 +103,9 @@
         while size < count &+ byteCount { size &*= 2 }
         // Twice the needed size leaves half of the memory free, so that bytes are rarely moved to the front.
         if size < limit && size < 2 &* (count &+ byteCount) && capacity > 0 { size &*= 2 }
+        // One large response gets the memory that it needs and no more, because all of it counts against a budget.
+        // The buffer still at least doubles.
+        if byteCount >= 1 << 20, count &+ byteCount >= 2 &* capacity { size = count &+ byteCount }
         let larger = UnsafeMutableRawPointer.allocate(byteCount: size, alignment: 16)
         if let old = unsafe storage {
             unsafe larger.copyMemory(from: old + head, byteCount: count)

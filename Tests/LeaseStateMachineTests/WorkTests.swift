@@ -188,7 +188,7 @@ struct WorkTests {
         let budgets = 10 * bench.apply { .release($0, ClaimReference(id: members[0])) }
         #expect(sorting > count * Work.visit && sorting + budgets < Work.maxRepeatable)
         let renewals = (256 << 10) * Work.byte + Limits.claimsPerRenewalEntry * Work.renewal
-        #expect(renewals + Limits.records * 4 * Work.visit < Work.maxRepeatable, "each record may be a key of a session")
+        #expect(renewals + Limits.records * 4 * Work.visit < Work.maxRepeatable, "each record may be a key")
     }
 
     @Test func longExtensionIsMalformed() {

@@ -166,7 +166,9 @@ def malformed(stage, cluster, trust, secret):
             *(wire.client_hello(7, method=method, credentials=valid) for method in (0, 2, 9))):
         refusal_of(data)
     for path, fields, status in (
-            (f"{API}leases?token={secret}", {}, 400), (f"{API}leases", {"Authorization": f"Basic {secret}"}, 401),
+            (f"{API}leases?token={secret}", {}, 401),
+            (f"{API}leases?token={secret}", {"Authorization": f"Bearer {secret}"}, 400),
+            (f"{API}leases", {"Authorization": f"Basic {secret}"}, 401),
             (f"{API}leases", {"Authorization": f"Bearer {secret}x"}, 401),
             (f"{API}leases", {"Authorization": f"Bearer {secret}", "X_Consul_Token": WRONG}, 400)):
         found, value = Caller(node.http_address, tls=trust).ask("GET", path, **fields)

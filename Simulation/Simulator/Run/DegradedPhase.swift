@@ -32,8 +32,8 @@ struct DegradedPhase {
         let (before, start) = (committedCommands, world.now)
         world.run(for: isLong ? Self.finalPeriod : duration)
         let isWorking =
-            committedCommands > before || hasQueuedAcquire(since: start) || !isLong || !expectsProgress(since: start)
-            || leavesNoQuorum(lost)
+            committedCommands > before || hasQueuedAcquire(since: start) || servedOnlyReads(since: start) || !isLong
+            || !expectsProgress(since: start) || leavesNoQuorum(lost)
         if !lost.isEmpty { world.reconnect(lost) }
         return isWorking
     }
@@ -52,6 +52,16 @@ struct DegradedPhase {
                 return world.history.operations[index].invokedAt >= start
             }
         }
+    }
+
+    /// Whether clients happened to ask for no command after `start`, wait for none, and got the answer to a linearizable
+    /// read. Such a read needs a leader with a quorum.
+    private func servedOnlyReads(since start: UInt64) -> Bool {
+        let operations = world.history.operations
+        let recent = operations.reversed().prefix { $0.invokedAt >= start }
+        let inFlight = world.clients.flatMap(\.callsInFlight).compactMap(\.historyIndex).map { operations[$0] }
+        return !recent.contains(where: \.isCommand) && !inFlight.contains(where: \.isCommand)
+            && recent.contains(where: \.isAnsweredLinearizableRead)
     }
 
     /// Whether clients can expect a command to succeed. Operators may have raised the minimum TTL above everything that
@@ -131,6 +141,13 @@ extension Operation {
         switch input {
         case .get, .list: false
         default: true
+        }
+    }
+
+    fileprivate var isAnsweredLinearizableRead: Bool {
+        switch (input, result) {
+        case (.get(_, let isStale), .done), (.list(_, _, _, let isStale), .done): !isStale
+        default: false
         }
     }
 

@@ -63,9 +63,14 @@ final class GatewayHarness: GatewayDriver {
 
     /// Answers all checks of callers, and returns their number.
     @discardableResult func answerChecks(_ status: CallerStatus) -> Int {
+        answerAll(of: 0, with: .callerStatus(status))
+    }
+
+    /// Answers all requests of a client, and returns their number. The first principal has the client 1.
+    @discardableResult func answerAll(of index: Int, with answer: RequestAnswer) -> Int {
         // A client that shuts down names its requests.
         var client = exchange(
-            &clients[0],
+            &clients[index],
             with: ClientCore(
                 configuration: ClientConfiguration(endpoints: ["node:1"]), instance: ClientInstance(1), seed: 1,
                 now: now))
@@ -73,7 +78,7 @@ final class GatewayHarness: GatewayDriver {
         client.endTurn(now: now)
         var events: [GatewayCore.ClientEvent] = []
         for case .completed(let request, _) in client.effects {
-            events.append((0, .completed(request, .done(.callerStatus(status)))))
+            events.append((index, .completed(request, .done(answer))))
         }
         gateway?.handleClientEvents(events, used: [], now)
         return events.count

@@ -1,4 +1,6 @@
+import LeaseStateMachine
 import LeaseholdBase
+import LeaseholdClientCore
 import LeaseholdHTTP
 import LeaseholdWire
 import Testing
@@ -41,6 +43,41 @@ struct GatewaySharingTests {
         #expect(gateway.connections[victim].statuses == [400])
         for _ in 0..<1_000 where gateway.hasWork { gateway.turn() }
         #expect(flood.allSatisfy { gateway.connections[$0].statuses.count == 2 })
+    }
+
+    @Test func strangerWaitsForOtherAddressesAndNotForTheirConnections() {
+        let gateway = GatewayHarness()
+        let request = GatewayHarness.request("GET /leasehold/v1/openapi.json")
+        for number in 0..<1_000 { gateway.connect(nil, from: "10.1.0.\(number % 8)", sending: request) }
+        let probe = gateway.connect(nil, from: "10.0.0.2", sending: GatewayHarness.request("GET /livez"))
+        for _ in 0..<9 { gateway.turn() }
+        #expect(gateway.connections[probe].statuses == [200] && gateway.hasWork)
+    }
+
+    @Test func listsOfOneCallerFinishInSeparateTurns() {
+        let gateway = GatewayHarness()
+        gateway.introduce("client/tenant")
+        let request = GatewayHarness.request("GET /v1/kv/a?recurse")
+        let lists = (0..<3).map { _ in gateway.connect("client/tenant", sending: request) }
+        gateway.turn()
+        let record = StoredRecord(name: "consul/a", content: [], version: 1, createdIndex: 1)
+        for hasMore in [true, false] {
+            let page = RecordPage(records: [record], hasMore: hasMore)
+            let response = RecordsResponse(metadata: ReadMetadata(index: LogIndex(9)), page: page)
+            #expect(gateway.answerAll(of: 1, with: .records(response)) == 3)
+        }
+        for turns in 0...3 {
+            #expect(lists.count { gateway.connections[$0].statuses == [200] } == turns)
+            gateway.turn()
+        }
+    }
+
+    @Test func longSeparatorIsRefused() {
+        let gateway = GatewayHarness()
+        gateway.introduce("client/tenant")
+        let list = gateway.connect("client/tenant", sending: GatewayHarness.request("GET /v1/kv/?keys&separator=aaaaa"))
+        gateway.turn()
+        #expect(gateway.connections[list].statuses == [400])
     }
 
     @Test func wrongTokensLeaveChecksForOtherAddresses() {

@@ -34,7 +34,7 @@ struct APICall: HTTPCall {
     private mutating func submitFirst(_ core: inout ClientCore, _ now: MonotonicTime) throws(HTTPError) -> HTTPResponse?
     {
         switch request {
-        case .openAPI: return HTTPResponse(APIRoute.description)
+        case .openAPI: return .openAPI
         case .live: return HTTPResponse("ok\n")
         case .page: return .page
         case .forceEnd(let end) where end.claim.id.rawValue == 0 && channel.context.callerID != nil:

@@ -11,6 +11,8 @@ internal import LeaseholdWire
 package protocol HTTPCall: Sendable {
     /// The requests, the watch and the timer that the call waits for.
     var channel: CallChannel { get set }
+    /// Whether the call keeps the pages of a list until it responds.
+    var collectsPages: Bool { get }
 
     /// Takes the next step.
     mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep
@@ -20,6 +22,9 @@ package protocol HTTPCall: Sendable {
 }
 
 extension HTTPCall {
+    /// True, so that a new call counts against the limit on lists unless it says otherwise.
+    package var collectsPages: Bool { true }
+
     /// By default, a grant that nobody reads expires with its TTL.
     package func undo(_ core: inout ClientCore, now: MonotonicTime) {}
 }

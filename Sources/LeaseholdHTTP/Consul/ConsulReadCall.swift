@@ -156,11 +156,13 @@ struct ConsulReadCall: HTTPCall {
         }
     }
 
-    private func name(of record: StoredRecord, upTo separator: String) -> String {
+    private func name(of record: StoredRecord, upTo separator: [UInt8]) -> String {
+        guard let first = separator.first else { return Self.key(of: record) }
         let key = Array(Self.key(of: record).utf8)
-        let start = key.indices.dropFirst(query.key.utf8.count).first { key[$0...].starts(with: separator.utf8) }
-        guard let start, !separator.isEmpty else { return Self.key(of: record) }
-        return String(decoding: key[..<(start + separator.utf8.count)], as: UTF8.self)
+        let start = key.indices.dropFirst(query.key.utf8.count).first {
+            key[$0] == first && key[$0...].starts(with: separator)
+        }
+        return String(decoding: key[..<(start.map { $0 + separator.count } ?? key.count)], as: UTF8.self)
     }
 
     private static func key(of record: StoredRecord) -> String {

@@ -69,7 +69,7 @@ package struct KeyQuery: Sendable {
         /// Only the value.
         case raw
         /// Only the names, each up to the first separator after the prefix.
-        case names(separator: String)
+        case names(separator: [UInt8])
     }
 
     let key: String
@@ -80,12 +80,19 @@ package struct KeyQuery: Sendable {
     let index: UInt64
     let wait: Nanoseconds
 
+    /// The search for the separator takes its length times that of the key.
+    private static let maxSeparatorBytes = 4
+
     init(_ key: String, _ query: HTTPQuery) throws(HTTPError) {
         self.key = key
         isRecursive = query["recurse"] != nil || query["keys"] != nil
         guard isRecursive || !key.isEmpty else { throw .usage("Missing key name") }
         if query["keys"] != nil {
-            format = .names(separator: query["separator"] ?? "")
+            let separator = Array((query["separator"] ?? "").utf8)
+            guard separator.count <= Self.maxSeparatorBytes else {
+                throw .usage("'separator' can have at most \(Self.maxSeparatorBytes) bytes")
+            }
+            format = .names(separator: separator)
         } else {
             format = query["raw"] != nil && !isRecursive ? .raw : .entries
         }

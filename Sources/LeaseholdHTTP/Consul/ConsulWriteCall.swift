@@ -13,6 +13,10 @@ struct ConsulWriteCall: HTTPCall {
 
     /// How often a write without a condition begins again, because another one came between its read and itself.
     private static let maxConflicts = 64
+    /// A recursive deletion keeps this many keys in memory. Every connection can have one in progress.
+    private static let keysPerRead = 16
+
+    var collectsPages: Bool { false }
 
     init(_ request: KeyWrite, _ channel: CallChannel) { (self.request, self.channel) = (request, channel) }
 
@@ -38,7 +42,7 @@ struct ConsulWriteCall: HTTPCall {
         case .none, .release, .recursive:
             var read = RecordsRequest(name: request.name)
             read.wantsContent = false
-            if case .recursive = request.condition { read.isPrefix = true }
+            if case .recursive = request.condition { (read.isPrefix, read.limit) = (true, Self.keysPerRead) }
             try channel.read(read, &core, now: now)
         }
         return nil

@@ -42,6 +42,8 @@ struct GatewayConnection {
     var client = GatewayCore.ownClient
     /// The request that the cluster has not answered yet.
     var call: (any HTTPCall)?
+    /// A further page for the call, until its owner's turn. The last page causes the work for all of them.
+    var deferredPage: (request: RequestHandle, result: RequestResult)?
     /// Whether the call has begun a streaming response.
     var isCallStreaming = false
     var stream: Stream?

@@ -53,7 +53,7 @@ extension GatewayCore {
             let message =
                 "\(refusal.report.message); a request in flight may still take effect, until its TTL has passed"
             failCall(of: id, .unauthenticated(message), now)
-        case (.done(let answer), _) where answer.hasMorePages:
+        case (.done(let answer), _) where answer.hasMorePages && connections[id.slot].call?.collectsPages == true:
             continueCall(of: id, .result(result), now)
             // A call that has asked for a further page keeps the earlier ones, unless it streams them.
             guard isCurrent(id), connections[id.slot].call?.channel.pending.isEmpty == false,
@@ -134,6 +134,7 @@ extension GatewayCore {
         if call.channel.isBlocking { blockingCount -= 1 }
         release(.streams, of: id)
         release(.lists, of: id)
+        connections[id.slot].deferredPage = nil
         callers.endUse(of: client, now: now)
         driver.scheduleTurn(of: client)
     }

@@ -65,6 +65,10 @@ extension GatewayCore {
 
     /// Parses and begins the requests of a connection, until one has to wait for the cluster or for a later turn.
     mutating func continueRequests(of id: ConnectionID, _ now: MonotonicTime) {
+        if let page = connections[id.slot].deferredPage.take() {
+            shares.charge(work: HTTPLimits.workPerTurn, to: connections[id.slot].owner)
+            continueCall(of: id, page.request, page.result, now)
+        }
         for _ in 0..<Self.stepsPerTurn {
             guard isCurrent(id), connections[id.slot].canBegin else { return }
             guard mayContinue(id) else { break }
@@ -181,6 +185,8 @@ extension GatewayCore {
                     }
                     reject(check.request, error, id, now)
                 }
+            } else if connections[id.slot].holdings[.lists].units > 0, connections[id.slot].deferredPage == nil {
+                connections[id.slot].deferredPage = (handle, result)
             } else {
                 continueCall(of: id, handle, result, now)
             }

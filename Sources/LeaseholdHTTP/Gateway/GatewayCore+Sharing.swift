@@ -4,18 +4,22 @@ internal import LeaseholdWire
 /// How callers share the thread, the connections and the memory.
 ///
 /// Connections with input wait in one queue. A turn serves them in their order, and skips those whose owner has used its
-/// share of the turn. So the delay of a request depends on the number of other callers, not on what they send.
+/// share of the turn. Owners that got nothing go first in the next turn. So the delay of a request depends on the number
+/// of other owners, not on their connections or on what they send.
 extension GatewayCore {
     // MARK: The queue
 
     /// Lets a connection continue with its requests at the end of the turn, or later.
     mutating func enqueue(_ id: ConnectionID) {
-        guard isCurrent(id), connections[id.slot].canBegin, !connections[id.slot].isQueued else { return }
-        guard connections[id.slot].deferred != nil || driver.hasInput(id) || connections[id.slot].parser.isInBody else {
-            return
-        }
+        guard isCurrent(id), !connections[id.slot].isQueued, hasStep(id) else { return }
         connections[id.slot].isQueued = true
         queue.append(id)
+    }
+
+    private func hasStep(_ id: ConnectionID) -> Bool {
+        if connections[id.slot].deferredPage != nil { return true }
+        return connections[id.slot].canBegin
+            && (connections[id.slot].deferred != nil || driver.hasInput(id) || connections[id.slot].parser.isInBody)
     }
 
     /// Whether a connection waits for more than its turn: its client has to read, or checks of callers have to end.
@@ -30,7 +34,8 @@ extension GatewayCore {
         shares.admits(HTTPLimits.workPerStep, of: .work, for: connections[id.slot].owner) && !isBlocked(id)
     }
 
-    /// Continues the connections in the queue. Those that get no step stay at its front.
+    /// Continues the connections in the queue. Those that get no step stay at its front, and those whose owner got none
+    /// are the first among them.
     /// - Complexity: O(queued connections), plus the work of a turn.
     mutating func serveQueue(_ now: MonotonicTime) {
         shares.beginTurn()
@@ -43,7 +48,10 @@ extension GatewayCore {
             connections[id.slot].isQueued = false
             continueRequests(of: id, now)
         }
-        if !skipped.isEmpty { queue = skipped + queue }
+        guard !skipped.isEmpty else { return }
+        let wasServed = { [shares, connections] (id: ConnectionID) in shares.hasWorked(for: connections[id.slot].owner)
+        }
+        queue = skipped.filter { !wasServed($0) } + skipped.filter(wasServed) + queue
     }
 
     // MARK: Shares

@@ -114,6 +114,9 @@ struct GatewayShares {
         shares[Resource.work.rawValue].take(units, for: owner.account(for: .work))
     }
 
+    /// Whether this turn has done any work for an owner.
+    func hasWorked(for owner: ConnectionOwner) -> Bool { self[.work].usage(of: owner.account(for: .work)) > 0 }
+
     /// Gives all owners the work of a new turn.
     mutating func beginTurn() { shares[Resource.work.rawValue].releaseAll() }
 }

@@ -191,6 +191,8 @@ def keys(agent):
     agent.delete(f"tree/a?cas={new['ModifyIndex']}")
     agent.ask("GET", "kv/tree/a", status=404)
     agent.delete("tree/a")
+    for number in range(40):
+        agent.put(f"tree/d/{number}")
     agent.delete("tree/?recurse=")
     expect_equal(agent.ask("GET", "kv/tree?keys"), ["treetop"], "names after a recursive deletion")
     for target in ("", "a?flags=-1", f"a?flags={2**64}", "a?cas=x", "a?cas=1&acquire=b", "a" * 249):

@@ -1,6 +1,6 @@
 import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdClientCore
+package import LeaseholdBase
+package import LeaseholdClientCore
 import LeaseholdHTTP
 import LeaseholdWire
 
@@ -9,25 +9,25 @@ import LeaseholdWire
 /// It acquires leases, holds them for a while, writes to a fenced resource and releases. Some claims it renews itself,
 /// and some it lets expire. It also reads, lists, cancels and abandons requests. Every call is recorded in the history
 /// of the run.
-public final class SimulatedClient: SimulatedProcess {
+package final class SimulatedClient: SimulatedProcess {
     /// The parameters of a client's random operations.
-    public struct Workload: Sendable {
+    package struct Workload: Sendable {
         /// Number of different lease names.
-        public var names = 3
+        package var names = 3
         /// The TTL of acquired leases.
-        public var ttl: ClosedRange<Nanoseconds> = .milliseconds(500)...(.seconds(3))
+        package var ttl: ClosedRange<Nanoseconds> = .milliseconds(500)...(.seconds(3))
         /// How long work under a lease takes.
-        public var hold: ClosedRange<Nanoseconds> = .milliseconds(10)...(.seconds(4))
+        package var hold: ClosedRange<Nanoseconds> = .milliseconds(10)...(.seconds(4))
         /// Time between two operations.
-        public var operationInterval: ClosedRange<Nanoseconds> = .milliseconds(1)...(.milliseconds(400))
+        package var operationInterval: ClosedRange<Nanoseconds> = .milliseconds(1)...(.milliseconds(400))
         /// Waiting, shared leases, transfers and administration.
-        public var contention: ContentionPlan?
+        package var contention: ContentionPlan?
 
         /// The default workload.
-        public init() {}
+        package init() {}
 
         /// The workload of a plan.
-        public init(_ plan: WorkPlan) {
+        package init(_ plan: WorkPlan) {
             func range(_ least: Int, _ most: Int) -> ClosedRange<Nanoseconds> {
                 .milliseconds(Int64(least))...(.milliseconds(Int64(max(least, most))))
             }
@@ -81,9 +81,9 @@ public final class SimulatedClient: SimulatedProcess {
     }
 
     /// The production core. Nil while the process does not run.
-    public internal(set) var core: ClientCore?
+    package internal(set) var core: ClientCore?
     /// Results of all requests.
-    public internal(set) var counters = Counters()
+    package internal(set) var counters = Counters()
     /// From 1.
     let number: Int
     /// Source of the random choices for the current operation.
@@ -143,9 +143,9 @@ public final class SimulatedClient: SimulatedProcess {
     var watches: [ClientWatch] = []
     var records = RecordKnowledge()
     /// False once the client only finishes what it has started.
-    public var acceptsNewWork = true
+    package var acceptsNewWork = true
     /// True once a graceful shutdown was requested.
-    public internal(set) var isStopping = false
+    package internal(set) var isStopping = false
     /// When the shutdown ends at the latest, on the client's clock.
     var stopDeadline: MonotonicTime?
     /// True if the client holds its leases until it is stopped.
@@ -166,7 +166,7 @@ public final class SimulatedClient: SimulatedProcess {
     }
 
     /// True if no request is in flight and no lease is held.
-    public var isIdle: Bool { callsInFlight.isEmpty && heldTenures.isEmpty && snapshotSave == nil }
+    package var isIdle: Bool { callsInFlight.isEmpty && heldTenures.isEmpty && snapshotSave == nil }
 
     var isChangingSettings: Bool {
         callsInFlight.contains {

@@ -7,23 +7,23 @@ import Raft
 
 /// The coverage marks of the production code that were hit, as one bit per mark. Runs in different processes can be
 /// merged.
-public struct Coverage: Codable, Hashable, Sendable {
+package struct Coverage: Codable, Hashable, Sendable {
     /// Marks of Raft.
-    public var raft: UInt128 = 0
+    package var raft: UInt128 = 0
     /// Marks of the lease state machine.
-    public var machine: UInt128 = 0
+    package var machine: UInt128 = 0
     /// Marks of the journal and its recovery.
-    public var journal: UInt128 = 0
+    package var journal: UInt128 = 0
     /// Marks of the replica.
-    public var replica: UInt128 = 0
+    package var replica: UInt128 = 0
     /// Marks of the client core.
-    public var client: UInt128 = 0
+    package var client: UInt128 = 0
 
     /// No marks.
-    public init() {}
+    package init() {}
 
     /// All marks.
-    public static let allMarks = {
+    package static let allMarks = {
         var all = Coverage()
         all.raft = bits(RaftMark.self)
         all.machine = bits(StateMachineMark.self)
@@ -40,7 +40,7 @@ public struct Coverage: Codable, Hashable, Sendable {
     }
 
     /// Adds the marks of another run.
-    public mutating func add(_ other: Coverage) {
+    package mutating func add(_ other: Coverage) {
         raft |= other.raft
         machine |= other.machine
         journal |= other.journal
@@ -69,7 +69,7 @@ public struct Coverage: Codable, Hashable, Sendable {
     }
 
     /// Names of the marks, such as `raft.conflictTruncated`, by module.
-    public var markNames: [String] {
+    package var markNames: [String] {
         MarkSet<RaftMark>(bits: raft).map { "raft.\($0)" }
             + MarkSet<StateMachineMark>(bits: machine).map { "machine.\($0)" }
             + MarkSet<JournalMark>(bits: journal).map { "journal.\($0)" }

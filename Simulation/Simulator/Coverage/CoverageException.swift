@@ -1,11 +1,11 @@
 /// A mark that a fleet does not have to hit, or only a large one. Prefer a fault or workload that hits the mark.
-public struct CoverageException: Hashable, Sendable {
+package struct CoverageException: Hashable, Sendable {
     /// Name of the mark.
-    public let mark: String
+    package let mark: String
     /// Number of seeds from which the mark is required after all. Nil if no run can hit it.
-    public let minSeeds: Int?
+    package let minSeeds: Int?
     /// Why the mark is rare or unreachable.
-    public let reason: String
+    package let reason: String
 
     private static func unreachable(_ marks: [String], _ reason: String) -> [CoverageException] {
         marks.map { CoverageException(mark: $0, minSeeds: nil, reason: reason) }
@@ -17,7 +17,7 @@ public struct CoverageException: Hashable, Sendable {
 
     /// All exceptions. The limit is 5,000 seeds for marks that are hit occasionally, and 50,000 for those that a
     /// thousand seeds did not hit.
-    public static let all =
+    package static let all =
         unreachable(
             ["replica.stoppedAsTooOld", "replica.oldProgramRefused"],
             "programs are never downgraded, and old ones never join")

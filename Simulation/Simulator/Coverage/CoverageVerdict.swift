@@ -1,17 +1,17 @@
 /// Decides whether a fleet hit enough coverage marks. A branch that no run takes is not tested.
-public struct CoverageVerdict: Hashable, Sendable {
+package struct CoverageVerdict: Hashable, Sendable {
     /// Number of seeds of all profiles after which every mark without an exception is required.
-    public static let minSeeds = 2_000
+    package static let minSeeds = 2_000
 
     /// Number of marks that can be hit.
-    public let expectedCount: Int
+    package let expectedCount: Int
     /// Those of them that were not hit.
-    public let missed: [String]
+    package let missed: [String]
     /// Marks that were hit although an exception calls them unreachable. The exception is outdated.
-    public let unexpected: [String]
+    package let unexpected: [String]
 
     /// Evaluates the marks of a fleet.
-    public init(_ coverage: Coverage) {
+    package init(_ coverage: Coverage) {
         let hit = coverage.markNames
         let protectedNodes = CoverageException.all.filter { $0.minSeeds == nil }.map(\.mark)
         let due = Coverage.allMarks.markNames.filter { !protectedNodes.contains($0) }
@@ -21,7 +21,7 @@ public struct CoverageVerdict: Hashable, Sendable {
     }
 
     /// Marks that this many seeds of all profiles should have hit.
-    public func missing(after seeds: Int) -> [String] {
+    package func missing(after seeds: Int) -> [String] {
         missed.filter { mark in
             let exception = CoverageException.all.first { $0.mark == mark }
             return seeds >= exception?.minSeeds ?? Self.minSeeds
@@ -29,7 +29,7 @@ public struct CoverageVerdict: Hashable, Sendable {
     }
 
     /// One line for a summary.
-    public var summary: String {
+    package var summary: String {
         var line = "\(expectedCount - missed.count) of \(expectedCount) reached"
         if !missed.isEmpty { line += "; not reached: " + missed.joined(separator: " ") }
         if !unexpected.isEmpty { line += "; reached unexpectedly: " + unexpected.joined(separator: " ") }

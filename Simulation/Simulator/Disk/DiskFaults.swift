@@ -1,36 +1,36 @@
-public import LeaseholdBase
+package import LeaseholdBase
 package import LeaseholdJournal
 
 /// The current faults and speed of a disk. The default is a fast disk without faults.
-public struct DiskFaults: Hashable, Sendable {
+package struct DiskFaults: Hashable, Sendable {
     /// Duration of a call that does not wait for the medium: a buffered write, a read, a change of names.
-    public var writeTime: ClosedRange<Nanoseconds> = .microseconds(2)...(.microseconds(20))
+    package var writeTime: ClosedRange<Nanoseconds> = .microseconds(2)...(.microseconds(20))
     /// Duration of the sync of a file or directory.
-    public var syncTime: ClosedRange<Nanoseconds> = .microseconds(60)...(.microseconds(400))
+    package var syncTime: ClosedRange<Nanoseconds> = .microseconds(60)...(.microseconds(400))
     /// Multiplies all durations.
-    public var slowFactor = 1
+    package var slowFactor = 1
     /// Syncs, and everything queued behind them, complete after this true time in nanoseconds.
-    public var stalledUntil: UInt64 = 0
+    package var stalledUntil: UInt64 = 0
     /// Every call completes after this true time.
-    public var hungUntil: UInt64 = 0
+    package var hungUntil: UInt64 = 0
     /// Number of writes that will fail with an I/O error after writing some of their sectors.
-    public var failingWrites = 0
+    package var failingWrites = 0
     /// Number of syncs that will fail. Part of the data becomes durable. The rest is marked clean, and reads return it
     /// until the next power loss (trap 42).
-    public var failingSyncs = 0
+    package var failingSyncs = 0
     /// Number of reads that will fail with an I/O error.
-    public var failingReads = 0
+    package var failingReads = 0
     /// Of 10,000 reads of a running node, how many return fewer bytes than requested, but at least one.
-    public var shortReadsPerTenThousand = 0
+    package var shortReadsPerTenThousand = 0
     /// Size limit of all files together. Calls that need more space write what fits and fail. Allocated bytes can
     /// always be overwritten.
-    public var capacityBytes: Int?
+    package var capacityBytes: Int?
 
     /// Creates a fast disk without faults.
-    public init() {}
+    package init() {}
 
     /// The same speed without errors, stalls or a size limit.
-    public var withoutFaults: DiskFaults {
+    package var withoutFaults: DiskFaults {
         var repaired = DiskFaults()
         (repaired.writeTime, repaired.syncTime) = (writeTime, syncTime)
         return repaired
@@ -38,7 +38,7 @@ public struct DiskFaults: Hashable, Sendable {
 }
 
 /// A call that changes the disk.
-public enum DiskCall: String, Hashable, Sendable {
+package enum DiskCall: String, Hashable, Sendable {
     /// Creates or truncates a file.
     case create
     /// Writes bytes.
@@ -58,9 +58,9 @@ public enum DiskCall: String, Hashable, Sendable {
 }
 
 /// A power loss or killed process during one of the next calls.
-public struct CrashPoint: Hashable, Sendable {
+package struct CrashPoint: Hashable, Sendable {
     /// The moment within the call.
-    public enum Moment: Int, Hashable, Sendable, CaseIterable {
+    package enum Moment: Int, Hashable, Sendable, CaseIterable {
         /// The call has changed nothing.
         case before
         /// Some sectors of a write are in the cache, or some writes of a sync are durable.
@@ -70,17 +70,17 @@ public struct CrashPoint: Hashable, Sendable {
     }
 
     /// Number of calls that complete first.
-    public var calls: Int
+    package var calls: Int
     /// The moment within the call.
-    public var moment: Moment
+    package var moment: Moment
 
     /// Whether power is lost. Otherwise only the process ends and the cache survives.
-    public var losesPower: Bool
+    package var losesPower: Bool
     /// Number of the fault that scheduled it.
-    public var fault: Int
+    package var fault: Int
 
     /// Creates a crash point after the given number of calls.
-    public init(after calls: Int, _ moment: Moment, losingPower losesPower: Bool = true, fault: Int = 0) {
+    package init(after calls: Int, _ moment: Moment, losingPower losesPower: Bool = true, fault: Int = 0) {
         self.calls = calls
         self.moment = moment
         self.losesPower = losesPower

@@ -1,10 +1,10 @@
 import LeaseholdBase
-public import LeaseholdJournal
+package import LeaseholdJournal
 
 /// The blocking calls that recovery and the creation of a data directory use.
 extension SimulatedDisk: Disk {
     /// The names in a directory.
-    public func list(_ directory: String) throws(DiskError) -> [String] {
+    package func list(_ directory: String) throws(DiskError) -> [String] {
         guard directory.isEmpty || names[directory] == DirectoryEntries.directory else { throw DiskError(.notFound) }
         let prefix = directory.isEmpty ? "" : directory + "/"
         return names.all.filter { DirectoryEntries.directory(of: $0) == directory }.map {
@@ -13,10 +13,10 @@ extension SimulatedDisk: Disk {
     }
 
     /// The size of a file in bytes.
-    public func size(_ file: String) throws(DiskError) -> Int { inodes[try inode(file)].cached.count }
+    package func size(_ file: String) throws(DiskError) -> Int { inodes[try inode(file)].cached.count }
 
     /// Reads up to the end of the file. ``Disk`` promises complete reads and repeats short ones itself.
-    public mutating func read(
+    package mutating func read(
         _ file: String, at offset: Int, count: Int, into bytes: inout [UInt8]
     ) throws(DiskError) {
         let inode = try inode(file)
@@ -28,7 +28,7 @@ extension SimulatedDisk: Disk {
     }
 
     /// Creates or truncates a file.
-    public mutating func create(_ file: String) throws(DiskError) {
+    package mutating func create(_ file: String) throws(DiskError) {
         let moment = try begin(.create)
         let directory = DirectoryEntries.directory(of: file)
         guard directory.isEmpty || names[directory] == DirectoryEntries.directory else { throw DiskError(.notFound) }
@@ -39,17 +39,17 @@ extension SimulatedDisk: Disk {
     }
 
     /// Writes to the cache.
-    public mutating func write(_ file: String, at offset: Int, _ bytes: RawSpan) throws(DiskError) {
+    package mutating func write(_ file: String, at offset: Int, _ bytes: RawSpan) throws(DiskError) {
         var copy: [UInt8] = []
         copy.append(bytes: bytes)
         try write(.write, PendingWrite(offset: offset, bytes: copy), try inode(file))
     }
 
     /// Makes a file durable.
-    public mutating func sync(_ file: String) throws(DiskError) { try sync(try inode(file)) }
+    package mutating func sync(_ file: String) throws(DiskError) { try sync(try inode(file)) }
 
     /// Renames a file in the cache.
-    public mutating func rename(_ file: String, to name: String) throws(DiskError) {
+    package mutating func rename(_ file: String, to name: String) throws(DiskError) {
         let moment = try begin(.rename)
         let inode = try inode(file)
         // A new name may need a block of the directory.
@@ -63,7 +63,7 @@ extension SimulatedDisk: Disk {
     }
 
     /// Removes a file in the cache.
-    public mutating func remove(_ file: String) throws(DiskError) {
+    package mutating func remove(_ file: String) throws(DiskError) {
         let moment = try begin(.remove)
         _ = try inode(file)
         change(.remove(file))
@@ -72,14 +72,14 @@ extension SimulatedDisk: Disk {
     }
 
     /// Creates a directory.
-    public mutating func makeDirectory(_ directory: String) throws(DiskError) {
+    package mutating func makeDirectory(_ directory: String) throws(DiskError) {
         let moment = try begin(.makeDirectory)
         if names[directory] == nil { change(.set(directory, DirectoryEntries.directory)) }
         try end(moment)
     }
 
     /// Makes the name changes of a directory durable, in order.
-    public mutating func syncDirectory(_ directory: String) throws(DiskError) {
+    package mutating func syncDirectory(_ directory: String) throws(DiskError) {
         let moment = try begin(.syncDirectory)
         if script.ignoredCall == .syncDirectory { return }
         let count = pendingNames.count { $0.directory == directory }

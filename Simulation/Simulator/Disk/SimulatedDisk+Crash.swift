@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The effects of killed processes and power loss.
 extension SimulatedDisk {
@@ -6,13 +6,13 @@ extension SimulatedDisk {
     ///
     /// Each write that was not synced is kept, lost, or torn at any byte or sector. Name changes survive up to a random
     /// point, independently for each directory.
-    public mutating func losePower() {
+    package mutating func losePower() {
         var random = randomSource(.diskCrash)
         losePower(&random)
     }
 
     /// The same with random numbers from the caller.
-    public mutating func losePower(_ random: inout RandomSource) {
+    package mutating func losePower(_ random: inout RandomSource) {
         for position in inodes.indices {
             for write in inodes[position].pending { keepPart(write, position, &random) }
             inodes[position].pending = []
@@ -62,7 +62,7 @@ extension SimulatedDisk {
     }
 
     /// The process ended and the machine keeps running: only open files are closed.
-    public mutating func endProcess() {
+    package mutating func endProcess() {
         open = []
         (isCrashDue, isPowerLossDue, isDeleted) = (false, false, false)
         (callCount, syncCallCount) = (0, 0)
@@ -75,7 +75,7 @@ extension SimulatedDisk {
     ///
     /// - Parameter repaired: Whether damaged bytes are restored. A promise made before the damage was correct.
     /// - Complexity: O(files). The copies share their contents until one is written.
-    public func durableCopy(repaired: Bool = false) -> SimulatedDisk {
+    package func durableCopy(repaired: Bool = false) -> SimulatedDisk {
         var copy = self
         if repaired {
             for damage in damages { damage.repair(&copy.inodes[damage.inode].durable) }

@@ -1,22 +1,22 @@
 import LeaseholdBase
-public import LeaseholdJournal
+package import LeaseholdJournal
 
 /// The operations of the running journal.
 extension SimulatedDisk {
     /// Duration in nanoseconds of true time of an effect that starts now, with the current faults.
-    public mutating func duration(of effect: DiskEffect, at now: UInt64) -> UInt64 {
+    package mutating func duration(of effect: DiskEffect, at now: UInt64) -> UInt64 {
         let until = blockedUntil(effect)
         return (until > now ? until - now : 0)
             + randomDuration(waitsForMedium(effect) ? faults.syncTime : faults.writeTime)
     }
 
     /// True time before which a started effect cannot complete.
-    public func blockedUntil(_ effect: DiskEffect) -> UInt64 {
+    package func blockedUntil(_ effect: DiskEffect) -> UInt64 {
         waitsForMedium(effect) ? max(faults.stalledUntil, faults.hungUntil) : faults.hungUntil
     }
 
     /// Duration of all blocking calls since the process started, as if they began now.
-    public mutating func durationOfCalls(at now: UInt64) -> UInt64 {
+    package mutating func durationOfCalls(at now: UInt64) -> UInt64 {
         let until = syncCallCount > 0 ? max(faults.stalledUntil, faults.hungUntil) : faults.hungUntil
         return (until > now ? until - now : 0) + (callCount - syncCallCount) * randomDuration(faults.writeTime)
             + syncCallCount * randomDuration(faults.syncTime)
@@ -36,7 +36,7 @@ extension SimulatedDisk {
 
     /// Performs an effect immediately. `bytes` contains the range that a `write` refers to. If the process or machine
     /// stops during it, ``isCrashDue`` becomes true, and the caller must not report the completion.
-    public mutating func perform(_ effect: DiskEffect, bytes: [UInt8]) -> (DiskCompletion, read: [UInt8]) {
+    package mutating func perform(_ effect: DiskEffect, bytes: [UInt8]) -> (DiskCompletion, read: [UInt8]) {
         var read: [UInt8] = []
         var result = DiskCompletion.Result.success
         do throws(DiskError) {

@@ -5,7 +5,7 @@ import LeaseholdJournal
 ///
 /// It is a value type. Copies are cheap, because contents are shared until one copy is written. Its random choices
 /// depend only on the seed, the node and a counter per site, so the faults of one disk do not affect others.
-public struct SimulatedDisk: Sendable {
+package struct SimulatedDisk: Sendable {
     /// The contents of a file, independent of its name.
     struct Inode: Sendable {
         /// The contents after a power loss that drops everything unsynced.
@@ -32,24 +32,24 @@ public struct SimulatedDisk: Sendable {
     var pendingNames: [NameChange] = []
     var open: [(file: FileID, inode: Int)] = []
     /// Whether the directory was deleted while a process has it open.
-    public internal(set) var isDeleted = false
+    package internal(set) var isDeleted = false
     /// Durable bytes that differ from what was written.
     var damages: [DiskDamage] = []
 
     /// The current faults.
-    public var faults = DiskFaults()
+    package var faults = DiskFaults()
     /// Scheduled crashes. The first one that is reached cancels the others.
-    public var crashPoints: [CrashPoint] = []
+    package var crashPoints: [CrashPoint] = []
     /// Whether a crash point was reached. The disk does nothing until the simulator has stopped the process.
-    public internal(set) var isCrashDue = false
+    package internal(set) var isCrashDue = false
     /// Whether that crash is a power loss.
-    public internal(set) var isPowerLossDue = false
+    package internal(set) var isPowerLossDue = false
     /// Whether a call failed with an I/O error since the process started.
-    public internal(set) var hasFailed = false
+    package internal(set) var hasFailed = false
     /// Whether a call failed for lack of space since the process started.
-    public internal(set) var hasRefusedSpace = false
+    package internal(set) var hasRefusedSpace = false
     /// Number of successful syncs.
-    public internal(set) var syncCount: UInt64 = 0
+    package internal(set) var syncCount: UInt64 = 0
     /// Scheduled errors of tests.
     package var script = DiskCallScript()
 
@@ -65,22 +65,22 @@ public struct SimulatedDisk: Sendable {
     /// - Parameters:
     ///   - choices: The source of all random choices.
     ///   - nodeIndex: Index of the node, so that every disk draws other numbers.
-    public init(choices: SeededChoices = SeededChoices(seed: 0), nodeIndex: Int = 0) {
+    package init(choices: SeededChoices = SeededChoices(seed: 0), nodeIndex: Int = 0) {
         self.choices = choices
         self.nodeIndex = nodeIndex
     }
 
     /// Whether the next sync fails.
-    public var failsNextSync: Bool {
+    package var failsNextSync: Bool {
         get { faults.failingSyncs > 0 }
         set { faults.failingSyncs = newValue ? 1 : 0 }
     }
 
     /// The size of all files together.
-    public var allocatedBytes: Int { inodes.reduce(0) { $0 + $1.cached.count } }
+    package var allocatedBytes: Int { inodes.reduce(0) { $0 + $1.cached.count } }
 
     /// Removes all files, as if the machine had a new disk. The faults stay.
-    public mutating func wipe() {
+    package mutating func wipe() {
         var empty = SimulatedDisk(choices: choices, nodeIndex: nodeIndex)
         (empty.faults, empty.drawCounts, empty.script) = (faults, drawCounts, script)
         self = empty

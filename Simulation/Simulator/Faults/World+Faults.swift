@@ -4,7 +4,7 @@ import LeaseholdReplica
 /// Starts and ends the faults of the plan.
 extension World {
     /// Descriptions of the active faults.
-    public var activeFaultDescriptions: [String] {
+    package var activeFaultDescriptions: [String] {
         faultEngine.active.map { plan.faults[$0].description(nodes: plan.nodes) }
     }
 
@@ -332,7 +332,7 @@ extension World {
     // MARK: Manual control in tests
 
     /// Cuts or restores the network between two groups in both directions.
-    public func cut(_ left: [Int], _ right: [Int], _ isCut: Bool = true) {
+    package func cut(_ left: [Int], _ right: [Int], _ isCut: Bool = true) {
         for from in left {
             for to in right where from != to {
                 for pair in [Route(from: from, to: to), Route(from: to, to: from)] {

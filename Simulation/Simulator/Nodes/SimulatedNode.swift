@@ -1,15 +1,15 @@
 import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdJournal
-public import LeaseholdReplica
+package import LeaseholdReplica
 import Raft
 
 /// A node's process: the production replica with a simulated disk, driven in turns like the server's event loop.
-public final class SimulatedNode: SimulatedProcess {
+package final class SimulatedNode: SimulatedProcess {
     /// The node ID.
-    public let id: NodeID
+    package let id: NodeID
     /// The data directory.
-    public internal(set) var disk: SimulatedDisk {
+    package internal(set) var disk: SimulatedDisk {
         didSet { diskVersion &+= 1 }
     }
     /// Changes whenever the disk may have changed.
@@ -17,22 +17,22 @@ public final class SimulatedNode: SimulatedProcess {
     /// The last result of ``durableImage(_:)``, and the version of the disk that it belongs to.
     var recoveredImage: (version: UInt64, image: DurableImage)?
     /// The replica while the process runs.
-    public var replica: Replica? { running?.replica }
+    package var replica: Replica? { running?.replica }
     /// The replica for access in place.
     var running: RunningReplica?
     /// Why the process stopped or refused to start.
-    public internal(set) var exitReason: String?
+    package internal(set) var exitReason: String?
     /// Whether the operator has requested a stop.
     var isStopRequested = false
     /// Whether the node is about to stop: on request, because its next sync will fail, or because its journal has
     /// failed.
-    public var isExiting: Bool {
+    package var isExiting: Bool {
         isStopRequested || disk.failsNextSync || running?.inPlace { $0.journal.failure != nil } ?? false
     }
     /// Whether the node may refuse to run, because its directory was removed or damaged.
-    public var mayRefuseToStart = false
+    package var mayRefuseToStart = false
     /// The highest command level that the program understands after its next start.
-    public var knownLevel = Settings.knownLevel
+    package var knownLevel = Settings.knownLevel
     /// The disk contents at each wipe.
     var wipedImages: [DurableImage] = []
     /// The disk contents when the directory was deleted under the running process.
@@ -83,7 +83,7 @@ public final class SimulatedNode: SimulatedProcess {
     }
 
     /// The state of the node in one line.
-    public var summary: String {
+    package var summary: String {
         guard let replica else { return "\(label) is down\(exitReason.map { ": \($0)" } ?? "")" }
         let raft = replica.raft
         return "\(label) \(raft.currentRole) term \(raft.term) leader \(raft.leader?.description ?? "none") "

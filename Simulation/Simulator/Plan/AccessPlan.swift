@@ -1,15 +1,15 @@
 import LeaseholdBase
 
 /// Clients that cannot reach every node by its address.
-public struct AccessPlan: Codable, Hashable, Sendable {
+package struct AccessPlan: Codable, Hashable, Sendable {
     /// Number of clients that only know the address of a load balancer, which forwards each connection to the next
     /// node. They are the last ones, and never the first.
-    public var balanced = 1
+    package var balanced = 1
     /// Whether these clients can also reach the addresses that nodes announce.
-    public var reachesNodes = false
+    package var reachesNodes = false
 
     /// Creates a plan with one client behind a load balancer.
-    public init() {}
+    package init() {}
 
     /// The valid ranges in a replay file.
     var rangeChecks: [RangeCheck] { [RangeCheck("access.balanced", balanced, 0...64)] }

@@ -4,34 +4,34 @@ import LeaseholdBase
 /// How clients compete for leases. Times are in milliseconds.
 ///
 /// Each value uses its own random draws, so switching one off does not change the others.
-public struct ContentionPlan: Codable, Hashable, Sendable {
+package struct ContentionPlan: Codable, Hashable, Sendable {
     /// Percentage of acquires that wait for a busy lease.
-    public var waits = 0
+    package var waits = 0
     /// Maximum wait time. Half of the waiters have no limit.
-    public var waitAtMost = 10_000
+    package var waitAtMost = 10_000
     /// Number of slots by lease name, repeated from the start. Zero means unlimited.
-    public var capacities = [1]
+    package var capacities = [1]
     /// Percentage of acquires with a lock-delay.
-    public var lockDelays = 0
+    package var lockDelays = 0
     /// Maximum lock-delay.
-    public var lockDelayAtMost = 2_000
+    package var lockDelayAtMost = 2_000
     /// Percentage of finished tenures that are transferred to a waiter, if there is one.
-    public var transfers = 0
+    package var transfers = 0
     /// Of 1,000 operations, how many are an administrator's break or revocation of a claim.
-    public var administrations = 0
+    package var administrations = 0
     /// Percentage of acquires that ask to drain a member of a service under a budget.
-    public var budgets = 0
+    package var budgets = 0
     /// Of 1,000 operations, how many set or remove a quota.
-    public var quotas = 0
+    package var quotas = 0
 
     /// Percentage of acquires of exclusive leases for work that must succeed once per period of a minute or more.
-    public var oncePer: Int?
+    package var oncePer: Int?
 
     /// Prefixes with quotas.
     static let quotaPrefixes = ["name-", "name-0", "name-1"]
 
     /// Creates a plan without contention.
-    public init() {}
+    package init() {}
 
     /// Number of slots of a lease.
     func capacity(of name: Int) -> UInt32 {

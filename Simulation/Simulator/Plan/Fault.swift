@@ -1,7 +1,7 @@
 /// A fault that begins at a given time and lasts for a while.
-public struct Fault: Codable, Hashable, Sendable {
+package struct Fault: Codable, Hashable, Sendable {
     /// The affected processes.
-    public enum Target: Codable, Hashable, Sendable {
+    package enum Target: Codable, Hashable, Sendable {
         /// Processes by index: first the nodes, then the clients.
         case processIndices([Int])
         /// The current leader. The fault is skipped if there is none for two seconds.
@@ -11,22 +11,22 @@ public struct Fault: Codable, Hashable, Sendable {
     }
 
     /// Number of the fault in the original plan. It stays the same when other faults are removed.
-    public var number: Int
+    package var number: Int
     /// The kind of fault.
-    public var kind: FaultKind
+    package var kind: FaultKind
     /// Start in milliseconds of true time.
-    public var at: Int
+    package var at: Int
     /// Duration in milliseconds.
-    public var lasts: Int
+    package var lasts: Int
     /// The affected processes.
-    public var target: Target
+    package var target: Target
     /// For network faults between two groups: the processes on the other side. Empty for all others.
-    public var others: [Int]
+    package var others: [Int]
     /// The strength, in the unit of the kind.
-    public var strength: Int
+    package var strength: Int
 
     /// Creates a fault.
-    public init(
+    package init(
         number: Int, kind: FaultKind, at: Int, lasts: Int, target: Target, others: [Int] = [], strength: Int = 0
     ) {
         self.number = number
@@ -64,7 +64,7 @@ public struct Fault: Codable, Hashable, Sendable {
 
     /// For example `#12 split at 4200 ms for 1500 ms: node 2 | nodes 1 3, client 4`. `nodes` is the size of the
     /// cluster.
-    public func description(nodes: Int) -> String {
+    package func description(nodes: Int) -> String {
         let targetText =
             switch target {
             case .processIndices(let processIndices): Self.describe(processIndices, nodes)
@@ -90,24 +90,24 @@ public struct Fault: Codable, Hashable, Sendable {
 }
 
 /// How often a kind of fault occurs, and how strong it is.
-public struct FaultRule: Codable, Hashable, Sendable {
+package struct FaultRule: Codable, Hashable, Sendable {
     /// The kind of fault.
-    public var kind: FaultKind
+    package var kind: FaultKind
     /// Probability per second of the run, in thousandths.
-    public var perThousandSeconds: Int
+    package var perThousandSeconds: Int
     /// Minimum duration in milliseconds.
-    public var lastsAtLeast: Int
+    package var lastsAtLeast: Int
     /// Maximum duration in milliseconds.
-    public var lastsAtMost: Int
+    package var lastsAtMost: Int
     /// Minimum time in milliseconds between two faults of this kind.
-    public var cooldown: Int
+    package var cooldown: Int
     /// Minimum strength.
-    public var strengthAtLeast: Int
+    package var strengthAtLeast: Int
     /// Maximum strength.
-    public var strengthAtMost: Int
+    package var strengthAtMost: Int
 
     /// Creates a rule.
-    public init(
+    package init(
         _ kind: FaultKind, perThousandSeconds: Int, lasts: ClosedRange<Int>, cooldown: Int = 0,
         strength: ClosedRange<Int> = 0...0
     ) {

@@ -1,5 +1,5 @@
 /// The kinds of faults. Their names are part of the replay format.
-public enum FaultKind: String, Codable, CaseIterable, Hashable, Sendable {
+package enum FaultKind: String, Codable, CaseIterable, Hashable, Sendable {
     // MARK: Network
 
     // A network fault affects the paths between the target and `others` in both directions. If `others` is empty, it
@@ -134,7 +134,7 @@ public enum FaultKind: String, Codable, CaseIterable, Hashable, Sendable {
     }
 
     /// The group of similar kinds. The shrinker removes whole groups first.
-    public var category: String {
+    package var category: String {
         switch self {
         case .loss, .duplication, .replay, .reordering, .delay, .corruption: "packets"
         case .clog, .split, .oneWay, .bridge, .ring, .flapping, .reset: "partitions"
@@ -150,7 +150,7 @@ public enum FaultKind: String, Codable, CaseIterable, Hashable, Sendable {
 
     /// Whether clients may wrongly rely on a lease. Mutual exclusion (property 11) and "no early expiration" (12) are
     /// not promised then, and only fencing tokens protect.
-    public var violatesClockAssumptions: Bool {
+    package var violatesClockAssumptions: Bool {
         switch self {
         case .rate, .steadyJump, .clientSuspension: true
         default: false

@@ -2,21 +2,21 @@ import LeaseholdBase
 import LeaseholdReplica
 
 /// A principal that floods the nodes for a while, and limits that few requests reach.
-public struct FloodPlan: Codable, Hashable, Sendable {
+package struct FloodPlan: Codable, Hashable, Sendable {
     /// The number of requests that fill a pool.
     static let poolSize = 24
 
     /// When the flood begins, in milliseconds.
-    public var at = 10_000
+    package var at = 10_000
     /// How long it lasts, in milliseconds.
-    public var lasts = 1_000
+    package var lasts = 1_000
     /// Whether the principal is of another CA, and so has no rights unless a rule names it.
-    public var isForeign = false
+    package var isForeign = false
     /// The work after which a turn applies no further entry, in nanoseconds. Nil: that of production.
-    public var applyWorkPerTurn: Int?
+    package var applyWorkPerTurn: Int?
 
     /// Creates the default plan.
-    public init() {}
+    package init() {}
 
     /// The principal of the flood.
     var principal: String { isForeign ? "spiffe://example.com/flooder" : "client/flooder" }

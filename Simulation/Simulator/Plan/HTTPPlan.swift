@@ -6,9 +6,9 @@ import LeaseholdReplica
 ///
 /// Each node serves HTTP, and so does a separate gateway on the machine of each of the first two clients. If the
 /// plan has identities, the gateways of nodes act for the certificates of their callers.
-public struct HTTPPlan: Codable, Hashable, Sendable {
+package struct HTTPPlan: Codable, Hashable, Sendable {
     /// How the electors of Kubernetes differ from client-go.
-    public enum ElectorStyle: String, Codable, CaseIterable, Hashable, Sendable {
+    package enum ElectorStyle: String, Codable, CaseIterable, Hashable, Sendable {
         /// Not at all.
         case clientGo
         /// They release by deleting the Lease, as sherlock does.
@@ -18,27 +18,27 @@ public struct HTTPPlan: Codable, Hashable, Sendable {
     }
 
     /// The TTL that all programs ask for, in seconds.
-    public var ttl = 5
+    package var ttl = 5
     /// Whether the faults are so rare that no holder may lose its lease: one node at a time, and a TTL apart.
-    public var checksProgress = false
+    package var checksProgress = false
     /// Whether a proxy is in front of each gateway. Otherwise the gateways have `--http-direct`.
-    public var hasProxies = false
+    package var hasProxies = false
     /// The kind of electors.
-    public var electors = ElectorStyle.clientGo
+    package var electors = ElectorStyle.clientGo
     /// Whether programs first send what the server must refuse: a write without a version, a session with a health
     /// check. If it is accepted, they rely on it.
-    public var triesUnsafeRequests = false
+    package var triesUnsafeRequests = false
     /// Whether a script polls with a new `Idempotency-Key` each time.
-    public var usesManyKeys = false
+    package var usesManyKeys = false
     /// The limit on the watches of a node during the fault phase. Nil: that of production, as for the next two.
-    public var watches: Int?
+    package var watches: Int?
     /// The limit on forwarded requests that are not urgent, if they are small.
-    public var forwardedRequests: Int?
+    package var forwardedRequests: Int?
     /// The limit on pending reads that are not urgent.
-    public var pendingReads: Int?
+    package var pendingReads: Int?
 
     /// Creates the default plan.
-    public init() {}
+    package init() {}
 
     /// Reduces the limits of a node for the fault phase.
     func reduce(_ limits: inout AdmissionLimits) {

@@ -1,20 +1,20 @@
 import LeaseholdBase
 
 /// Verified identities of clients and nodes, and an intruder with one of its own.
-public struct IdentityPlan: Codable, Hashable, Sendable {
+package struct IdentityPlan: Codable, Hashable, Sendable {
     /// Number of different principals of clients. One of them is the anonymous principal.
-    public var principals = 3
+    package var principals = 3
     /// Mean time between two attacks of the intruder in milliseconds. Zero for none.
-    public var attackInterval = 500
+    package var attackInterval = 500
     /// Mean time between two changes of rules and blocks in milliseconds. If set, the first client is an administrator,
     /// and the others are ordinary clients. Nil: no changes.
-    public var rightsInterval: Int?
+    package var rightsInterval: Int?
     /// Mean time between two changes of bearer tokens in milliseconds. Some clients then identify themselves with them.
     /// Only if the rights change. Nil for no bearer tokens.
-    public var bearerTokenInterval: Int?
+    package var bearerTokenInterval: Int?
 
     /// Creates a plan with three principals and an intruder.
-    public init() {}
+    package init() {}
 
     /// The principal of a client. Clients with the same remainder share one. If the rights never change, all are
     /// administrators, because clients also act as operators.

@@ -1,9 +1,9 @@
 import LeaseholdBase
 
 /// A membership change that a client requests as an operator. The cluster may refuse it.
-public struct MemberChange: Codable, Hashable, Sendable {
+package struct MemberChange: Codable, Hashable, Sendable {
     /// The kind of change.
-    public enum Kind: String, Codable, Hashable, Sendable {
+    package enum Kind: String, Codable, Hashable, Sendable {
         /// Adds a waiting node as a learner.
         case add
         /// Makes a learner a voter.
@@ -17,18 +17,18 @@ public struct MemberChange: Codable, Hashable, Sendable {
     }
 
     /// Time in milliseconds.
-    public var at: Int
+    package var at: Int
     /// Index of the client. Ignored if there is no such client.
-    public var client: Int
+    package var client: Int
     /// The kind of change.
-    public var kind: Kind
+    package var kind: Kind
     /// Index of the node. For a replacement, the node that leaves. For a leadership transfer, −1 means any node.
-    public var node: Int
+    package var node: Int
     /// For a replacement, the index of the new node.
-    public var other: Int
+    package var other: Int
 
     /// Creates a change.
-    public init(at: Int, client: Int, kind: Kind, node: Int, other: Int = 0) {
+    package init(at: Int, client: Int, kind: Kind, node: Int, other: Int = 0) {
         self.at = at
         self.client = client
         self.kind = kind

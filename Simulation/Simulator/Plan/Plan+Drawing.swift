@@ -4,7 +4,7 @@ extension Plan {
     /// Creates the plan of a seed. All values except the parameters are random.
     ///
     /// - Parameter faultDuration: Duration of the fault phase in milliseconds, or nil for a random one.
-    public init(profile: Profile, seed: UInt64, faultDuration: Int? = nil) {
+    package init(profile: Profile, seed: UInt64, faultDuration: Int? = nil) {
         guard profile != .flood else {
             self.init(profile: mix64(seed) % 2 == 0 ? .swarm : .http, seed: seed, faultDuration: faultDuration)
             self.profile = profile

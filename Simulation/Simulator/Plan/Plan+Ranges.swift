@@ -4,10 +4,10 @@
 /// `Simulation/Reference/ReplayFiles.md` lists them.
 extension Plan {
     /// Limit for the fault phase, for start times and for durations, in milliseconds: one day.
-    public static let maxTime = 86_400_000
+    package static let maxTime = 86_400_000
 
     /// Why the plan cannot be run, or nil if it can.
-    public var validationError: String? {
+    package var validationError: String? {
         let founders = founders ?? nodes
         guard [1, 3, 5].contains(founders) else { return "a cluster must have 1, 3 or 5 founders, not \(founders)" }
         guard founders...7 ~= nodes else { return "nodes must be between \(founders) and 7, not \(nodes)" }
@@ -122,7 +122,7 @@ extension Plan {
 
 extension FaultKind {
     /// The valid strengths, in the unit of the kind.
-    public var strengthRange: ClosedRange<Int> {
+    package var strengthRange: ClosedRange<Int> {
         switch self {
         case .loss, .duplication, .replay, .reordering, .corruption, .shortReads: 0...10_000
         case .delay, .slowness: 0...60_000

@@ -1,5 +1,5 @@
 /// What a run is about.
-public enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
+package enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     /// A short run with a few faults of most kinds, for tests.
     case smoke
     /// Each kind of fault is switched on or off and scaled at random.

@@ -1,12 +1,12 @@
 import LeaseholdBase
 
 /// How often clients use records, Lease objects of Kubernetes, sessions of Consul, and HTTP requests with a key.
-public struct RecordPlan: Codable, Hashable, Sendable {
+package struct RecordPlan: Codable, Hashable, Sendable {
     /// The percentage of operations that concern records.
-    public var share = 30
+    package var share = 30
 
     /// Creates the default plan.
-    public init() {}
+    package init() {}
 
     /// The valid ranges in a replay file.
     var rangeChecks: [RangeCheck] { [RangeCheck("records.share", share, 0...100)] }

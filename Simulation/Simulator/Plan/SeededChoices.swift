@@ -1,12 +1,12 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Random numbers that depend only on their key.
 ///
 /// The key consists of the seed, the site, the process and a counter. When a plan is shrunk, the remaining faults and
 /// processes therefore behave as before.
-public struct SeededChoices: Hashable, Sendable {
+package struct SeededChoices: Hashable, Sendable {
     /// The purpose of a draw. The numbers are part of the replay format and never change.
-    public enum Site: UInt64, CaseIterable, Sendable {
+    package enum Site: UInt64, CaseIterable, Sendable {
         /// Latency of a packet.
         case latency = 1
         /// Whether a packet is slow, and how slow.
@@ -54,13 +54,13 @@ public struct SeededChoices: Hashable, Sendable {
     }
 
     /// The seed of the run.
-    public let seed: UInt64
+    package let seed: UInt64
 
     /// Creates the random choices of a seed.
-    public init(seed: UInt64) { self.seed = seed }
+    package init(seed: UInt64) { self.seed = seed }
 
     /// Returns 64 random bits for a site, two numbers that identify the user, and a counter.
-    public func bits(_ site: Site, _ first: Int = 0, _ second: Int = 0, _ count: UInt64 = 0) -> UInt64 {
+    package func bits(_ site: Site, _ first: Int = 0, _ second: Int = 0, _ count: UInt64 = 0) -> UInt64 {
         var bits = mix64(seed &+ site.rawValue &* 0x9E37_79B9_7F4A_7C15)
         bits = mix64(
             bits ^ UInt64(truncatingIfNeeded: first) &* 0xD6E8_FEB8_6659_FD93 ^ UInt64(truncatingIfNeeded: second) << 32
@@ -69,13 +69,13 @@ public struct SeededChoices: Hashable, Sendable {
     }
 
     /// A random number below `bound`, which must be positive.
-    public func below(_ bound: UInt64, _ site: Site, _ first: Int = 0, _ second: Int = 0, _ count: UInt64 = 0) -> UInt64
+    package func below(_ bound: UInt64, _ site: Site, _ first: Int = 0, _ second: Int = 0, _ count: UInt64 = 0) -> UInt64
     {
         bits(site, first, second, count).multipliedFullWidth(by: bound).high
     }
 
     /// A random source for many draws in sequence.
-    public func randomSource(_ site: Site, _ first: Int = 0, _ second: Int = 0, _ count: UInt64 = 0) -> RandomSource {
+    package func randomSource(_ site: Site, _ first: Int = 0, _ second: Int = 0, _ count: UInt64 = 0) -> RandomSource {
         RandomSource(seed: bits(site, first, second, count))
     }
 }

@@ -2,24 +2,24 @@ import LeaseStateMachine
 import LeaseholdBase
 
 /// A change of replicated settings that a client requests.
-public struct SettingsChange: Codable, Hashable, Sendable {
+package struct SettingsChange: Codable, Hashable, Sendable {
     /// A setting and its value.
-    public struct Setting: Codable, Hashable, Sendable {
+    package struct Setting: Codable, Hashable, Sendable {
         /// The number of the setting in the log format.
-        public var key: UInt16
+        package var key: UInt16
         /// The new value. Durations are in nanoseconds.
-        public var value: UInt64
+        package var value: UInt64
     }
 
     /// Time in milliseconds.
-    public var at: Int
+    package var at: Int
     /// Index of the client.
-    public var client: Int
+    package var client: Int
     /// The settings. All are changed or, if one is invalid, none.
-    public var settings: [Setting]
+    package var settings: [Setting]
 
     /// Whether this build knows all settings. A node that applies an unknown one must stop.
-    public var isKnown: Bool {
+    package var isKnown: Bool {
         settings.allSatisfy { setting in
             guard let key = SettingKey(rawValue: setting.key) else { return false }
             return key != .level || setting.value <= Settings.knownLevel
@@ -27,7 +27,7 @@ public struct SettingsChange: Codable, Hashable, Sendable {
     }
 
     /// Changes how many ended claims are remembered.
-    public static func limitingEndedClaims(to: UInt64, at: Int, client: Int) -> SettingsChange {
+    package static func limitingEndedClaims(to: UInt64, at: Int, client: Int) -> SettingsChange {
         let setting = Setting(key: SettingKey.endedClaims.rawValue, value: to)
         return SettingsChange(at: at, client: client, settings: [setting])
     }

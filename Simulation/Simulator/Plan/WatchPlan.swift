@@ -1,16 +1,16 @@
 import LeaseholdBase
 
 /// What clients watch, and how many events nodes keep. The limits are so small that some watches must start over.
-public struct WatchPlan: Codable, Hashable, Sendable {
+package struct WatchPlan: Codable, Hashable, Sendable {
     /// Number of watches per client.
-    public var watches = 2
+    package var watches = 2
     /// Size of the events that a node keeps, in bytes.
-    public var eventBytes = 64 << 10
+    package var eventBytes = 64 << 10
     /// Unacknowledged bytes after which a node stops sending to a client.
-    public var windowBytes = 8 << 10
+    package var windowBytes = 8 << 10
 
     /// Creates the default plan.
-    public init() {}
+    package init() {}
 
     /// The valid ranges in a replay file.
     var rangeChecks: [RangeCheck] {

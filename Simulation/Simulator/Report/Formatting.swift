@@ -1,13 +1,13 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Formats nanoseconds as seconds with six decimals, for example `8.714447 s`.
-public func seconds(_ nanoseconds: UInt64) -> String {
+package func seconds(_ nanoseconds: UInt64) -> String {
     let micros = String(nanoseconds / 1_000 % 1_000_000)
     return "\(nanoseconds / 1_000_000_000).\(String(repeating: "0", count: 6 - micros.count))\(micros) s"
 }
 
 /// Formats a duration as seconds.
-public func seconds(_ length: Nanoseconds) -> String {
+package func seconds(_ length: Nanoseconds) -> String {
     (length.rawValue < 0 ? "-" : "") + seconds(length.rawValue.magnitude)
 }
 

@@ -1,7 +1,7 @@
 /// The checked properties. `Simulation/Reference/Properties.md` describes them.
-public enum Property {
+package enum Property {
     /// Number and short name of each property. Zero stands for the internal invariants of a module.
-    public static let all: [(number: Int, name: String)] = [
+    package static let all: [(number: Int, name: String)] = [
         (0, "module invariant"),
         (1, "one leader per term"),
         (2, "one vote per term and node"),
@@ -48,7 +48,7 @@ public enum Property {
     ]
 
     /// The short name of a property.
-    public static func name(of number: Int) -> String {
+    package static func name(of number: Int) -> String {
         all.first { $0.number == number }?.name ?? "unnamed"
     }
 }

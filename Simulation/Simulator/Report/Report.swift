@@ -1,5 +1,5 @@
 /// The result of a run.
-public enum Verdict: String, Codable, Hashable, Sendable, CaseIterable {
+package enum Verdict: String, Codable, Hashable, Sendable, CaseIterable {
     /// All properties held, and enough happened.
     case passed
     /// A safety property was violated.
@@ -12,7 +12,7 @@ public enum Verdict: String, Codable, Hashable, Sendable, CaseIterable {
     case empty
 
     /// The exit status for this verdict.
-    public var exitCode: Int32 {
+    package var exitCode: Int32 {
         switch self {
         case .passed: 0
         case .safety: 10
@@ -24,31 +24,31 @@ public enum Verdict: String, Codable, Hashable, Sendable, CaseIterable {
 }
 
 /// The complete result of a run.
-public struct Report: Sendable {
+package struct Report: Sendable {
     /// The plan.
-    public var plan: Plan
+    package var plan: Plan
     /// The violations in the order in which they were found.
-    public var violations: [Violation] = []
+    package var violations: [Violation] = []
     /// What did not happen in time after healing.
-    public var livenessFailures: [String] = []
+    package var livenessFailures: [String] = []
     /// How much happened.
-    public var statistics = RunStatistics()
+    package var statistics = RunStatistics()
     /// Hash of all events.
-    public var hash: UInt64 = 0
+    package var hash: UInt64 = 0
     /// The coverage marks that were reached.
-    public var coverage = Coverage()
+    package var coverage = Coverage()
     /// The final state of each node in one line.
-    public var nodeSummaries: [String] = []
+    package var nodeSummaries: [String] = []
     /// The faults that were active at the end or at the violation.
-    public var activeFaults: [String] = []
+    package var activeFaults: [String] = []
     /// The latest log lines.
-    public var recentLogLines: [String] = []
+    package var recentLogLines: [String] = []
 
     /// Creates an empty report.
-    public init(plan: Plan) { self.plan = plan }
+    package init(plan: Plan) { self.plan = plan }
 
     /// The verdict.
-    public var verdict: Verdict {
+    package var verdict: Verdict {
         if let first = violations.first { return first.verdict }
         if !livenessFailures.isEmpty { return .liveness }
         return statistics.missing(in: plan).isEmpty ? .passed : .empty

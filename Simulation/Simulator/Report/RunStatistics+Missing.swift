@@ -7,7 +7,7 @@ extension RunStatistics {
     /// plan: retries and lost packets if the network fails, restarts if nodes stop, failed disk operations, detected
     /// damage, wrong clocks. Without faults, claims and terms must have been checked most of the time. Short or gentle
     /// runs are exempt, because they may miss each of these by chance.
-    public func missing(in plan: Plan) -> [String] {
+    package func missing(in plan: Plan) -> [String] {
         var missingItems: [String] = []
         if elections == 0 { missingItems.append("elections") }
         if plan.clients > 0, tenures == 0 { missingItems.append("tenures") }
@@ -40,13 +40,13 @@ extension RunStatistics {
 
     /// Whether leases expired, but none of them while the deadline was checked. Then the run cannot show that leases
     /// expire in time.
-    public var lacksCheckedExpirations: Bool { expirations > 0 && checkedExpirations == 0 }
+    package var lacksCheckedExpirations: Bool { expirations > 0 && checkedExpirations == 0 }
 
     /// Among this many expirations, at least one is expected to be checked.
-    public static let minExpirations: UInt64 = 100
+    package static let minExpirations: UInt64 = 100
 
     /// Descriptions of what happened too rarely in many runs of all profiles together.
-    public func missing(overall seeds: Int) -> [String] {
+    package func missing(overall seeds: Int) -> [String] {
         guard seeds >= Self.minSeeds else { return [] }
         let tenth = simulatedMilliseconds / 10
         let expected: [(isThere: Bool, what: String)] = [
@@ -65,5 +65,5 @@ extension RunStatistics {
     }
 
     /// From this number of seeds on, every kind of event is expected.
-    public static let minSeeds = 1_000
+    package static let minSeeds = 1_000
 }

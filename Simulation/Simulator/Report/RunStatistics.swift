@@ -1,99 +1,99 @@
 /// How much happened in a run. This shows that it was not vacuous (property 26).
-public struct RunStatistics: Codable, Hashable, Sendable {
+package struct RunStatistics: Codable, Hashable, Sendable {
     /// Simulated time in milliseconds.
-    public var simulatedMilliseconds: UInt64 = 0
+    package var simulatedMilliseconds: UInt64 = 0
     /// Processed events.
-    public var events: UInt64 = 0
+    package var events: UInt64 = 0
     /// Sent packets.
-    public var packets: UInt64 = 0
+    package var packets: UInt64 = 0
     /// Lost packets.
-    public var lostPackets: UInt64 = 0
+    package var lostPackets: UInt64 = 0
     /// Writes that only partly fit into a socket buffer, because the peer did not read.
-    public var shortWrites: UInt64 = 0
+    package var shortWrites: UInt64 = 0
     /// Connections closed because their output queue was full.
-    public var overflows: UInt64 = 0
+    package var overflows: UInt64 = 0
     /// Started faults.
-    public var faults: UInt64 = 0
+    package var faults: UInt64 = 0
     /// Elected leaders.
-    public var elections: UInt64 = 0
+    package var elections: UInt64 = 0
     /// Committed entries.
-    public var entries: UInt64 = 0
+    package var entries: UInt64 = 0
     /// Granted claims.
-    public var tenures: UInt64 = 0
+    package var tenures: UInt64 = 0
     /// Leases granted to waiting clients.
-    public var queuedGrants: UInt64 = 0
+    package var queuedGrants: UInt64 = 0
     /// Tenures that expired.
-    public var expirations: UInt64 = 0
+    package var expirations: UInt64 = 0
     /// Writes that fenced resources accepted.
-    public var acceptedWrites: UInt64 = 0
+    package var acceptedWrites: UInt64 = 0
     /// Writes that fenced resources rejected because of an old token.
-    public var rejectedStaleWrites: UInt64 = 0
+    package var rejectedStaleWrites: UInt64 = 0
     /// Answered reads.
-    public var reads: UInt64 = 0
+    package var reads: UInt64 = 0
     /// Watch events that clients received.
-    public var watchEvents: UInt64 = 0
+    package var watchEvents: UInt64 = 0
     /// Watches that had to start over.
-    public var watchResyncs: UInt64 = 0
+    package var watchResyncs: UInt64 = 0
     /// Tenures of HTTP clients.
-    public var httpTenures: UInt64 = 0
+    package var httpTenures: UInt64 = 0
     /// Requests that were sent again.
-    public var retries: UInt64 = 0
+    package var retries: UInt64 = 0
     /// Clients that were stopped gracefully.
-    public var clientStops: UInt64 = 0
+    package var clientStops: UInt64 = 0
     /// Releases of these clients that had to wait for earlier ones.
-    public var delayedReleases: UInt64 = 0
+    package var delayedReleases: UInt64 = 0
     /// Releases of these clients that failed.
-    public var failedReleases: UInt64 = 0
+    package var failedReleases: UInt64 = 0
     /// Promises that were compared with durable data.
-    public var durabilityChecks: UInt64 = 0
+    package var durabilityChecks: UInt64 = 0
     /// Operations that the linearizability search has ordered.
-    public var checkedOperations: UInt64 = 0
+    package var checkedOperations: UInt64 = 0
     /// Leases on which the search gave up.
-    public var undecidedNames: UInt64 = 0
+    package var undecidedNames: UInt64 = 0
     /// Leases with several slots, which are only checked against the log.
-    public var sharedNames: UInt64 = 0
+    package var sharedNames: UInt64 = 0
 
     /// Time in milliseconds during which claims were required to expire in time (property 16).
-    public var expirationWatchTime: UInt64 = 0
+    package var expirationWatchTime: UInt64 = 0
     /// Tenures that expired during that time.
-    public var checkedExpirations: UInt64 = 0
+    package var checkedExpirations: UInt64 = 0
     /// Time in milliseconds during which terms were required to stay the same (property 23).
-    public var termWatchTime: UInt64 = 0
+    package var termWatchTime: UInt64 = 0
 
     /// The slowest request after healing, in milliseconds.
-    public var slowestProbeRequest: UInt64 = 0
+    package var slowestProbeRequest: UInt64 = 0
 
     /// Committed memberships.
-    public var memberships: UInt64 = 0
+    package var memberships: UInt64 = 0
     /// Completed snapshots with different indices.
-    public var snapshots: UInt64 = 0
+    package var snapshots: UInt64 = 0
     /// Snapshots that were compared with another node's at the same index.
-    public var comparedSnapshots: UInt64 = 0
+    package var comparedSnapshots: UInt64 = 0
     /// Clusters that were restored from a node's backup.
-    public var backups: UInt64 = 0
+    package var backups: UInt64 = 0
     /// Cluster snapshots that clients saved and compared.
-    public var saves: UInt64 = 0
+    package var saves: UInt64 = 0
 
     /// Starts at which the disk was compared with the node's promises.
-    public var comparedStarts: UInt64 = 0
+    package var comparedStarts: UInt64 = 0
     /// Nodes that stopped or did not start because of a disk error.
-    public var diskFailures: UInt64 = 0
+    package var diskFailures: UInt64 = 0
     /// Nodes that detected damage on their disks.
-    public var detectedDamage: UInt64 = 0
+    package var detectedDamage: UInt64 = 0
     /// Clocks that violated the configured bounds.
-    public var wrongClocks: UInt64 = 0
+    package var wrongClocks: UInt64 = 0
     /// Detected clock deviations that were compared with the real clocks.
-    public var checkedClockEvidence: UInt64 = 0
+    package var checkedClockEvidence: UInt64 = 0
     /// Longest time in milliseconds during which a leader with a wrong clock was required to step down.
-    public var driftingLeaderWatchTime: UInt64 = 0
+    package var driftingLeaderWatchTime: UInt64 = 0
     /// Overlapping holds that a wrong clock explains.
-    public var excusedOverlaps: UInt64 = 0
+    package var excusedOverlaps: UInt64 = 0
 
     /// Creates empty statistics.
-    public init() {}
+    package init() {}
 
     /// Adds the statistics of another run.
-    public mutating func add(_ other: RunStatistics) {
+    package mutating func add(_ other: RunStatistics) {
         simulatedMilliseconds += other.simulatedMilliseconds
         events += other.events
         packets += other.packets

@@ -1,20 +1,20 @@
 /// A violated property: when it was detected, and the two facts that contradict each other.
-public struct Violation: Hashable, Sendable, CustomStringConvertible {
+package struct Violation: Hashable, Sendable, CustomStringConvertible {
     /// Number of the property, see `Simulation/Reference/Properties.md`. Zero for an internal invariant.
-    public var property: Int
+    package var property: Int
     /// True time in nanoseconds.
-    public var detectedAt: UInt64
+    package var detectedAt: UInt64
     /// Number of the event after which it was detected.
-    public var event: UInt64
+    package var event: UInt64
     /// The responsible process, for example `node 2` or `client 1`.
-    public var process: String
+    package var process: String
     /// The observed fact.
-    public var fact: String
+    package var fact: String
     /// The fact that it contradicts.
-    public var conflictingFact: String
+    package var conflictingFact: String
 
     /// Creates a violation.
-    public init(
+    package init(
         _ property: Int, detectedAt: UInt64, event: UInt64, by process: String, fact: String, conflictingFact: String
     ) {
         self.property = property
@@ -26,7 +26,7 @@ public struct Violation: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The verdict of a run with this violation.
-    public var verdict: Verdict {
+    package var verdict: Verdict {
         switch property {
         case 16, 22, 23, 28: .liveness
         case 17, 18: .linearizability
@@ -35,7 +35,7 @@ public struct Violation: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The violation in one line.
-    public var description: String {
+    package var description: String {
         "property \(property) at \(seconds(detectedAt)), event \(event): \(process) \(fact)"
             + (conflictingFact.isEmpty ? "" : "; but \(conflictingFact)")
     }

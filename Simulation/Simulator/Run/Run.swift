@@ -1,41 +1,41 @@
 import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdReplica
 
 /// Runs a plan: first the fault phase, then recovery, then the final checks.
-public struct Run {
+package struct Run {
     /// The plan.
-    public let plan: Plan
+    package let plan: Plan
     /// Time limit for each step of the recovery.
-    public var stepTimeout: Nanoseconds = .seconds(20)
+    package var stepTimeout: Nanoseconds = .seconds(20)
 
     /// Numbers of properties that are not checked. Tests use this to show that a check can fail.
-    public var disabledProperties: Set<Int> = []
+    package var disabledProperties: Set<Int> = []
 
     /// Ends a run before an event that would trap.
-    public struct Abort: Codable, Hashable, Sendable {
+    package struct Abort: Codable, Hashable, Sendable {
         /// Number of that event.
-        public var event: UInt64
+        package var event: UInt64
         /// The reason, as the rest of a sentence that starts with "the run".
-        public var reason: String
+        package var reason: String
 
         /// Creates an abort.
-        public init(event: UInt64, reason: String) { (self.event, self.reason) = (event, reason) }
+        package init(event: UInt64, reason: String) { (self.event, self.reason) = (event, reason) }
     }
 
     /// Where the run ends early, or nil.
-    public var abort: Abort?
+    package var abort: Abort?
 
     /// Creates a run of a plan.
-    public init(_ plan: Plan) { self.plan = plan }
+    package init(_ plan: Plan) { self.plan = plan }
 
     /// Runs the plan.
     ///
     /// - Parameter recorder: Receives all trace events. It does not influence the run.
-    public func run(recorder: TraceRecorder? = nil) -> Report { runWithHistory(recorder: recorder).report }
+    package func run(recorder: TraceRecorder? = nil) -> Report { runWithHistory(recorder: recorder).report }
 
     /// Runs the plan and also returns the history of the clients.
-    public func runWithHistory(recorder: TraceRecorder? = nil) -> (report: Report, history: History) {
+    package func runWithHistory(recorder: TraceRecorder? = nil) -> (report: Report, history: History) {
         let world = World(plan)
         world.recorder = recorder
         world.findings = Findings(disabled: disabledProperties)

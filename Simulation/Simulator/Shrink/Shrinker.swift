@@ -4,17 +4,17 @@
 /// groups of faults, then single faults with delta debugging. Then it shortens and weakens the remaining ones, removes
 /// nodes, clients and names, disables everything else, and shortens the fault phase. It repeats these steps until
 /// nothing changes.
-public struct Shrinker {
+package struct Shrinker {
     /// Returns whether a plan still fails in the same way.
-    public typealias Fails = (Plan) -> Bool
+    package typealias Fails = (Plan) -> Bool
 
     private let fails: Fails
     private let shouldStop: () -> Bool
     private let progress: (_ step: String, _ plan: Plan, _ runs: Int) -> Void
     /// The smallest failing plan so far.
-    public private(set) var smallest: Plan
+    package private(set) var smallest: Plan
     /// Number of runs so far.
-    public private(set) var runs = 0
+    package private(set) var runs = 0
     private var refused: Set<Plan> = []
 
     /// Creates a shrinker for a failing plan.
@@ -22,7 +22,7 @@ public struct Shrinker {
     ///   - isOver: Returns whether the time is up. The smallest plan so far is the result then.
     ///   - progress: Receives a message for each step and each smaller plan.
     ///   - fails: Runs a plan. It must return true for `plan` itself.
-    public init(
+    package init(
         _ plan: Plan, shouldStop: @escaping () -> Bool = { false },
         progress: @escaping (_ step: String, _ plan: Plan, _ runs: Int) -> Void = { _, _, _ in },
         fails: @escaping Fails
@@ -35,7 +35,7 @@ public struct Shrinker {
 
     /// Reduces the plan as far as possible.
     /// - Parameter violatedAt: Time of the violation in milliseconds. Faults that begin later are removed.
-    public mutating func shrink(violatedAt: Int? = nil) {
+    package mutating func shrink(violatedAt: Int? = nil) {
         if let violatedAt {
             step("faults after the violation") { plan in plan.faults.removeAll { $0.at > violatedAt } }
             step("time after the violation") { plan in plan.truncate(to: violatedAt + 1) }

@@ -1,7 +1,7 @@
 /// An event for traces and the viewer. It is only recorded on request.
-public struct TraceEvent: Codable, Hashable, Sendable {
+package struct TraceEvent: Codable, Hashable, Sendable {
     /// The kind of event, which determines the meaning of the other fields.
-    public enum Kind: String, Codable, Hashable, Sendable {
+    package enum Kind: String, Codable, Hashable, Sendable {
         /// A process started.
         case started
         /// A process ended. `text` is the reason.
@@ -37,22 +37,22 @@ public struct TraceEvent: Codable, Hashable, Sendable {
     }
 
     /// True time in nanoseconds.
-    public var at: UInt64
+    package var at: UInt64
     /// Number of the simulator's event.
-    public var event: UInt64
+    package var event: UInt64
     /// The kind.
-    public var kind: Kind
+    package var kind: Kind
     /// Index of the process, or −1 for the simulator itself.
-    public var process: Int
+    package var process: Int
     /// Index of the other process, or −1.
-    public var peer: Int
+    package var peer: Int
     /// A number that depends on the kind.
-    public var value: UInt64
+    package var value: UInt64
     /// A description that depends on the kind.
-    public var text: String
+    package var text: String
 
     /// Creates an event.
-    public init(
+    package init(
         at: UInt64, event: UInt64, _ kind: Kind, process: Int, peer: Int = -1, value: UInt64 = 0, text: String = ""
     ) {
         self.at = at

@@ -1,30 +1,30 @@
 /// Records the trace events of a run, and optionally its hash after each event.
-public final class TraceRecorder {
+package final class TraceRecorder {
     /// The recorded events, oldest first.
-    public private(set) var events: [TraceEvent] = []
+    package private(set) var events: [TraceEvent] = []
     /// The hash after each event of the run, if requested.
-    public private(set) var hashes: [UInt64] = []
+    package private(set) var hashes: [UInt64] = []
     /// Whether hashes are recorded.
-    public let keepsHashes: Bool
+    package let keepsHashes: Bool
     /// Maximum number of recorded events. Later ones are only counted.
-    public let limit: Int
+    package let limit: Int
     /// Number of events beyond the limit.
-    public private(set) var droppedCount = 0
+    package private(set) var droppedCount = 0
 
     /// Called with the number of each event before it is processed.
-    public var beforeEvent: ((UInt64) -> Void)?
+    package var beforeEvent: ((UInt64) -> Void)?
 
     /// The last recorded state of each process.
     private var states: [TracedState] = []
 
     /// Creates a recorder.
-    public init(limit: Int = 2_000_000, keepsHashes: Bool = false) {
+    package init(limit: Int = 2_000_000, keepsHashes: Bool = false) {
         self.limit = limit
         self.keepsHashes = keepsHashes
     }
 
     /// Records an event.
-    public func record(_ event: TraceEvent) {
+    package func record(_ event: TraceEvent) {
         if events.count < limit { events.append(event) } else { droppedCount += 1 }
     }
 

@@ -5,11 +5,11 @@ internal import LeaseholdBase
 /// It works in turns like the server's event loop: it reads its input and its clock, handles everything, and then
 /// carries out the effects one by one. Between two effects it may be preempted or blocked by its disk, while the other
 /// processes continue. It may also end there.
-public class SimulatedProcess {
+package class SimulatedProcess {
     /// Index among all processes.
-    public let processIndex: Int
+    package let processIndex: Int
     /// Name in reports.
-    public let label: String
+    package let label: String
     /// Number of starts.
     var startCount = 0
     /// Key of its random choices since the last start. It consists of the fault that last ended the process and the
@@ -18,7 +18,7 @@ public class SimulatedProcess {
     /// Number of the latest fault that ended the process or will end it.
     var lastFault: Int?
     /// Whether it runs.
-    public internal(set) var isUp = false
+    package internal(set) var isUp = false
     /// Number of faults that keep it down.
     var downHoldCount = 0
     /// It does nothing before this true time.
@@ -72,7 +72,7 @@ public class SimulatedProcess {
     func reading(at trueTime: UInt64) -> TimeReading { clock.reading(at: trueTime) }
 
     /// Whether it is paused.
-    public func isPaused(at now: UInt64) -> Bool { now < pausedUntil }
+    package func isPaused(at now: UInt64) -> Bool { now < pausedUntil }
 
     /// Whether its machine accepts and answers nothing.
     var isUnreachable: Bool { isPoweredOff || suspensionCount > 0 }

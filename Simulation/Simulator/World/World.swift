@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 
@@ -7,36 +7,36 @@ import LeaseholdReplica
 /// It runs the production ``Replica`` in turns, as the server does: events accumulate while a process is busy, its
 /// clock is read once per turn, and its effects are carried out in order. All random choices follow from one seed. Only
 /// the world knows true time. Processes know their own clocks.
-public final class World {
+package final class World {
     /// The plan of the run.
-    public let plan: Plan
+    package let plan: Plan
     /// True time in nanoseconds since the start.
-    public internal(set) var now: UInt64 = 0 {
+    package internal(set) var now: UInt64 = 0 {
         didSet { findings.now = now }
     }
     /// Number of processed events.
-    public private(set) var eventCount: UInt64 = 0 {
+    package private(set) var eventCount: UInt64 = 0 {
         didSet { findings.event = eventCount }
     }
     /// How much happened.
-    public internal(set) var statistics = RunStatistics()
+    package internal(set) var statistics = RunStatistics()
     /// The violations. The run stops at the first.
-    public var violations: [Violation] { findings.violations }
+    package var violations: [Violation] { findings.violations }
     /// Collects the violations of all checks.
     var findings = Findings()
     /// Hash of all events, to compare two runs.
-    public internal(set) var traceHash: UInt64 = 0
+    package internal(set) var traceHash: UInt64 = 0
     /// Receives trace events, if set.
-    public var recorder: TraceRecorder?
+    package var recorder: TraceRecorder?
 
     let choices: SeededChoices
     var eventQueue = EventQueue<SimulationEvent>()
     var processes: [SimulatedProcess] = []
     var network = SimulatedNetwork()
     /// The nodes. The node with ID n has index n − 1.
-    public internal(set) var nodes: [SimulatedNode] = []
+    package internal(set) var nodes: [SimulatedNode] = []
     /// The clients in the order in which they were added.
-    public internal(set) var clients: [SimulatedClient] = []
+    package internal(set) var clients: [SimulatedClient] = []
     /// The client that tries all kinds of bearer tokens, if the plan has them.
     var bearerTokenClient: BearerTokenClient?
     /// The gateways and their clients, while they run.
@@ -58,9 +58,9 @@ public final class World {
     var durability = DurabilityCheck()
     var exclusion = ExclusionCheck()
     /// What clients observed.
-    public internal(set) var history: History
+    package internal(set) var history: History
     /// The committed log.
-    public internal(set) var committedLog = CommittedLog()
+    package internal(set) var committedLog = CommittedLog()
     /// Samples of the nodes' lease states.
     var nodeLeases: [LogReplayChecker.NodeLeases] = []
     /// Replicated settings that clients have read.
@@ -80,7 +80,7 @@ public final class World {
     var endedProcessCoverage = Coverage()
 
     /// Creates the nodes without starting them, and schedules the faults.
-    public init(_ plan: Plan) {
+    package init(_ plan: Plan) {
         self.plan = plan
         choices = plan.choices
         history = History(seed: plan.seed)
@@ -148,7 +148,7 @@ public final class World {
 
     /// Adds and starts a client.
     @discardableResult
-    public func addClient(_ workload: SimulatedClient.Workload? = nil) -> SimulatedClient {
+    package func addClient(_ workload: SimulatedClient.Workload? = nil) -> SimulatedClient {
         let index = processes.count
         let client = SimulatedClient(
             processIndex: index, number: clients.count + 1, workload: workload ?? .init(plan.work),
@@ -160,7 +160,7 @@ public final class World {
     }
 
     /// Starts a stopped client.
-    public func start(_ client: SimulatedClient) {
+    package func start(_ client: SimulatedClient) {
         guard !client.isUp else { return }
         prepareStart(of: client)
         client.start(in: self)
@@ -168,7 +168,7 @@ public final class World {
     }
 
     /// Ends a client's process. It no longer holds its leases.
-    public func crash(_ client: SimulatedClient) {
+    package func crash(_ client: SimulatedClient) {
         guard client.isUp else { return }
         client.isUp = false
         record(.ended, client.processIndex)
@@ -178,7 +178,7 @@ public final class World {
     }
 
     /// Stops a process with a signal for some true time. Its clock keeps running.
-    public func pause(_ process: SimulatedProcess, for time: Nanoseconds) {
+    package func pause(_ process: SimulatedProcess, for time: Nanoseconds) {
         let length = UInt64(max(0, time.rawValue))
         process.pausedUntil = max(process.pausedUntil, now + length)
         record(.paused, process.processIndex, value: length)
@@ -204,10 +204,10 @@ public final class World {
     }
 
     /// Starts all nodes.
-    public func startAll() { for node in nodes { start(node) } }
+    package func startAll() { for node in nodes { start(node) } }
 
     /// Starts a node with its current disk.
-    public func start(_ node: SimulatedNode) {
+    package func start(_ node: SimulatedNode) {
         guard !node.isUp else { return }
         prepareStart(of: node)
         node.start(in: self)
@@ -222,7 +222,7 @@ public final class World {
 
     /// Ends a node's process. Its machine closes all connections. With a power loss, unsynced data may be lost or torn,
     /// and peers are not notified.
-    public func crash(_ node: SimulatedNode, losingPower: Bool) {
+    package func crash(_ node: SimulatedNode, losingPower: Bool) {
         guard node.isUp else {
             if losingPower { losePower(node) }
             return
@@ -238,14 +238,14 @@ public final class World {
     }
 
     /// Cuts the power of a stopped node.
-    public func losePower(_ node: SimulatedNode) {
+    package func losePower(_ node: SimulatedNode) {
         guard !node.isUp else { return }
         node.isPoweredOff = true
         node.disk.losePower()
     }
 
     /// Stops a node gracefully. It is a violation if this takes too long.
-    public func stopGracefully(_ node: SimulatedNode) {
+    package func stopGracefully(_ node: SimulatedNode) {
         guard node.isUp, !node.isStopRequested else { return }
         node.isStopRequested = true
         deliver(.stopRequested, to: node)
@@ -270,7 +270,7 @@ public final class World {
     }
 
     /// Empties the directory of a stopped node, as a careless operator might.
-    public func wipe(_ node: SimulatedNode) {
+    package func wipe(_ node: SimulatedNode) {
         precondition(!node.isUp, "the directory of a running node must not be wiped")
         let image = DurableImage(of: node, plan)
         if image.failure == nil { node.wipedImages.append(image) }
@@ -279,7 +279,7 @@ public final class World {
     }
 
     /// Gives a stopped node a new peer address. At its next start it learns the current addresses of all nodes.
-    public func relocate(_ node: SimulatedNode, changingPort: Bool = false) {
+    package func relocate(_ node: SimulatedNode, changingPort: Bool = false) {
         precondition(!node.isUp, "a running node cannot change its address")
         node.relocationCount += 1
         let port = changingPort ? 7_501 + node.relocationCount : 7_501
@@ -299,22 +299,22 @@ public final class World {
     // MARK: Time
 
     /// Runs an action after a delay.
-    public func schedule(after delay: Nanoseconds, _ action: @escaping () -> Void) {
+    package func schedule(after delay: Nanoseconds, _ action: @escaping () -> Void) {
         eventQueue.schedule(.action(action), at: now + UInt64(max(0, delay.rawValue)))
     }
 
     /// Removes all scheduled events. A test's actions may retain the world that stores them.
-    public func discardEvents() {
+    package func discardEvents() {
         http?.stop()
         eventQueue = EventQueue()
     }
 
     /// Runs for some true time, or until a violation.
-    public func run(for time: Nanoseconds) { run(until: now + UInt64(time.rawValue)) { false } }
+    package func run(for time: Nanoseconds) { run(until: now + UInt64(time.rawValue)) { false } }
 
     /// Runs until the condition holds or the time is up. Returns whether it holds.
     @discardableResult
-    public func run(for time: Nanoseconds, until condition: () -> Bool) -> Bool {
+    package func run(for time: Nanoseconds, until condition: () -> Bool) -> Bool {
         run(until: now + UInt64(time.rawValue), condition)
         return condition()
     }
@@ -432,7 +432,7 @@ public final class World {
     // MARK: Reports
 
     /// All coverage marks reached so far.
-    public var coverage: Coverage {
+    package var coverage: Coverage {
         var all = endedProcessCoverage
         for node in nodes { all.add(node) }
         for client in clients { all.add(client) }
@@ -440,7 +440,7 @@ public final class World {
     }
 
     /// The latest 100 log lines of all nodes.
-    public private(set) var logLines: [String] = []
+    package private(set) var logLines: [String] = []
 
     func recordLogLine(_ node: SimulatedNode, _ line: LogLine) {
         let text = "\(line.level.rawValue) \(line.event) \(line.message)"

@@ -16,31 +16,31 @@ import LeaseholdJournal
 /// Writes are cut at every eighth byte and split into eight parts, of which every subset is kept. The boundaries of
 /// sectors and records are among those of the parts. Directory changes are kept in any subset. Interrupted recoveries
 /// use four parts and no cuts.
-public struct CrashStates {
+package struct CrashStates {
     /// The result of a workload.
-    public struct Report: Sendable {
+    package struct Report: Sendable {
         /// Name of the workload.
-        public let workload: String
+        package let workload: String
         /// Number of effects after which all states were enumerated.
-        public internal(set) var writePoints = 0
+        package internal(set) var writePoints = 0
         /// Number of disk images, including repeated ones.
-        public internal(set) var states = 0
+        package internal(set) var states = 0
         /// Number of different images, each of which was recovered.
-        public internal(set) var distinct = 0
+        package internal(set) var distinct = 0
         /// Number of recoveries, including interrupted ones.
-        public internal(set) var recoveries = 0
+        package internal(set) var recoveries = 0
         /// The highest number of consecutive interruptions of recovery.
-        public internal(set) var maxInterruptions = 0
+        package internal(set) var maxInterruptions = 0
         /// Number of write points with more states than the limit. Zero for all existing workloads.
-        public internal(set) var limitedWritePoints = 0
+        package internal(set) var limitedWritePoints = 0
         /// True if the enumeration was stopped early.
-        public internal(set) var wasInterrupted = false
+        package internal(set) var wasInterrupted = false
         /// Each names the workload, the write point, the sequence of crashes, and the unexpected result.
-        public internal(set) var violations: [String] = []
+        package internal(set) var violations: [String] = []
     }
 
     /// Maximum number of images per write point.
-    public static let maxStatesPerWritePoint = 400_000
+    package static let maxStatesPerWritePoint = 400_000
     /// A workload stops after this many violations.
     static let maxViolations = 5
 
@@ -68,7 +68,7 @@ public struct CrashStates {
     /// - Parameters:
     ///   - isOver: Returns true to stop. Called at each write point.
     ///   - progress: Called after each write point.
-    public static func run(
+    package static func run(
         _ workload: CrashWorkload, isOver: () -> Bool = { false }, progress: (Report) -> Void = { _ in }
     ) -> Report { run(workload, on: SimulatedDisk(), isOver: isOver, progress: progress) }
 

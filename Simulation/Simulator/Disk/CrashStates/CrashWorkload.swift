@@ -1,7 +1,7 @@
 import LeaseholdBase
 
 /// A short script for a journal whose crash states are enumerated.
-public struct CrashWorkload: Sendable {
+package struct CrashWorkload: Sendable {
     enum Step: Sendable {
         /// Hands a request to the journal without submitting it.
         case append(CrashRequest)
@@ -22,9 +22,9 @@ public struct CrashWorkload: Sendable {
     }
 
     /// Name on the command line.
-    public let name: String
+    package let name: String
     /// One line for `--list`.
-    public let summary: String
+    package let summary: String
     var segmentBytes = 1024
     var fillStepBytes = 1024
     /// True if effects on other files than the current segment are delayed as long as possible.
@@ -55,7 +55,7 @@ public struct CrashWorkload: Sendable {
         each([.vote(1, for: 1), .entries(1, of: 40, term: 1)]) + [.stop])
 
     /// All workloads.
-    public static let all: [CrashWorkload] = [
+    package static let all: [CrashWorkload] = [
         CrashWorkload(
             "bootstrap", "creation of a directory and of the first entry", includesCreation: true,
             [

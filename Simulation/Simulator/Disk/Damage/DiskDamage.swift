@@ -1,5 +1,5 @@
 /// How durable bytes change after they were written.
-public enum DamageKind: String, Codable, Hashable, Sendable, CaseIterable {
+package enum DamageKind: String, Codable, Hashable, Sendable, CaseIterable {
     /// Bit rot: a bit is flipped, or a sector is garbage.
     case rot
     /// A synced write never reached the medium, so the old bytes are still there.
@@ -39,19 +39,19 @@ struct DiskDamage: Sendable {
 }
 
 /// Bytes that replace durable bytes of a file.
-public struct DamagedRange: Hashable, Sendable {
+package struct DamagedRange: Hashable, Sendable {
     /// The file, relative to the data directory.
-    public var file: String
+    package var file: String
     /// Offset in the file.
-    public var offset: Int
+    package var offset: Int
     /// The new bytes.
-    public var bytes: [UInt8]
+    package var bytes: [UInt8]
 
     /// The replaced range of the file.
-    public var range: Range<Int> { offset..<offset + bytes.count }
+    package var range: Range<Int> { offset..<offset + bytes.count }
 
     /// Creates a replacement of bytes.
-    public init(file: String, offset: Int, bytes: [UInt8]) {
+    package init(file: String, offset: Int, bytes: [UInt8]) {
         self.file = file
         self.offset = offset
         self.bytes = bytes
@@ -74,7 +74,7 @@ extension SimulatedDisk {
     ///   - damaged: The bytes to replace, by durable file name. Bytes behind the end of a file are ignored.
     ///   - isVisible: Whether a read returns them at once. Otherwise the page cache hides them until the next power
     ///     loss.
-    public mutating func corrupt(_ damaged: [DamagedRange], isVisible: Bool) {
+    package mutating func corrupt(_ damaged: [DamagedRange], isVisible: Bool) {
         for damagedRange in damaged {
             guard let inode = durableNames[damagedRange.file], inode >= 0 else { continue }
             let end = min(damagedRange.range.upperBound, inodes[inode].durable.count)
@@ -93,7 +93,7 @@ extension SimulatedDisk {
     }
 
     /// Whether any durable bytes differ from what was written.
-    public var isDamaged: Bool { damages.contains { $0.isPresent(in: inodes[$0.inode].durable) } }
+    package var isDamaged: Bool { damages.contains { $0.isPresent(in: inodes[$0.inode].durable) } }
 
     /// The durable contents of a file, or an empty array if its name is not durable.
     func durableContents(_ file: String) -> [UInt8] {

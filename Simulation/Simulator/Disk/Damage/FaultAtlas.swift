@@ -1,4 +1,4 @@
-public import LeaseholdJournal
+package import LeaseholdJournal
 
 /// Decides which disks may be damaged, and records the damage.
 ///
@@ -16,43 +16,43 @@ public import LeaseholdJournal
 ///
 /// A lost or misdirected write is recorded only when later data is durable. Before that, nobody could detect it, and a
 /// power loss would have the same result.
-public struct FaultAtlas: Hashable, Sendable {
+package struct FaultAtlas: Hashable, Sendable {
     /// One destroyed range.
-    public struct Entry: Hashable, Sendable {
+    package struct Entry: Hashable, Sendable {
         /// Index of the node.
-        public var nodeIndex: Int
+        package var nodeIndex: Int
         /// The kind of damage.
-        public var kind: DamageKind
+        package var kind: DamageKind
         /// The file, relative to the data directory. Empty for the whole directory.
-        public var file: String
+        package var file: String
         /// The damaged ranges of the file.
-        public var ranges: [Range<Int>]
+        package var ranges: [Range<Int>]
         /// The offsets that a refused start may report.
-        public var offsets: [Int]
+        package var offsets: [Int]
         /// True time in nanoseconds.
-        public var damagedAt: UInt64
+        package var damagedAt: UInt64
         /// Whether a start that reads the damage must be refused. False for a misdirected write to an unused part of a
         /// file.
-        public var mustBeDetected = false
+        package var mustBeDetected = false
     }
 
     /// Indices of the nodes that are never damaged: a majority.
-    public let protectedNodes: [Int]
+    package let protectedNodes: [Int]
     /// All destroyed ranges in order of time.
-    public private(set) var entries: [Entry] = []
+    package private(set) var entries: [Entry] = []
 
     /// Creates an atlas without damage.
     /// - Parameter protectedNodes: Indices of the nodes that must stay intact: a majority.
-    public init(protecting protectedNodes: [Int]) { self.protectedNodes = protectedNodes }
+    package init(protecting protectedNodes: [Int]) { self.protectedNodes = protectedNodes }
 
     /// Whether acknowledged data of the node may be destroyed.
-    public func mayDamage(_ node: Int) -> Bool { !protectedNodes.contains(node) }
+    package func mayDamage(_ node: Int) -> Bool { !protectedNodes.contains(node) }
 
     /// Whether data of the node was destroyed. Such a node may refuse to start, or stop when it reads the damage.
-    public func isDamaged(_ node: Int) -> Bool { entries.contains { $0.nodeIndex == node } }
+    package func isDamaged(_ node: Int) -> Bool { entries.contains { $0.nodeIndex == node } }
 
     /// Whether the error names the file and offset of recorded damage.
-    public func explains(_ error: JournalError, of node: Int) -> Bool {
+    package func explains(_ error: JournalError, of node: Int) -> Bool {
         if case .snapshotCorrupt(let file, _, _) = error {
             return entries.contains { $0.nodeIndex == node && $0.file == file }
         }
@@ -76,7 +76,7 @@ public struct FaultAtlas: Hashable, Sendable {
     mutating func recordWipe(of node: Int) { entries.removeAll { $0.nodeIndex == node } }
 
     /// Records destroyed data.
-    public mutating func record(_ entry: Entry) { entries.append(entry) }
+    package mutating func record(_ entry: Entry) { entries.append(entry) }
 }
 
 extension SimulatedDisk {
@@ -89,7 +89,7 @@ extension SimulatedDisk {
     ///   - atlas: Records what was destroyed.
     ///   - now: True time in nanoseconds.
     /// - Returns: Whether anything was damaged.
-    public mutating func damage(
+    package mutating func damage(
         _ kind: DamageKind, isVisible: Bool, isIdle: Bool = false, _ atlas: inout FaultAtlas, at now: UInt64
     ) -> Bool {
         if kind == .wipe {

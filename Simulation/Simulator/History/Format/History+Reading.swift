@@ -3,19 +3,19 @@ import LeaseholdBase
 import LeaseholdWire
 
 /// An invalid line of a history file.
-public struct HistoryError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct HistoryError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Line number, starting at 1.
-    public var line: Int
+    package var line: Int
     /// The problem.
-    public var message: String
+    package var message: String
 
     /// For example `line 7: …`.
-    public var description: String { "line \(line): \(message)" }
+    package var description: String { "line \(line): \(message)" }
 }
 
 extension History {
     /// Parses the output of ``lines()``. Empty lines and unknown members are ignored.
-    public init(lines bytes: [UInt8]) throws(HistoryError) {
+    package init(lines bytes: [UInt8]) throws(HistoryError) {
         self.init()
         var hasHeader = false
         var counts = Counts()

@@ -7,7 +7,7 @@ import LeaseholdWire
 /// The format is described in `Simulation/Reference/Histories.md`.
 extension History {
     /// Returns all lines, each with a line feed.
-    public func lines() -> String {
+    package func lines() -> String {
         var text = ""
         func write(_ members: [JSON.Member]) {
             JSON.object(members).write(to: &text, isCompact: true)

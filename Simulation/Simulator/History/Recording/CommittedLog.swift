@@ -1,34 +1,34 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 /// The committed log of a run.
 ///
 /// The first node that applies an index determines its entry. All nodes report what they apply, and the log keeps the
 /// time of the first report.
-public struct CommittedLog: Sendable {
+package struct CommittedLog: Sendable {
     /// An entry.
-    public struct Entry: Sendable {
+    package struct Entry: Sendable {
         /// All fields except the payload.
-        public var header: EntryHeader
+        package var header: EntryHeader
         fileprivate var start: Int
     }
 
     /// The index before the first entry.
-    public private(set) var baseIndex = LogIndex.zero
+    package private(set) var baseIndex = LogIndex.zero
     /// The entries after ``baseIndex``. Nil if no node still had it in memory when it was reported.
-    public private(set) var entries: [Entry?] = []
+    package private(set) var entries: [Entry?] = []
     /// True time of the first application of each entry. Never decreases.
     private var appliedTimes: [UInt64] = []
     private var payloads: [UInt8] = []
 
     /// Creates an empty log.
-    public init() {}
+    package init() {}
 
     /// The highest index that any node has applied.
-    public var lastIndex: LogIndex { baseIndex + UInt64(appliedTimes.count) }
+    package var lastIndex: LogIndex { baseIndex + UInt64(appliedTimes.count) }
 
     /// Records that a node has applied the log up to `index`.
-    public mutating func recordApplied(through index: LogIndex, at now: UInt64) {
+    package mutating func recordApplied(through index: LogIndex, at now: UInt64) {
         while lastIndex < index {
             appliedTimes.append(now)
             entries.append(nil)
@@ -36,7 +36,7 @@ public struct CommittedLog: Sendable {
     }
 
     /// Records that a node has applied the log up to this entry.
-    public mutating func record(_ header: EntryHeader, payload: RawSpan, at now: UInt64) {
+    package mutating func record(_ header: EntryHeader, payload: RawSpan, at now: UInt64) {
         if entries.isEmpty, header.canBeginLog { baseIndex = header.index.previous }
         guard header.index > baseIndex else { return }
         recordApplied(through: header.index, at: now)
@@ -47,18 +47,18 @@ public struct CommittedLog: Sendable {
     }
 
     /// True time at which a node first applied the entry, or nil. It was committed by then.
-    public func appliedAt(_ index: LogIndex) -> UInt64? {
+    package func appliedAt(_ index: LogIndex) -> UInt64? {
         index > baseIndex && index <= lastIndex ? appliedTimes[Int(index - baseIndex) - 1] : nil
     }
 
     /// The payload of an entry.
-    public func payload(of entry: Entry) -> [UInt8] {
+    package func payload(of entry: Entry) -> [UInt8] {
         Array(payloads[entry.start..<entry.start + entry.header.payloadCount])
     }
 
     /// The highest index that was certainly committed at the given true time.
     /// - Complexity: O(log entries).
-    public func committedIndex(at moment: UInt64) -> LogIndex {
+    package func committedIndex(at moment: UInt64) -> LogIndex {
         var low = 0
         var high = appliedTimes.count
         while low < high {

@@ -4,7 +4,7 @@ import LeaseholdWire
 
 extension Operation: CustomStringConvertible {
     /// One line, for example `get name-1 from 0.001200 s to 0.001207 s: held with 57`.
-    public var description: String {
+    package var description: String {
         let end = completedAt == .max ? "without an answer" : "to \(seconds(completedAt))"
         return "\(input) from \(seconds(invokedAt)) \(end): \(result)"
     }
@@ -12,7 +12,7 @@ extension Operation: CustomStringConvertible {
 
 extension Operation.Input: CustomStringConvertible {
     /// The request in a few words.
-    public var description: String {
+    package var description: String {
         switch self {
         case .acquire(let acquire, let isManaged):
             return "acquire \(acquire.name) as \(acquire.holder)" + (isManaged ? "" : ", not renewed")
@@ -57,7 +57,7 @@ extension Operation.Input: CustomStringConvertible {
 
 extension Operation.Result: CustomStringConvertible {
     /// The result in a few words.
-    public var description: String {
+    package var description: String {
         switch self {
         case .done(let answer): "\(answer)"
         case .notDone: "no effect"
@@ -69,7 +69,7 @@ extension Operation.Result: CustomStringConvertible {
 
 extension Operation.Output: CustomStringConvertible {
     /// The notification in a few words.
-    public var description: String {
+    package var description: String {
         switch self {
         case .outcome(let outcome): Self.describe(outcome)
         case .renewed(let statuses): statuses.map(Self.describe).joined(separator: ", ")

@@ -1,11 +1,11 @@
-public import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// A client's operation: the request, the result and their times in nanoseconds of true time.
-public struct Operation: Hashable, Sendable {
+package struct Operation: Hashable, Sendable {
     /// The request of an operation.
-    public enum Input: Hashable, Sendable {
+    package enum Input: Hashable, Sendable {
         /// Acquires a lease. The client core renews it if `isManaged` is true.
         case acquire(Acquire, isManaged: Bool)
         /// Renews one or more claims directly.
@@ -31,7 +31,7 @@ public struct Operation: Hashable, Sendable {
     }
 
     /// The answer to an operation.
-    public enum Output: Hashable, Sendable {
+    package enum Output: Hashable, Sendable {
         /// The outcome of a command, including errors of the state machine.
         case outcome(Outcome)
         /// The status of each renewed claim.
@@ -43,7 +43,7 @@ public struct Operation: Hashable, Sendable {
     }
 
     /// What the client knows about an operation at the end.
-    public enum Result: Hashable, Sendable {
+    package enum Result: Hashable, Sendable {
         /// The cluster answered.
         case done(Output)
         /// The operation had no effect and never will.
@@ -55,25 +55,25 @@ public struct Operation: Hashable, Sendable {
     }
 
     /// The client's number, starting at 1.
-    public var client: Int
+    package var client: Int
     /// Identifies the request in the log. Nil for renewals, reads and requests that were never sent.
-    public var requestID: RequestID?
+    package var requestID: RequestID?
     /// The earlier claim that an acquire tries to resume.
-    public var resumedClaim: ClaimID?
+    package var resumedClaim: ClaimID?
     /// Start in true time.
-    public var invokedAt: UInt64
+    package var invokedAt: UInt64
     /// End in true time, or `UInt64.max` without an answer.
-    public var completedAt: UInt64
+    package var completedAt: UInt64
     /// The request.
-    public var input: Input
+    package var input: Input
     /// The result.
-    public var result: Result
+    package var result: Result
     /// True times until which the client may rely on the lease: one for an acquire, one per claim for a renewal. Zero
     /// if it may not, or if the time had passed when the answer was read.
-    public var validUntil: [UInt64]
+    package var validUntil: [UInt64]
 
     /// Creates an operation.
-    public init(
+    package init(
         client: Int, requestID: RequestID? = nil, invokedAt: UInt64, completedAt: UInt64 = .max, input: Input,
         result: Result = .unanswered, validUntil: [UInt64] = []
     ) {
@@ -87,13 +87,13 @@ public struct Operation: Hashable, Sendable {
     }
 
     /// Whether it may have had an effect that the client does not know of.
-    public var isIndeterminate: Bool { result == .unknown || result == .unanswered }
+    package var isIndeterminate: Bool { result == .unknown || result == .unanswered }
 }
 
 /// A notification of a client core about a lease that it renews.
-public struct LeaseNotification: Hashable, Sendable {
+package struct LeaseNotification: Hashable, Sendable {
     /// The news about the lease.
-    public enum Event: Hashable, Sendable {
+    package enum Event: Hashable, Sendable {
         /// The lease is held until this true time. Zero if that has passed.
         case held(until: UInt64)
         /// An administrator ends the lease. It is held until this time and no longer renewed.
@@ -105,20 +105,20 @@ public struct LeaseNotification: Hashable, Sendable {
     }
 
     /// The client's number, starting at 1.
-    public var client: Int
+    package var client: Int
     /// True time in nanoseconds.
-    public var receivedAt: UInt64
+    package var receivedAt: UInt64
     /// The lease name.
-    public var name: String
+    package var name: String
     /// The fencing token.
-    public var token: FencingToken
+    package var token: FencingToken
     /// The claim. Its number equals the token unless the client had to wait.
-    public var claim: ClaimID
+    package var claim: ClaimID
     /// The news.
-    public var event: Event
+    package var event: Event
 
     /// Creates a notification.
-    public init(client: Int, receivedAt: UInt64, name: String, token: FencingToken, claim: ClaimID? = nil, event: Event)
+    package init(client: Int, receivedAt: UInt64, name: String, token: FencingToken, claim: ClaimID? = nil, event: Event)
     {
         self.client = client
         self.receivedAt = receivedAt

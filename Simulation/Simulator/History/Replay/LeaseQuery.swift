@@ -1,10 +1,10 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 
 /// A linearizable read of a token's validity, of past tenures or of a queue.
-public struct LeaseQuery: Sendable {
+package struct LeaseQuery: Sendable {
     /// The answer to a query.
-    public enum Answer: Hashable, Sendable {
+    package enum Answer: Hashable, Sendable {
         /// Whether a fencing token is valid.
         case tokenStatus(TokenValidity, of: FencingToken)
         /// The previous holders.
@@ -14,20 +14,20 @@ public struct LeaseQuery: Sendable {
     }
 
     /// The client's number, starting at 1.
-    public var client: Int
+    package var client: Int
     /// Start in true time.
-    public var invokedAt: UInt64
+    package var invokedAt: UInt64
     /// End in true time.
-    public var completedAt: UInt64
+    package var completedAt: UInt64
     /// The lease name.
-    public var name: String
+    package var name: String
     /// The log index of the state that was read.
-    public var index: LogIndex
+    package var index: LogIndex
     /// The answer.
-    public var answer: Answer
+    package var answer: Answer
 
     /// Creates a query.
-    public init(client: Int, invokedAt: UInt64, completedAt: UInt64, name: String, index: LogIndex, answer: Answer) {
+    package init(client: Int, invokedAt: UInt64, completedAt: UInt64, name: String, index: LogIndex, answer: Answer) {
         (self.client, self.invokedAt, self.completedAt) = (client, invokedAt, completedAt)
         (self.name, self.index, self.answer) = (name, index, answer)
     }

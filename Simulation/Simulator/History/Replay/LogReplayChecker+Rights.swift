@@ -1,13 +1,13 @@
-public import LeaseStateMachine
+package import LeaseStateMachine
 import LeaseholdBase
 
 /// Checks what clients have learned about rights.
 extension LogReplayChecker {
     /// A fact about the rules and blocks that a client has learned from the cluster. It must have been true at some
     /// time between the request and its answer.
-    public struct RightsObservation: Sendable {
+    package struct RightsObservation: Sendable {
         /// What a client can learn.
-        public enum Fact: Sendable {
+        package enum Fact: Sendable {
             /// A read was answered, so its principal has the right.
             case allowed(principal: String, Right, name: String)
             /// A request was denied.
@@ -17,18 +17,18 @@ extension LogReplayChecker {
         }
 
         /// The client's number, starting at 1.
-        public var client: Int
+        package var client: Int
         /// Start in true time.
-        public var invokedAt: UInt64
+        package var invokedAt: UInt64
         /// End in true time.
-        public var completedAt: UInt64
+        package var completedAt: UInt64
         /// Whether any node may have answered from its own state, however old that is.
-        public var isStale: Bool
+        package var isStale: Bool
         /// The fact.
-        public var fact: Fact
+        package var fact: Fact
 
         /// Creates an observation.
-        public init(client: Int, invokedAt: UInt64, completedAt: UInt64, isStale: Bool = false, fact: Fact) {
+        package init(client: Int, invokedAt: UInt64, completedAt: UInt64, isStale: Bool = false, fact: Fact) {
             self.client = client
             self.invokedAt = invokedAt
             self.completedAt = completedAt
@@ -107,7 +107,7 @@ extension LogReplayChecker.RightsObservation.Fact: CustomStringConvertible {
     }
 
     /// The fact as the rest of a sentence.
-    public var description: String {
+    package var description: String {
         switch self {
         case .allowed(let principal, let right, let name): "'\(principal)' may \(right.name) '\(name)'"
         case .denied(let principal, let right, let name): "'\(principal)' may not \(right.name) '\(name)'"

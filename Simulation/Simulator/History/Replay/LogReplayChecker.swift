@@ -1,5 +1,5 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 import LeaseholdWire
 import Raft
 
@@ -12,34 +12,34 @@ import Raft
 /// It covers properties 15 (renewals and releases affect only their claim), 17 (grants, errors and real-time order), 18
 /// (reads are current, and stale reads match the model at their index) and 20 (each request takes effect once, or not
 /// at all if it reported no effect).
-public struct LogReplayChecker {
+package struct LogReplayChecker {
     /// All leases of a node's state machine.
-    public struct NodeLeases: Sendable {
+    package struct NodeLeases: Sendable {
         /// The node's label.
-        public var label: String
+        package var label: String
         /// The leases, and the log index of the state.
-        public var page: LeaseViewPage
+        package var page: LeaseViewPage
 
         /// Creates a sample.
-        public init(label: String, page: LeaseViewPage) {
+        package init(label: String, page: LeaseViewPage) {
             self.label = label
             self.page = page
         }
     }
 
     /// A read of the replicated settings.
-    public struct SettingsRead: Sendable {
+    package struct SettingsRead: Sendable {
         /// The client's number, starting at 1.
-        public var client: Int
+        package var client: Int
         /// Start in true time.
-        public var invokedAt: UInt64
+        package var invokedAt: UInt64
         /// End in true time.
-        public var completedAt: UInt64
+        package var completedAt: UInt64
         /// The settings.
-        public var settings: Settings
+        package var settings: Settings
 
         /// Creates a read.
-        public init(client: Int, invokedAt: UInt64, completedAt: UInt64, settings: Settings) {
+        package init(client: Int, invokedAt: UInt64, completedAt: UInt64, settings: Settings) {
             self.client = client
             self.invokedAt = invokedAt
             self.completedAt = completedAt
@@ -48,13 +48,13 @@ public struct LogReplayChecker {
     }
 
     /// The result of the check.
-    public struct Result: Sendable {
+    package struct Result: Sendable {
         /// Contradictions between the history and the log.
-        public var violations: [Violation] = []
+        package var violations: [Violation] = []
         /// Number of answers that were compared with the model.
-        public var comparedCount = 0
+        package var comparedCount = 0
         /// The first entry that is missing in the log. Later answers are not checked.
-        public var firstMissingEntry: LogIndex?
+        package var firstMissingEntry: LogIndex?
     }
 
     /// One attempt of a request in the log.
@@ -100,7 +100,7 @@ public struct LogReplayChecker {
     /// Checks a history, and compares sampled node states with the model.
     ///
     /// - Parameter indeterminate: Numbers of operations that were refused although one of their packets was duplicated.
-    public static func check(
+    package static func check(
         _ history: History, _ log: CommittedLog, nodeLeases: [NodeLeases] = [], settings: [SettingsRead] = [],
         queries: [LeaseQuery] = [], rights: [RightsObservation] = [], indeterminate: Set<Int> = []
     ) -> Result {

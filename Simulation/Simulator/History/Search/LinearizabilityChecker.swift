@@ -10,31 +10,31 @@ import LeaseholdWire
 /// Leases are independent, so each is searched alone with a limited number of steps. Undecided leases are counted.
 /// Leases with several slots are only checked against the log. The same applies to leases where a client waited longer
 /// than its claim may have lasted, because it may have asked again and had more tenures than its answer shows.
-public struct LinearizabilityChecker: Sendable {
+package struct LinearizabilityChecker: Sendable {
     /// Maximum number of steps per lease.
-    public var maxSteps = 100_000
+    package var maxSteps = 100_000
     /// Checks every n-th lease in order of appearance.
-    public var samplingInterval = 1
+    package var samplingInterval = 1
 
     /// The result of the check.
-    public struct Result: Sendable {
+    package struct Result: Sendable {
         /// Leases without a valid order.
-        public var violations: [Violation] = []
+        package var violations: [Violation] = []
         /// Number of ordered operations.
-        public var checkedCalls = 0
+        package var checkedCalls = 0
         /// Leases whose search exceeded the limit.
-        public var undecidedNames: [String] = []
+        package var undecidedNames: [String] = []
         /// Leases that are only checked against the log.
-        public var skippedNames: [String] = []
+        package var skippedNames: [String] = []
         /// Steps of all searches.
-        public var steps = 0
+        package var steps = 0
     }
 
     /// Creates a checker with default limits.
-    public init() {}
+    package init() {}
 
     /// Checks a history.
-    public func check(_ history: History) -> Result {
+    package func check(_ history: History) -> Result {
         var verdict = Result()
         let names = HistoryByLease(of: history)
         for (position, entry) in names.all.enumerated() where position % max(1, samplingInterval) == 0 {

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// How often a leader sends heartbeats, and how long followers wait for them.
 ///
@@ -21,19 +21,19 @@ public import LeaseholdBase
 ///   down.
 /// - *The minimum TTL* must outlast a commit between distant nodes. It is a replicated setting, and a leader raises it
 ///   to its own election timeout (``Replica/raiseMinimumTTL(now:)``). Nodes that apply it do not use their own timing.
-public struct ElectionTiming: Hashable, Sendable {
+package struct ElectionTiming: Hashable, Sendable {
     /// How often a leader sends heartbeats.
-    public let heartbeat: Nanoseconds
+    package let heartbeat: Nanoseconds
     /// The shortest election timeout. The longest is twice as long.
-    public let electionTimeout: Nanoseconds
+    package let electionTimeout: Nanoseconds
 
     /// The default values.
-    public static let standard = ElectionTiming(heartbeat: .milliseconds(50), electionTimeout: .milliseconds(500))
+    package static let standard = ElectionTiming(heartbeat: .milliseconds(50), electionTimeout: .milliseconds(500))
     /// The permitted heartbeat intervals.
-    public static let heartbeatRange = Nanoseconds.milliseconds(10)...(.milliseconds(100))
+    package static let heartbeatRange = Nanoseconds.milliseconds(10)...(.milliseconds(100))
     /// The permitted election timeouts: at least five of the longest heartbeat intervals, so that any two nodes fit
     /// together.
-    public static let electionTimeoutRange = Nanoseconds.milliseconds(500)...(.seconds(30))
+    package static let electionTimeoutRange = Nanoseconds.milliseconds(500)...(.seconds(30))
 
     private init(heartbeat: Nanoseconds, electionTimeout: Nanoseconds) {
         self.heartbeat = heartbeat
@@ -42,7 +42,7 @@ public struct ElectionTiming: Hashable, Sendable {
 
     /// Creates a timing. Values that are `nil` get their defaults.
     /// - Returns: `nil` if a value is out of its range.
-    public init?(heartbeat: Nanoseconds?, electionTimeout: Nanoseconds?) {
+    package init?(heartbeat: Nanoseconds?, electionTimeout: Nanoseconds?) {
         let standard = ElectionTiming.standard
         self.init(
             heartbeat: heartbeat ?? standard.heartbeat, electionTimeout: electionTimeout ?? standard.electionTimeout)

@@ -1,9 +1,9 @@
-public import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdWire
 internal import Raft
 
 /// Who connects to a listener of the driver.
-public enum ListenerKind: Sendable {
+package enum ListenerKind: Sendable {
     /// Clients.
     case client
     /// Other nodes.
@@ -17,7 +17,7 @@ extension Replica {
     /// Reports that a connection was accepted.
     /// - Parameter principal: Who is at the other end, as the driver has verified it: from a certificate, or
     ///   ``Principal/anonymous`` in plaintext. It is valid for the life of the connection.
-    public mutating func accepted(
+    package mutating func accepted(
         _ connection: ConnectionID, on listener: ListenerKind, as principal: Principal, now: TimeReading
     ) {
         let role: Session.Role = listener == .client ? .newClient : .newPeer
@@ -35,7 +35,7 @@ extension Replica {
     /// Reports that a client was accepted over TLS and has not proved who it is. Only a bearer token can still identify
     /// it.
     /// - Parameter problem: Why its certificate does not identify it, or that there is none.
-    public mutating func acceptedClient(
+    package mutating func acceptedClient(
         _ connection: ConnectionID, withoutIdentity problem: String, now: TimeReading
     ) {
         sessions.insert(
@@ -68,7 +68,7 @@ extension Replica {
     /// Reports received bytes: all that have arrived on a connection and were not consumed before.
     /// - Returns: How many bytes were consumed. The rest is the beginning of a frame. Report it again with the bytes
     ///   that follow.
-    public mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: TimeReading) -> Int {
+    package mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: TimeReading) -> Int {
         var consumed = 0
         while let session = sessions[connection] {
             let rest = bytes.extracting(consumed..<bytes.byteCount)
@@ -94,7 +94,7 @@ extension Replica {
     }
 
     /// The principal at the other end of an accepted connection. Nil until its hello is accepted.
-    public func principal(of connection: ConnectionID) -> Principal? {
+    package func principal(of connection: ConnectionID) -> Principal? {
         sessions[connection].flatMap { $0.awaitsHello ? nil : $0.principal }
     }
 
@@ -103,14 +103,14 @@ extension Replica {
     ///
     /// Until that ends, reads of this connection are paused. So a client with a slow connection is not mistaken for one
     /// that does not read.
-    public mutating func setBackpressure(on connection: ConnectionID, _ hasBackpressure: Bool) {
+    package mutating func setBackpressure(on connection: ConnectionID, _ hasBackpressure: Bool) {
         sessions.update(connection) { $0.hasBackpressure = hasBackpressure }
         if !hasBackpressure { reads.resume { $0 == connection } }
     }
 
     /// Reports that a connection has ended, for whatever reason. The end of a connection that this node closed is not
     /// reported.
-    public mutating func closed(_ connection: ConnectionID, now: TimeReading) {
+    package mutating func closed(_ connection: ConnectionID, now: TimeReading) {
         guard let session = sessions.remove(connection) else { return }
         if session.hasBackpressure { reads.resume { $0 == connection } }
         switch session.role {

@@ -7,7 +7,7 @@ extension Replica {
     ///
     /// Runs after every turn in tests and in the simulator. It compares counts and ends only.
     /// - Complexity: O(peers²).
-    public func violations() -> [String] {
+    package func violations() -> [String] {
         guard stopState != .stopped else { return [] }
         var found = raft.violations()
         if isInitialized {

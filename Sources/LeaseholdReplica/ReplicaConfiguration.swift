@@ -1,19 +1,19 @@
 internal import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdJournal
+package import LeaseholdBase
+package import LeaseholdJournal
 internal import Raft
 
 /// A node of the `--cluster` list.
-public struct ListedNode: Hashable, Sendable {
+package struct ListedNode: Hashable, Sendable {
     /// The node's ID.
-    public var id: NodeID
+    package var id: NodeID
     /// The address for other nodes: `host:port`, `[v6]:port` or `unix:path`.
-    public var peerAddress: String
+    package var peerAddress: String
     /// The address for clients, in the same forms.
-    public var clientAddress: String
+    package var clientAddress: String
 
     /// Creates a node from its ID and addresses.
-    public init(id: NodeID, peerAddress: String, clientAddress: String) {
+    package init(id: NodeID, peerAddress: String, clientAddress: String) {
         self.id = id
         self.peerAddress = peerAddress
         self.clientAddress = clientAddress
@@ -23,71 +23,71 @@ public struct ListedNode: Hashable, Sendable {
 /// The configuration of one node.
 ///
 /// Limits that affect the outcome of commands are not here. They are replicated settings of the state machine.
-public struct ReplicaConfiguration: Sendable {
+package struct ReplicaConfiguration: Sendable {
     /// This node's ID.
-    public var id: NodeID
+    package var id: NodeID
     /// The nodes of the cluster to bootstrap, this one included.
     ///
     /// Once the data directory has a membership, that membership counts. The list then serves two purposes: it detects
     /// the data directory of another cluster (see ``Replica/open(_:disk:seed:now:)``), and it says where this node is
     /// reached. The node advertises that address until its next start, and the leader records it in the membership.
-    public var listed: [ListedNode]
+    package var listed: [ListedNode]
     /// Whether an empty data directory joins an existing cluster instead of bootstrapping a new one. Then ``listed``
     /// has only this node.
-    public var joinsExistingCluster = false
+    package var joinsExistingCluster = false
     /// Whether a new cluster begins at index 1, and not at an index from the wall clock. It then reuses the tokens of
     /// earlier clusters, so this is for development and tests.
-    public var hasSmallTokens = false
+    package var hasSmallTokens = false
     /// The only cluster that this node may belong to. If set, the node never bootstraps a new one.
-    public var expectedCluster: ClusterID?
+    package var expectedCluster: ClusterID?
     /// The process ID, shown in status responses.
-    public var processID: Int32 = 0
+    package var processID: Int32 = 0
     /// Client connections, at most ``ReplicaLimits/clientConnections``. Lower if the process may have few open files.
-    public var maxClientConnections = ReplicaLimits.clientConnections
+    package var maxClientConnections = ReplicaLimits.clientConnections
     /// How often a leader sends heartbeats.
-    public var heartbeat: Nanoseconds = .milliseconds(50)
+    package var heartbeat: Nanoseconds = .milliseconds(50)
     /// The shortest election timeout. The longest is twice as long.
-    public var electionTimeout: Nanoseconds = .milliseconds(500)
+    package var electionTimeout: Nanoseconds = .milliseconds(500)
     /// The most bytes of uncommitted entries that a leader accepts. Further commands are refused with `overloaded`.
-    public var uncommittedBytes = 32 << 20
+    package var uncommittedBytes = 32 << 20
     /// The most memory that the log uses. Older entries are read from the journal.
-    public var logMemoryBytes = 64 << 20
+    package var logMemoryBytes = 64 << 20
     /// The most disk space that the journal uses. When it is almost used up, new acquires are refused with `disk_low`.
-    public var journalBytesMax: UInt64 = 8 << 30
+    package var journalBytesMax: UInt64 = 8 << 30
     /// The size of a journal segment, in bytes. By default it follows from ``journalBytesMax``.
-    public var segmentBytes: Int?
+    package var segmentBytes: Int?
     /// When snapshots are taken.
-    public var snapshots = SnapshotPolicy()
+    package var snapshots = SnapshotPolicy()
     /// How many bytes of a snapshot are encoded in one turn. Clients wait at most as long as that takes.
-    public var snapshotBytesPerTurn = 64 << 10
+    package var snapshotBytesPerTurn = 64 << 10
     /// How many bytes of a snapshot are written and synced in one step. By default the journal decides.
-    public var snapshotStepBytes: Int?
+    package var snapshotStepBytes: Int?
     /// How many bytes of a snapshot one message to a peer contains, at most ``WireLimits/snapshotPieceBytes``.
-    public var snapshotPieceBytes = 64 << 10
+    package var snapshotPieceBytes = 64 << 10
     /// How many bytes of snapshots are sent in a second, to all receivers together.
-    public var snapshotBytesPerSecond = 32 << 20
+    package var snapshotBytesPerSecond = 32 << 20
     /// How many bytes of log are kept before a snapshot, for followers that are a little behind. By default the journal
     /// decides.
-    public var retainedTailBytes: Int?
+    package var retainedTailBytes: Int?
     /// The memory for recent events. A watch that resumes after older events were discarded must resync.
-    public var eventLogBytes = 16 << 20
+    package var eventLogBytes = 16 << 20
     /// Where the audit file of the node ends. Nil if it has none.
-    public var auditPosition: AuditPosition?
+    package var auditPosition: AuditPosition?
     /// How many unacknowledged bytes of events a client is sent.
-    public var watchWindowBytes = 192 << 10
+    package var watchWindowBytes = 192 << 10
     /// The average time between two frames of events. The default limits them to 5,000 per second.
-    public var watchFrameInterval: Nanoseconds = .microseconds(200)
+    package var watchFrameInterval: Nanoseconds = .microseconds(200)
     /// How much the node takes on.
     package var admissionLimits = AdmissionLimits()
     /// The highest command level that this node supports. Only tests of mixed versions change it.
     package var knownLevel = Settings.knownLevel
     /// How fast two clocks may drift apart, in parts per million. Sent to clients.
-    public var clockDriftPartsPerMillion: UInt32 = 10_000
+    package var clockDriftPartsPerMillion: UInt32 = 10_000
     /// The safety margin that clients subtract from the validity of a lease. Sent to clients.
-    public var validityMargin: Nanoseconds = .milliseconds(10)
+    package var validityMargin: Nanoseconds = .milliseconds(10)
 
     /// Creates a configuration with the default values.
-    public init(id: NodeID, listed: [ListedNode]) {
+    package init(id: NodeID, listed: [ListedNode]) {
         self.id = id
         self.listed = listed
     }
@@ -96,7 +96,7 @@ public struct ReplicaConfiguration: Sendable {
     ///
     /// A segment has a quarter of that, and so has the log that is kept before a snapshot, each at most 64 MiB.
     /// - Parameter bytes: At least 1 MiB.
-    public mutating func takeSnapshots(afterLogBytes bytes: Int) {
+    package mutating func takeSnapshots(afterLogBytes bytes: Int) {
         let quarter = min(64 << 20, max(bytes, 1 << 20) / 4)
         snapshots.logBytes = max(bytes, 1 << 20)
         segmentBytes = quarter
@@ -108,11 +108,11 @@ public struct ReplicaConfiguration: Sendable {
     /// The log between two snapshots, in bytes, for a data directory of this size.
     ///
     /// The log uses about twice as much, and the snapshots need the rest.
-    public static func snapshotLogBytes(fitting bytes: Int) -> Int { max(bytes / 4, 1 << 20) }
+    package static func snapshotLogBytes(fitting bytes: Int) -> Int { max(bytes / 4, 1 << 20) }
 
     /// Reduces the journal's files to fit a small volume, unless ``takeSnapshots(afterLogBytes:)`` has set their sizes.
     /// - Parameter bytes: The size of the volume.
-    public mutating func fitDisk(bytes: Int) {
+    package mutating func fitDisk(bytes: Int) {
         let logBytes = Self.snapshotLogBytes(fitting: bytes)
         guard segmentBytes == nil, logBytes < snapshots.logBytes else { return }
         takeSnapshots(afterLogBytes: logBytes)
@@ -122,7 +122,7 @@ public struct ReplicaConfiguration: Sendable {
 
 extension ReplicaConfiguration {
     /// Sets the heartbeat and the election timeout.
-    public mutating func setElectionTiming(_ timing: ElectionTiming) {
+    package mutating func setElectionTiming(_ timing: ElectionTiming) {
         heartbeat = timing.heartbeat
         electionTimeout = timing.electionTimeout
     }

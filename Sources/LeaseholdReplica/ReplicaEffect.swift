@@ -1,8 +1,8 @@
-public import LeaseholdBase
-public import LeaseholdJournal
+package import LeaseholdBase
+package import LeaseholdJournal
 
 /// An action for the driver. Effects are performed in order.
-public enum ReplicaEffect: Sendable {
+package enum ReplicaEffect: Sendable {
     /// Send these bytes of ``Replica/outgoing`` on a connection. Ignore it if the connection has ended.
     case send(ConnectionID, Range<Int>)
     /// Send what is queued on a connection, then close it.
@@ -25,7 +25,7 @@ public enum ReplicaEffect: Sendable {
 }
 
 /// The severity of a log line.
-public enum LogLevel: String, Sendable {
+package enum LogLevel: String, Sendable {
     /// A normal event.
     case info
     /// Something that an operator should look at.
@@ -35,16 +35,16 @@ public enum LogLevel: String, Sendable {
 }
 
 /// A line of the operator's log.
-public struct LogLine: Sendable {
+package struct LogLine: Sendable {
     /// The severity.
-    public var level: LogLevel
+    package var level: LogLevel
     /// The stable name of the event, in snake case.
-    public var event: String
+    package var event: String
     /// The details, for people.
-    public var message: String
+    package var message: String
 
     /// Creates a line.
-    public init(_ level: LogLevel, _ event: String, _ message: String) {
+    package init(_ level: LogLevel, _ event: String, _ message: String) {
         self.level = level
         self.event = event
         self.message = message
@@ -52,7 +52,7 @@ public struct LogLine: Sendable {
 }
 
 /// Why a node stops.
-public enum StopReason: Error, Hashable, Sendable {
+package enum StopReason: Error, Hashable, Sendable {
     /// A stop was requested, and the node has transferred its leadership and closed the journal.
     case requested
     /// The cluster knows this node by another data directory, or the directory belongs to another cluster.

@@ -1,39 +1,39 @@
 internal import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The limits of one node. At a limit, new work is refused and existing work continues.
-public enum ReplicaLimits {
+package enum ReplicaLimits {
     // MARK: Connections
 
     /// Client connections. Further ones are closed with `too_many_connections`.
-    public static let clientConnections = 10_000
+    package static let clientConnections = 10_000
     /// Client connections of one principal. Further ones are closed with `too_many_connections`.
-    public static let connectionsPerPrincipal = 2_500
+    package static let connectionsPerPrincipal = 2_500
     /// The last client connections are reserved for administrators and nodes, but at most half of all.
-    public static let reservedConnections = 64
+    package static let reservedConnections = 64
     /// Connections to and from other nodes. Further ones are closed.
-    public static let peerConnections = 128
+    package static let peerConnections = 128
     /// Unknown bearer tokens that are being checked, and as many denied watches. Further ones are refused with
     /// `not_ready`.
-    public static let pendingRefusals = 1_024
+    package static let pendingRefusals = 1_024
     /// File descriptors reserved for other nodes, files, and connections that are being refused.
-    public static let reservedDescriptors = 384
+    package static let reservedDescriptors = 384
 
     /// How many client connections a process with this many file descriptors accepts, including those that it refuses.
-    public static func clientConnections(descriptors: Int) -> Int {
+    package static func clientConnections(descriptors: Int) -> Int {
         min(clientConnections + peerConnections, max(descriptors - reservedDescriptors, 64))
     }
 
     /// How long a handshake may take.
-    public static let handshakeTimeout: Nanoseconds = .seconds(5)
+    package static let handshakeTimeout: Nanoseconds = .seconds(5)
     /// How long a frame may take from its first byte to its last.
-    public static let frameTimeout: Nanoseconds = .seconds(10)
+    package static let frameTimeout: Nanoseconds = .seconds(10)
     /// How often an open connection to another node is probed.
-    public static let linkProbeInterval: Nanoseconds = .milliseconds(500)
+    package static let linkProbeInterval: Nanoseconds = .milliseconds(500)
     /// How long the response to a probe may take before the connection is replaced.
-    public static let linkProbeTimeout: Nanoseconds = .seconds(1)
+    package static let linkProbeTimeout: Nanoseconds = .seconds(1)
     /// The delay after which a refused client may retry.
-    public static let retryDelay: Nanoseconds = .milliseconds(100)
+    package static let retryDelay: Nanoseconds = .milliseconds(100)
 
     // MARK: Commands
 
@@ -42,55 +42,55 @@ public enum ReplicaLimits {
     ///
     /// A renewal waits behind all earlier entries, so this bounds its delay. It also bounds their bytes, to less than
     /// consensus accepts.
-    public static let proposalWork = 64_000_000
+    package static let proposalWork = 64_000_000
     /// The most commands that ``proposalWork`` admits.
-    public static let pendingCommands = 2 * proposalWork / Work.renewal
+    package static let pendingCommands = 2 * proposalWork / Work.renewal
     /// If more work is due for expirations, each command is charged for the part that its entry will do.
     static let maxUnchargedDueWork = 30_000_000
     /// The ``Work`` after which a turn applies no further entry, in nanoseconds. Heartbeats and renewals then continue.
-    public static let applyWorkPerTurn = 10_000_000
+    package static let applyWorkPerTurn = 10_000_000
     /// The bytes of entries that a node leaves to later turns. It applies further ones at once, to bound its memory.
     static let unappliedBytes = 64 << 20
     /// How often a driver ends a turn for completions of its own disk before it looks for input again. A single node
     /// commits without any input, for example while many leases expire.
-    public static let turnsPerPoll = 4
+    package static let turnsPerPoll = 4
     /// The longest command, in bytes. A longer one is refused with `malformed`.
     ///
     /// This is the length of the longest renewal that respects the limits of names. Such a command still fits into one
     /// message to a peer, behind other entries. A command that did not fit would never be committed, nor would anything
     /// after it.
-    public static let commandBytes = 64 + Limits.claimsPerRenewal * (12 + Limits.nameBytes + Limits.principalBytes)
+    package static let commandBytes = 64 + Limits.claimsPerRenewal * (12 + Limits.nameBytes + Limits.principalBytes)
     /// The size of an entry that combines several renewals, in bytes.
-    public static let renewalEntryBytes = 256 << 10
+    package static let renewalEntryBytes = 256 << 10
     /// How often the log time is recorded while only completions of periodic work can expire.
     ///
     /// A leader change loses at most this much log time, which is a third of what the shortest period tolerates.
-    public static let completionPulseInterval: Nanoseconds = .seconds(5)
+    package static let completionPulseInterval: Nanoseconds = .seconds(5)
 
     // MARK: Reads
 
     /// Reads that wait for a quorum or for their turn. Half of them are reserved for the reads that belong to renewals.
     /// One principal gets at most three quarters of each half. Further ones are refused with `overloaded`.
-    public static let pendingReads = 50_000
+    package static let pendingReads = 50_000
     /// What a read of a lease costs for each of its claims, in bytes of ``readBytesPerTurn``. Even a short response may
     /// require a scan of all claims.
-    public static let readBytesPerClaim = 16
+    package static let readBytesPerClaim = 16
     /// What a read of the settings costs for each quota, in the same unit. Each is checked against the reader's rights.
     static let readBytesPerQuota = 256
     /// How many bytes of responses to linearizable reads one turn sends, exceeded by one response at most.
     ///
     /// Then confirmed reads wait for the next turn. All responses of a turn may be for one connection, so they must fit
     /// into its output buffer (`ConnectionLimits`) together with stale reads and earlier responses.
-    public static let readBytesPerTurn = 1 << 20
+    package static let readBytesPerTurn = 1 << 20
     /// The bytes of responses after which the reads of the next principal get their turn.
     static let readQuantumBytes = 64 << 10
     /// The bytes of responses to stale reads in one turn. One principal gets three quarters, exceeded by one response at
     /// most. Further ones are refused with `overloaded`.
-    public static let localReadBytesPerTurn = 3 << 19
+    package static let localReadBytesPerTurn = 3 << 19
     /// What a response with the status of the node costs, in bytes of ``localReadBytesPerTurn``.
     static let statusBytes = 2_048
     /// How long a read may be paused. Then its connection is closed.
-    public static let pausedReadTimeout: Nanoseconds = .seconds(30)
+    package static let pausedReadTimeout: Nanoseconds = .seconds(30)
 
     // MARK: Forwarding
 
@@ -98,41 +98,41 @@ public enum ReplicaLimits {
     ///
     /// Half of them are reserved for urgent requests, such as renewals. One principal gets at most three quarters of
     /// each half. The leader counts forwarded requests like its own.
-    public static let forwardedBytes = 2 << 20
+    package static let forwardedBytes = 2 << 20
     /// The estimated size of the smallest response, in bytes.
-    public static let forwardedResponseBytes = 256
+    package static let forwardedResponseBytes = 256
     /// The most requests that ``forwardedBytes`` admits.
-    public static let forwardedRequests = forwardedBytes / forwardedResponseBytes
+    package static let forwardedRequests = forwardedBytes / forwardedResponseBytes
     /// The length at which a forwarded page of leases ends, in bytes.
-    public static let forwardedPageBytes = 64 << 10
+    package static let forwardedPageBytes = 64 << 10
     /// A response that has reached this size gets no further record. Its client asks again.
-    public static let recordBytesPerResponse = 64 << 10
+    package static let recordBytesPerResponse = 64 << 10
     /// The bytes of records in the responses of one turn. One principal gets at most three quarters. Further grants are
     /// answered without their records, and their clients ask again.
-    public static let recordBytesPerTurn = 2 << 20
+    package static let recordBytesPerTurn = 2 << 20
     /// The watches of one principal that is not an administrator.
-    public static let watchesPerPrincipal = watches / 4
+    package static let watchesPerPrincipal = watches / 4
     /// How long a forwarded request waits for its response, even if its client would wait longer.
-    public static let forwardingTimeout: Nanoseconds = .seconds(60)
+    package static let forwardingTimeout: Nanoseconds = .seconds(60)
     /// The shortest time between two log lines about forwarding.
-    public static let forwardingLogInterval: Nanoseconds = .seconds(600)
+    package static let forwardingLogInterval: Nanoseconds = .seconds(600)
 
     // MARK: Watches
 
     /// Watches of a node. Further ones are refused with `overloaded`.
-    public static let watches = 20_000
+    package static let watches = 20_000
     /// Requests that follow one waiting claim. A further one replaces the oldest, whose client then asks again.
-    public static let followersPerClaim = 4
+    package static let followersPerClaim = 4
     /// A node whose state may be older than this refuses to follow claims, with `not_ready`.
-    public static let maxFollowerStaleness: Nanoseconds = .seconds(1)
+    package static let maxFollowerStaleness: Nanoseconds = .seconds(1)
     /// Watches of one connection. Further ones are refused with `too_many_watches`.
-    public static let watchesPerConnection = 1_000
+    package static let watchesPerConnection = 1_000
     /// The delay after which a client may retry a refused watch.
-    public static let watchRetryDelay: Nanoseconds = .seconds(1)
+    package static let watchRetryDelay: Nanoseconds = .seconds(1)
     /// How often a watching client receives the position up to which it has all events.
-    public static let watchProgressInterval: Nanoseconds = .seconds(1)
+    package static let watchProgressInterval: Nanoseconds = .seconds(1)
     /// The bytes of events of one topic that one frame contains.
-    public static let watchFrameBytes = 64 << 10
+    package static let watchFrameBytes = 64 << 10
     /// Frames of events sent in one turn.
     static let watchSendsPerTurn = 32
     /// Events and watches examined in one turn for watches that catch up, and as many again for new events. A topic
@@ -144,7 +144,7 @@ public enum ReplicaLimits {
     // MARK: Periodic work
 
     /// How long a graceful stop waits for the journal.
-    public static let journalCloseTimeout: Nanoseconds = .seconds(2)
+    package static let journalCloseTimeout: Nanoseconds = .seconds(2)
     /// How often the node checks that its data directory is still there.
     static let directoryCheckInterval: Nanoseconds = .seconds(1)
     /// How long a leader keeps its leadership although its disk is low, and the time between two transfers for that
@@ -153,9 +153,9 @@ public enum ReplicaLimits {
     /// The shortest time between two log lines about disk space.
     static let diskLowLogInterval: Nanoseconds = .seconds(60)
     /// How long a node waits for the bootstrap before it logs which nodes are missing.
-    public static let firstBootstrapLogDelay: Nanoseconds = .seconds(2)
+    package static let firstBootstrapLogDelay: Nanoseconds = .seconds(2)
     /// How often it logs them from then on.
-    public static let bootstrapLogInterval: Nanoseconds = .seconds(10)
+    package static let bootstrapLogInterval: Nanoseconds = .seconds(10)
     /// How often a leader looks for members with new addresses.
-    public static let addressCheckInterval: Nanoseconds = .seconds(1)
+    package static let addressCheckInterval: Nanoseconds = .seconds(1)
 }

@@ -58,21 +58,21 @@ struct TurnOutput: Sendable {
 }
 
 /// Counters since the start of the process, for operators and tests.
-public struct ReplicaCounters: Hashable, Sendable {
+package struct ReplicaCounters: Hashable, Sendable {
     /// Peer messages dropped because they name another incarnation of the sender or the receiver.
-    public var peerMessagesMisdirected: UInt64 = 0
+    package var peerMessagesMisdirected: UInt64 = 0
     /// Connections that this node closed with an error.
-    public var connectionsRefused: UInt64 = 0
+    package var connectionsRefused: UInt64 = 0
     /// Requests refused without being proposed.
-    public var requestsRefused: UInt64 = 0
+    package var requestsRefused: UInt64 = 0
     /// Requests answered `unknown`, because this node lost its leadership or its connection to the leader.
-    public var requestsUnknown: UInt64 = 0
+    package var requestsUnknown: UInt64 = 0
     /// Client requests forwarded to the leader.
-    public var requestsForwarded: UInt64 = 0
+    package var requestsForwarded: UInt64 = 0
     /// Empty entries proposed to advance the log time.
-    public var pulses: UInt64 = 0
+    package var pulses: UInt64 = 0
     /// Entries applied.
-    public var entriesApplied: UInt64 = 0
+    package var entriesApplied: UInt64 = 0
     /// Snapshots from leaders that replaced the state.
-    public var snapshotsInstalled: UInt64 = 0
+    package var snapshotsInstalled: UInt64 = 0
 }

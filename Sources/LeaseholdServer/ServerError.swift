@@ -2,7 +2,7 @@ internal import LeaseholdJournal
 internal import LeaseholdSystem
 
 /// Why a node could not start, or why it has stopped without a request.
-public enum ServerError: Error, Sendable, CustomStringConvertible {
+package enum ServerError: Error, Sendable, CustomStringConvertible {
     /// Another process uses the data directory.
     case directoryLocked(String)
     /// The data directory was deleted, replaced or taken over by another process while the node was using it.
@@ -21,7 +21,7 @@ public enum ServerError: Error, Sendable, CustomStringConvertible {
     case internalError(String)
 
     /// The stable error code for scripts.
-    public var code: String {
+    package var code: String {
         switch self {
         case .directoryLocked: "directory_locked"
         case .directoryReplaced: "directory_replaced"
@@ -35,7 +35,7 @@ public enum ServerError: Error, Sendable, CustomStringConvertible {
     }
 
     /// An error message for the operator, with the next step if there is one.
-    public var description: String {
+    package var description: String {
         switch self {
         case .directoryLocked(let message), .addressInUse(let message), .wrongIdentity(let message),
             .ioError(let message), .notSupported(let message), .internalError(let message):

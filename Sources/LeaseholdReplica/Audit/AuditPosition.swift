@@ -1,15 +1,15 @@
 /// How far an audit file reaches.
-public struct AuditPosition: Hashable, Sendable {
+package struct AuditPosition: Hashable, Sendable {
     /// The last entry in the file. Zero for an empty file.
-    public var index: UInt64
+    package var index: UInt64
     /// How many lines of that entry the file has. Nil: all.
-    public var lineCount: Int?
+    package var lineCount: Int?
 
     /// An empty file.
-    public static let start = AuditPosition(index: 0)
+    package static let start = AuditPosition(index: 0)
 
     /// Creates a position.
-    public init(index: UInt64, lineCount: Int? = nil) {
+    package init(index: UInt64, lineCount: Int? = nil) {
         self.index = index
         self.lineCount = lineCount
     }
@@ -18,7 +18,7 @@ public struct AuditPosition: Hashable, Sendable {
     /// - Parameters:
     ///   - end: The last bytes of the file.
     ///   - isWholeFile: Whether these are all bytes of the file. An incomplete first line is ignored otherwise.
-    public init?(endOfFile end: [UInt8], isWholeFile: Bool) {
+    package init?(endOfFile end: [UInt8], isWholeFile: Bool) {
         var found: AuditPosition?
         // Without the line before them, the first lines of an entry may be missing.
         var isCounted = isWholeFile

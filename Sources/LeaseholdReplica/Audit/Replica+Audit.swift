@@ -7,17 +7,17 @@ internal import Raft
 extension Replica {
     /// The bytes that the driver has to append to the audit file, in any turn. Report them with
     /// ``auditLinesWritten(_:)``.
-    public var auditLines: ArraySlice<UInt8> { audit?.unwritten ?? [] }
+    package var auditLines: ArraySlice<UInt8> { audit?.unwritten ?? [] }
 
     /// Reports how many of the ``auditLines`` are in the file. The rest is kept.
-    public mutating func auditLinesWritten(_ count: Int) { audit?.recordWritten(count) }
+    package mutating func auditLinesWritten(_ count: Int) { audit?.recordWritten(count) }
 
     /// Reports that the driver has begun an empty file, because the old one was renamed.
-    public mutating func auditFileReplaced() { audit?.beginFile() }
+    package mutating func auditFileReplaced() { audit?.beginFile() }
 
     /// Reports that the driver has refused a connection.
     /// - Parameter address: The address of the other side, without its port.
-    public mutating func auditRefusedConnection(from address: String, reason: String, count: Int = 1) {
+    package mutating func auditRefusedConnection(from address: String, reason: String, count: Int = 1) {
         audit?.refusals.record("connect", address: address, note: reason, count: count)
     }
 

@@ -1,18 +1,18 @@
-public import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdJournal
-public import Raft
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdJournal
+package import Raft
 
 /// The state of a cluster as of one log entry, with the metadata that a backup file contains.
 ///
 /// Backup files have the format of the snapshots that nodes store and send to each other.
-public struct Backup: Sendable {
+package struct Backup: Sendable {
     /// The metadata.
-    public let header: SnapshotHeader
+    package let header: SnapshotHeader
     /// The members as of that entry.
-    public let membership: Membership
+    package let membership: Membership
     /// The state as of that entry.
-    public private(set) var machine: StateMachine
+    package private(set) var machine: StateMachine
 
     /// Creates a backup from parts that belong to the same entry.
     init(header: SnapshotHeader, membership: Membership, machine: consuming StateMachine) {
@@ -22,7 +22,7 @@ public struct Backup: Sendable {
     }
 
     /// How long no leases are granted yet, if the cluster itself was restored recently.
-    public var quarantineRemaining: Nanoseconds { machine.quarantineRemaining }
+    package var quarantineRemaining: Nanoseconds { machine.quarantineRemaining }
 }
 
 /// Encodes a backup file in chunks.
@@ -33,15 +33,15 @@ public struct Backup: Sendable {
 ///         // … append the bytes to the file
 ///         if let id { break }
 ///     }
-public struct BackupWriter: Sendable {
+package struct BackupWriter: Sendable {
     private var machine: StateMachine
     private var file: SnapshotFileWriter
 
     /// The approximate size of a chunk.
-    public static let chunkBytes = 256 << 10
+    package static let chunkBytes = 256 << 10
 
     /// Begins to encode a backup.
-    public init(_ backup: consuming Backup) {
+    package init(_ backup: consuming Backup) {
         machine = backup.machine
         file = SnapshotFileWriter(backup.header)
         machine.beginSnapshot()
@@ -49,7 +49,7 @@ public struct BackupWriter: Sendable {
 
     /// Appends the next chunk.
     /// - Returns: The snapshot ID of the file after the last chunk, otherwise `nil`. Do not call this again afterwards.
-    public mutating func write(into bytes: inout [UInt8]) -> SnapshotID? {
+    package mutating func write(into bytes: inout [UInt8]) -> SnapshotID? {
         var content: [UInt8] = []
         let isComplete = machine.writeSnapshot(atMost: Self.chunkBytes, into: &content)
         unsafe file.append(content.span.bytes)

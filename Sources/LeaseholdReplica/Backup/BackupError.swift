@@ -1,9 +1,9 @@
-public import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdJournal
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdJournal
 
 /// Why a data directory cannot be backed up.
-public enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The directory cannot be read, or is damaged.
     case journal(JournalError)
     /// The bytes of the journal's snapshot are intact, but contain no valid state.
@@ -16,7 +16,7 @@ public enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     case contradiction(String)
 
     /// The stable code for scripts.
-    public var code: String {
+    package var code: String {
         switch self {
         case .journal(let error): error.code
         case .state(let error): error.code
@@ -27,7 +27,7 @@ public enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// One line for people.
-    public var description: String {
+    package var description: String {
         switch self {
         case .journal(let error): error.description
         case .state(let error): error.description

@@ -1,6 +1,6 @@
 internal import LeaseStateMachine
 internal import LeaseholdBase
-public import LeaseholdJournal
+package import LeaseholdJournal
 internal import Raft
 
 /// Decodes a backup file from chunks of any size. Everything is validated, and no contents of a file can trap.
@@ -15,7 +15,7 @@ internal import Raft
 ///
 /// Bytes after the end are ignored, because a recycled file may be longer than its contents. The reader needs memory
 /// for the state and one chunk.
-public struct BackupReader: Sendable {
+package struct BackupReader: Sendable {
     private let name: String
     private var file: SnapshotFileReader
     private var loader: SnapshotLoader
@@ -28,23 +28,23 @@ public struct BackupReader: Sendable {
     ///   - name: The name of the file, for errors.
     ///   - hashSeed: A random number for lookup tables.
     ///   - knownLevel: The highest command level to accept, by default that of this version.
-    public init(name: String, hashSeed: UInt64, knownLevel: UInt64? = nil) {
+    package init(name: String, hashSeed: UInt64, knownLevel: UInt64? = nil) {
         self.name = name
         file = SnapshotFileReader(name: name)
         loader = SnapshotLoader(hashSeed: hashSeed, knownLevel: knownLevel ?? Settings.knownLevel)
     }
 
     /// Whether the header was read. A file without one is not a backup.
-    public var hasHeader: Bool { header != nil }
+    package var hasHeader: Bool { header != nil }
 
     /// Whether the end of the file was read.
-    public var isComplete: Bool { id != nil }
+    package var isComplete: Bool { id != nil }
 
     /// The error for a file that ends here.
-    public var truncationError: JournalError { file.truncationError }
+    package var truncationError: JournalError { file.truncationError }
 
     /// Decodes the next bytes. Do not call this again after an error.
-    public mutating func feed(_ bytes: RawSpan) throws(JournalError) {
+    package mutating func feed(_ bytes: RawSpan) throws(JournalError) {
         file.feed(bytes)
         while let item = try file.next() {
             switch item {
@@ -57,7 +57,7 @@ public struct BackupReader: Sendable {
     }
 
     /// The backup and the snapshot ID of its file, once ``isComplete`` is true.
-    public consuming func finish() throws(JournalError) -> (Backup, SnapshotID) {
+    package consuming func finish() throws(JournalError) -> (Backup, SnapshotID) {
         guard let header, let id else { throw file.truncationError }
         let machine: StateMachine
         do throws(SnapshotError) { machine = try loader.finish() } catch { throw journalError(for: error) }

@@ -1,7 +1,7 @@
-public import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdJournal
-public import Raft
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdJournal
+package import Raft
 
 /// The first node of a new cluster, made from a backup. Other nodes join it with empty directories.
 ///
@@ -9,26 +9,26 @@ public import Raft
 /// cluster, their clocks would give their logs different first indexes, and there would be no consensus yet to agree on
 /// one. So each restore creates a cluster of its own with a random ID. Nodes of different clusters refuse each other,
 /// and so does a node of the old cluster that returns later.
-public struct Restoration: Sendable {
+package struct Restoration: Sendable {
     /// The identity of the new data directory.
-    public let identity: DirectoryIdentity
+    package let identity: DirectoryIdentity
     /// The metadata of the snapshot that the journal begins with.
-    public let header: SnapshotHeader
+    package let header: SnapshotHeader
     /// The new membership, with the restored node alone.
-    public let membership: Membership
+    package let membership: Membership
     /// How long the new cluster grants no leases. Zero if the quarantine was waived.
-    public let quarantine: Nanoseconds
+    package let quarantine: Nanoseconds
     private var machine: StateMachine
     private let segmentSeed: UInt64
 
     /// Who may do what in the new cluster.
-    public var rights: ClusterRights { machine.rights }
+    package var rights: ClusterRights { machine.rights }
     /// The bearer tokens that are valid in the new cluster.
-    public var bearerTokens: BearerTokenStore { machine.bearerTokens }
+    package var bearerTokens: BearerTokenStore { machine.bearerTokens }
 
     /// The index of the new cluster's first entry. It is higher than every index, and so every token, that was used
     /// before.
-    public var firstIndex: LogIndex { header.lastIndex.next }
+    package var firstIndex: LogIndex { header.lastIndex.next }
 
     /// Plans a restore.
     ///
@@ -46,7 +46,7 @@ public struct Restoration: Sendable {
     ///   - dropsRules: Whether to leave out the rules of the backup.
     ///   - dropsTokens: Whether to leave out the bearer tokens of the backup.
     ///   - blocked: Principals to block, in addition to those of the backup.
-    public init(
+    package init(
         _ backup: consuming Backup, as node: ListedNode, at clock: WallTime, quarantine: Nanoseconds, seed: UInt64,
         droppingRules dropsRules: Bool = false, droppingTokens dropsTokens: Bool = false,
         blocking blocked: [String] = []
@@ -76,7 +76,7 @@ public struct Restoration: Sendable {
 
     /// Creates the data directory. When this returns, everything in it is durable, but not the directory's own name. An
     /// interrupted call can be repeated.
-    public mutating func make(
+    package mutating func make(
         on disk: inout some Disk, configuration: JournalConfiguration = JournalConfiguration()
     ) throws(JournalError) {
         machine.beginSnapshot()

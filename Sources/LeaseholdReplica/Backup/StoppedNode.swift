@@ -1,22 +1,22 @@
 internal import LeaseStateMachine
 internal import LeaseholdBase
-public import LeaseholdJournal
+package import LeaseholdJournal
 internal import Raft
 
 /// The contents of a stopped node's data directory, for a backup when no cluster responds any more.
-public struct StoppedNode: Sendable {
+package struct StoppedNode: Sendable {
     /// The state as of the last entry that the node knew to be committed, or as of the end of its log if that was
     /// requested.
-    public let backup: Backup
+    package let backup: Backup
     /// The identity of the data directory.
-    public let owner: DirectoryIdentity
+    package let owner: DirectoryIdentity
     /// How many entries follow the last one that the node knew to be committed.
     ///
     /// Some of them may have been acknowledged to clients, because a node learns of a commit a moment later. Others may
     /// never have been committed.
-    public let uncommittedCount: Int
+    package let uncommittedCount: Int
     /// Why the newest snapshot could not be used, if so. The state was restored from an older one and the log.
-    public let warning: JournalError?
+    package let warning: JournalError?
 
     /// Recovers a data directory like a start of the node, but changes nothing in it.
     ///
@@ -27,7 +27,7 @@ public struct StoppedNode: Sendable {
     ///   - includesUncommitted: Whether the state includes entries that are not known to be committed. That is safe for
     ///     a restore: none of these commands was reported to a client as not done.
     ///   - knownLevel: The highest command level to accept, by default that of this version.
-    public init(
+    package init(
         recoveredFrom disk: inout some Disk, seed: UInt64, includesUncommitted: Bool = false, knownLevel: UInt64? = nil
     ) throws(BackupError) {
         var dryRun = DryRunDisk(disk)

@@ -1,6 +1,6 @@
 internal import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseholdBase
+package import LeaseholdWire
 internal import Raft
 
 /// How clients prove who they are, if not by a certificate.
@@ -71,7 +71,7 @@ extension Replica {
     // MARK: Bearer tokens
 
     /// Reports the hash of a client's bearer token. The answer to ``ReplicaEffect/hashBearerToken(_:_:)``.
-    public mutating func bearerTokenHashed(_ connection: ConnectionID, _ hash: BearerTokenHash) {
+    package mutating func bearerTokenHashed(_ connection: ConnectionID, _ hash: BearerTokenHash) {
         guard sessions[connection]?.pendingHandshake != nil else { return }
         if acceptBearerToken(hash, of: connection) { return }
         #if PLANTED_BUGS
@@ -81,7 +81,7 @@ extension Replica {
     }
 
     /// Reports that the driver refuses a client's bearer token without hashing it.
-    public mutating func bearerTokenRefused(
+    package mutating func bearerTokenRefused(
         _ connection: ConnectionID, _ code: ConnectionErrorCode, _ reason: String
     ) {
         guard sessions[connection]?.pendingHandshake != nil else { return }

@@ -1,12 +1,12 @@
 internal import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdJournal
 internal import Raft
 
 extension Replica {
     /// Adds the metrics of this node to a page.
     /// - Complexity: O(watches + sessions).
-    public func writeMetrics(to page: inout MetricsPage, now: WallTime) {
+    package func writeMetrics(to page: inout MetricsPage, now: WallTime) {
         page.addGauge("leasehold_leases_held", "Claims that hold a lease.", machine.claimCount - machine.waiterCount)
         page.addGauge("leasehold_claims_waiting", "Claims that wait in a queue.", machine.waiterCount)
         page.addGauge("leasehold_records", "Stored records.", machine.recordCount)

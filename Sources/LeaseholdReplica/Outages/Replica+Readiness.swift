@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdWire
 internal import Raft
 
@@ -8,7 +8,7 @@ extension Replica {
     ///
     /// Another thread can compare it with the clock. It then needs no further turn to see that the node is no longer
     /// ready.
-    public var readyUntil: MonotonicTime {
+    package var readyUntil: MonotonicTime {
         stopState == .running && isVoter ? health.readiness.readyUntil(applied: appliedIndex) : .zero
     }
 

@@ -1,20 +1,20 @@
-public import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdWire
 internal import Raft
 
 /// A node and the address at which another node or a client has met it.
-public struct KnownPeer: Hashable, Sendable {
+package struct KnownPeer: Hashable, Sendable {
     /// Its cluster.
-    public var cluster: ClusterID
+    package var cluster: ClusterID
     /// Its ID.
-    public var node: NodeID
+    package var node: NodeID
     /// Its data directory.
-    public var incarnation: Incarnation
+    package var incarnation: Incarnation
     /// Its address for other nodes, as it advertises it.
-    public var peerAddress: String
+    package var peerAddress: String
 
     /// Creates a peer from its identity and address.
-    public init(cluster: ClusterID, node: NodeID, incarnation: Incarnation, peerAddress: String) {
+    package init(cluster: ClusterID, node: NodeID, incarnation: Incarnation, peerAddress: String) {
         self.cluster = cluster
         self.node = node
         self.incarnation = incarnation
@@ -54,7 +54,7 @@ extension Replica {
     // MARK: Learning addresses
 
     /// Learns the addresses of other nodes. Nodes of other clusters or data directories are ignored.
-    public mutating func learnPeerAddresses(_ known: [KnownPeer], now: TimeReading) {
+    package mutating func learnPeerAddresses(_ known: [KnownPeer], now: TimeReading) {
         for peer in known where peer.cluster == cluster {
             learnAddress(peer.peerAddress, of: peer.node, peer.incarnation, now: now)
         }

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdWire
 internal import Raft
@@ -9,7 +9,7 @@ extension Replica {
 
     /// Reports that a dial succeeded.
     /// - Parameter address: The address that was dialed. By default the last one.
-    public mutating func dialed(
+    package mutating func dialed(
         _ node: NodeID, _ connection: ConnectionID, at address: String? = nil, now: TimeReading
     ) {
         let index = peers.index(of: node)
@@ -30,7 +30,7 @@ extension Replica {
     }
 
     /// Reports that a dial failed: it was refused, timed out, or the host is unreachable.
-    public mutating func dialFailed(_ node: NodeID, now: TimeReading) {
+    package mutating func dialFailed(_ node: NodeID, now: TimeReading) {
         guard let index = peers.index(of: node),
             peers[index].recordDialFailure(now: now.monotonic, random: &random)
         else { return }

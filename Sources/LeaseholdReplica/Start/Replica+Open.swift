@@ -1,6 +1,6 @@
 internal import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdJournal
+package import LeaseholdBase
+package import LeaseholdJournal
 internal import LeaseholdWire
 internal import Raft
 
@@ -19,7 +19,7 @@ extension Replica {
     ///   - disk: The data directory.
     ///   - seed: A random number, another one for each start.
     ///   - now: The time.
-    public static func open(
+    package static func open(
         _ configuration: ReplicaConfiguration, disk: inout some Disk, seed: UInt64, now: TimeReading
     ) throws(JournalError) -> Replica {
         var random = RandomSource(seed: seed)

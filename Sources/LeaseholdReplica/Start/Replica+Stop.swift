@@ -1,11 +1,11 @@
-public import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdJournal
 internal import Raft
 
 extension Replica {
     /// Stops the node gracefully: transfers its leadership, closes the journal, and then asks the driver to stop with
     /// the reason `requested`. Takes at most an election timeout and a sync.
-    public mutating func stop(now: TimeReading) {
+    package mutating func stop(now: TimeReading) {
         guard stopState == .running else { return }
         #if PLANTED_BUGS
         if planted(.stopIgnored) { return }

@@ -1,9 +1,9 @@
 internal import LeaseholdBase
-public import LeaseholdReplica
-public import LeaseholdSystem
+package import LeaseholdReplica
+package import LeaseholdSystem
 
 /// Passes addresses of other nodes from another thread to a running ``Server``.
-public final class KnownPeers: Sendable {
+package final class KnownPeers: Sendable {
     /// Signalled when there are new peers.
     let wakeUp: WakeUp
     private let peers = Monitor<[KnownPeer]>([])
@@ -12,10 +12,10 @@ public final class KnownPeers: Sendable {
     private static let maxPending = 64
 
     /// Creates an empty list.
-    public init() throws(SystemError) { wakeUp = try WakeUp() }
+    package init() throws(SystemError) { wakeUp = try WakeUp() }
 
     /// Adds discovered peers. Can be called from any thread.
-    public func add(_ found: [KnownPeer]) {
+    package func add(_ found: [KnownPeer]) {
         guard !found.isEmpty else { return }
         peers.withLock { $0 = Array(($0 + found).suffix(Self.maxPending)) }
         wakeUp.signal()

@@ -8,7 +8,7 @@ internal import LeaseholdSystem
 /// A single thread works in turns. It waits for events, reads each ready connection once, reads the clock, passes the
 /// events to the replica, performs its effects, and writes to each connection once. All decisions are made by the
 /// replica.
-public struct Server: ~Copyable {
+package struct Server: ~Copyable {
     var loop: ConnectionLoop
     var replica: Replica
     var disk: DiskDriver
@@ -57,7 +57,7 @@ public struct Server: ~Copyable {
     static var peerLimits: ConnectionLimits { ConnectionLimits(maxOutputBytes: maxPeerOutputBytes) }
 
     /// Runs a node. Returns after it was asked to stop.
-    public static func run(_ configuration: ServerConfiguration) throws(ServerError) {
+    package static func run(_ configuration: ServerConfiguration) throws(ServerError) {
         var server = try open(configuration)
         try server.runLoop()
     }

@@ -1,22 +1,22 @@
-public import LeaseholdBase
-public import LeaseholdReplica
-public import LeaseholdSystem
+package import LeaseholdBase
+package import LeaseholdReplica
+package import LeaseholdSystem
 
 /// The certificates of a node or a gateway, loaded for all its connections. Only verified files are put into use.
-public struct CertificateStore: Sendable {
+package struct CertificateStore: Sendable {
     /// Where the certificates are, and what they are for.
-    public struct Configuration: Sendable {
+    package struct Configuration: Sendable {
         /// The folder with the identity of the process, and the CAs that identify callers.
-        public var folder: String
+        package var folder: String
         /// The node that the identity must name. Nil for a gateway, which is a client.
-        public var node: NodeID?
+        package var node: NodeID?
         /// The host names and addresses that HTTP clients use. Nil if the process serves no HTTP.
-        public var httpHosts: [String]?
+        package var httpHosts: [String]?
         /// The folder with the certificate that HTTP clients see. Nil: they see that of ``folder``.
-        public var httpFolder: String?
+        package var httpFolder: String?
 
         /// Creates a configuration without HTTP.
-        public init(folder: String, node: NodeID?) { (self.folder, self.node) = (folder, node) }
+        package init(folder: String, node: NodeID?) { (self.folder, self.node) = (folder, node) }
     }
 
     /// The contexts of a node's own ports.
@@ -32,13 +32,13 @@ public struct CertificateStore: Sendable {
     /// Nil for a gateway.
     private(set) var node: NodeContexts?
     /// Nil if the process serves no HTTP.
-    public private(set) var http: HTTPCredentials?
+    package private(set) var http: HTTPCredentials?
     private let configuration: Configuration
     private var own: CertificateWatch<CertificateFolder>
     private var separate: CertificateWatch<CertificateFolder>?
 
     /// Loads and verifies the folders.
-    public init(_ configuration: Configuration) throws(TLSError) {
+    package init(_ configuration: Configuration) throws(TLSError) {
         self.configuration = configuration
         let files = try CertificateFolder(configuration.folder)
         own = CertificateWatch(files, try Self.verify(files, configuration), path: files.path)
@@ -50,7 +50,7 @@ public struct CertificateStore: Sendable {
     }
 
     /// The warnings for the start of the process.
-    public var initialWarnings: [LogLine] {
+    package var initialWarnings: [LogLine] {
         var lines = watches.map(\.watch.files).filter { !$0.isKeyPrivate }.map {
             LogLine(.warning, "key_readable", "other users can read the key in \($0.path): use chmod 600")
         }
@@ -70,7 +70,7 @@ public struct CertificateStore: Sendable {
     /// Reads the folders, loads changed files, and warns before certificates expire. Returns the lines for the log.
     ///
     /// Loading takes some ten milliseconds.
-    public mutating func check(_ now: TimeReading) -> [LogLine] {
+    package mutating func check(_ now: TimeReading) -> [LogLine] {
         var watch = own
         let found = Result { () throws(TLSError) in try CertificateFolder(configuration.folder) }
         var lines = watch.check(found, now: now) { (files) throws(TLSError) in
@@ -155,7 +155,7 @@ public struct CertificateStore: Sendable {
     var rejection: TLSError? { own.rejection ?? separate?.rejection }
 
     /// Adds the metrics of the certificates to a page.
-    public func writeMetrics(to page: inout MetricsPage) {
+    package func writeMetrics(to page: inout MetricsPage) {
         page.addGauges(
             "leasehold_certificate_expiry_timestamp_seconds", "When the certificate in use expires, in Unix time.",
             by: "folder", watches.map { ($0, $1.validity.until.rawValue / 1_000_000_000) })

@@ -1,16 +1,16 @@
-public import LeaseholdBase
-public import LeaseholdReplica
+package import LeaseholdBase
+package import LeaseholdReplica
 
 /// Allows one log line a second about refused connections, because any client can cause them.
-public struct RefusalLog: Sendable {
+package struct RefusalLog: Sendable {
     private var nextLine = MonotonicTime.zero
     private var suppressedCount = 0
 
     /// Creates a log that allows the next line.
-    public init() {}
+    package init() {}
 
     /// Returns the line for one or several equal refusals, or nil if it is suppressed.
-    public mutating func line(for message: String, count: Int = 1, now: MonotonicTime) -> LogLine? {
+    package mutating func line(for message: String, count: Int = 1, now: MonotonicTime) -> LogLine? {
         guard now >= nextLine else {
             suppressedCount += count
             return nil
@@ -22,36 +22,36 @@ public struct RefusalLog: Sendable {
 }
 
 /// A caller without a valid identity, or without any right.
-public struct RefusedCaller: Sendable, CustomStringConvertible {
+package struct RefusedCaller: Sendable, CustomStringConvertible {
     /// Where the caller has connected from.
-    public let address: String
+    package let address: String
     /// Why it was refused.
-    public let reason: String
+    package let reason: String
     /// How often callers at this host were refused.
     var count = 1
 
     /// Creates a value from its fields.
-    public init(address: String, reason: String) { (self.address, self.reason) = (address, reason) }
+    package init(address: String, reason: String) { (self.address, self.reason) = (address, reason) }
 
     /// The address without its port, which differs for each connection.
     var host: String { address.split(atLast: ":")?.before ?? address }
 
     /// The message for the log, about a caller of the HTTP port.
-    public var description: String { "refused the HTTP caller \(address): \(reason)" }
+    package var description: String { "refused the HTTP caller \(address): \(reason)" }
 }
 
 /// The first refusal of each host, with a count. So one host cannot hide the refusals of another.
-public struct RefusedCallers: Sendable {
+package struct RefusedCallers: Sendable {
     private(set) var callers: [RefusedCaller] = []
 
     /// Further hosts share one entry.
     private static let maxHosts = 64
 
     /// Creates an empty list.
-    public init() {}
+    package init() {}
 
     /// Counts a refusal.
-    public mutating func add(_ caller: RefusedCaller) {
+    package mutating func add(_ caller: RefusedCaller) {
         if let known = callers.firstIndex(where: { $0.host == caller.host }) {
             callers[known].count += 1
         } else if callers.count > Self.maxHosts {
@@ -65,7 +65,7 @@ public struct RefusedCallers: Sendable {
 
 extension LogLine {
     /// The line for a notice of ``ConnectionLoop/takeHeldBackNotice(now:)``.
-    public static func connectionsHeldBack(_ notice: String) -> LogLine {
+    package static func connectionsHeldBack(_ notice: String) -> LogLine {
         LogLine(.warning, "connections_held_back", notice)
     }
 }

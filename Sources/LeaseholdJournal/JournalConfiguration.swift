@@ -1,44 +1,44 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Sizes and times of a journal.
-public struct JournalConfiguration: Hashable, Sendable {
+package struct JournalConfiguration: Hashable, Sendable {
     /// The size of a segment in bytes. A segment is larger if a batch needs it.
-    public var segmentBytes: Int
+    package var segmentBytes: Int
     /// How much of the next segment is preallocated in one step, in bytes. At most 1 MiB.
-    public var preallocationStepBytes: Int
+    package var preallocationStepBytes: Int
     /// How many steps are taken at once when the preallocation is behind.
     static let maxStepsAtOnce = 32
     /// The disk space for all files, in bytes, or eight times the size of the snapshot if that is more. See
     /// ``Journal/isDiskLow``.
-    public var budgetBytes: Int
+    package var budgetBytes: Int
     /// The part of the budget that is reserved for operations that continue when the disk is low, in bytes.
-    public var reserveBytes: Int
+    package var reserveBytes: Int
     /// How long the journal waits for another batch before it writes a sync marker.
-    public var syncMarkerDelay: Nanoseconds
+    package var syncMarkerDelay: Nanoseconds
     /// The first delay after a segment could not be preallocated. It doubles with each failure, up to 32 times this
     /// delay.
     ///
     /// While a batch waits for the segment, the limit is twice this delay. The batch may be needed for the quorum, and
     /// then the cluster is unavailable until the journal notices free space.
-    public var preallocationRetryDelay: Nanoseconds
+    package var preallocationRetryDelay: Nanoseconds
     /// How often the delay doubles.
     static let maxRetryDoublings = 5
     /// The distance between optional items of the index for reading entries, in bytes of the journal.
-    public var indexSpacingBytes: Int
+    package var indexSpacingBytes: Int
 
     /// How much of a snapshot is written and synced in one step, in bytes.
-    public var snapshotStepBytes: Int
+    package var snapshotStepBytes: Int
     /// The maximum rate for writing snapshots, in bytes per second, so that they slow down neither batches nor clients.
     /// The default of 16 MiB takes a tenth of a core. On a test machine with two cores and one disk for all nodes, four
     /// times that rate delayed clients by 10 ms and more. The log usually grows more slowly, except with large values.
-    public var snapshotBytesPerSecond: Int
+    package var snapshotBytesPerSecond: Int
     /// How much log before a snapshot is kept for followers that are slightly behind, in bytes.
-    public var retainedTailBytes: Int
+    package var retainedTailBytes: Int
 
     /// Derives all sizes from the disk budget. Segments have 64 MiB or an eighth of the budget, whichever is less. The
     /// reserve is an eighth of the budget.
     /// - Parameter budgetBytes: At least 512 KiB.
-    public init(budgetBytes: Int = 8 << 30) {
+    package init(budgetBytes: Int = 8 << 30) {
         let budget = max(budgetBytes, 512 << 10)
         self.budgetBytes = budget
         self.segmentBytes = min(64 << 20, budget / 8)

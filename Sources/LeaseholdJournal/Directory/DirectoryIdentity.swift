@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The contents of the identity file. It is written atomically, as the last step of initializing a data directory.
 ///
@@ -9,16 +9,16 @@ public import LeaseholdBase
 ///
 /// The checksum covers bytes 8 to 32. The cluster ID is not part of it, because it is only known after the bootstrap.
 /// Batches contain it.
-public struct DirectoryIdentity: Hashable, Sendable {
+package struct DirectoryIdentity: Hashable, Sendable {
     /// The consensus group. Currently always 0.
-    public var group: UInt32
+    package var group: UInt32
     /// The node that owns the directory.
-    public var node: NodeID
+    package var node: NodeID
     /// The lifetime of the directory, drawn at random when it was initialized (trap 36).
-    public var incarnation: Incarnation
+    package var incarnation: Incarnation
 
     /// Creates an instance from its fields.
-    public init(group: UInt32 = 0, node: NodeID, incarnation: Incarnation) {
+    package init(group: UInt32 = 0, node: NodeID, incarnation: Incarnation) {
         self.group = group
         self.node = node
         self.incarnation = incarnation

@@ -1,7 +1,7 @@
 import LeaseholdBase
 
 /// Initializes data directories and identifies existing ones.
-public enum JournalDirectory {
+package enum JournalDirectory {
     /// Exists in a restored directory until everything else in it is durable.
     static let restoreInProgressFile = "restoring"
 
@@ -10,7 +10,7 @@ public enum JournalDirectory {
     /// Initialization writes the identity file last. Without that file, the journal must not contain any batch, or the
     /// directory is corrupt. An interrupted restore throws ``JournalError/restoreIncomplete``, because a new cluster
     /// must not bootstrap in such a directory.
-    public static func identity(
+    package static func identity(
         on disk: inout some Disk
     ) throws(JournalError) -> DirectoryIdentity? {
         if let identity = try readIdentity(on: &disk) { return identity }
@@ -56,7 +56,7 @@ public enum JournalDirectory {
     ///   - identity: The owner. Its incarnation is a nonzero random number.
     ///   - configuration: Determines the size of the first segment.
     ///   - seed: A random number, for the ID of the segment.
-    public static func initialize(
+    package static func initialize(
         on disk: inout some Disk, identity: DirectoryIdentity, configuration: JournalConfiguration, seed: UInt64
     ) throws(JournalError) {
         guard try self.identity(on: &disk) == nil else { throw .alreadyInitialized }
@@ -79,7 +79,7 @@ public enum JournalDirectory {
     /// - Parameters:
     ///   - snapshot: Describes the restored state, its new cluster, and a membership of this node alone.
     ///   - content: Appends the next bytes of the snapshot's content. Returns true at the end.
-    public static func initialize(
+    package static func initialize(
         on disk: inout some Disk, identity: DirectoryIdentity, configuration: JournalConfiguration, seed: UInt64,
         restoring snapshot: SnapshotHeader, content: (inout [UInt8]) -> Bool
     ) throws(JournalError) {

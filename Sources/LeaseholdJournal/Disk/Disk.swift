@@ -1,7 +1,7 @@
 /// Why a call to a ``Disk`` failed.
-public struct DiskError: Error, Hashable, Sendable {
+package struct DiskError: Error, Hashable, Sendable {
     /// The reasons that the journal distinguishes.
-    public enum Reason: Hashable, Sendable {
+    package enum Reason: Hashable, Sendable {
         /// The file or directory does not exist.
         case notFound
         /// The disk is full.
@@ -10,9 +10,9 @@ public struct DiskError: Error, Hashable, Sendable {
         case failed(code: Int32)
     }
     /// The reason.
-    public var reason: Reason
+    package var reason: Reason
     /// Creates an error from a reason.
-    public init(_ reason: Reason) { self.reason = reason }
+    package init(_ reason: Reason) { self.reason = reason }
 }
 
 /// The blocking file operations for recovery and initialization. A running journal emits ``DiskEffect`` values instead.
@@ -20,7 +20,7 @@ public struct DiskError: Error, Hashable, Sendable {
 /// Names are paths relative to the data directory, with `/` as separator. The empty name is the data directory itself.
 /// File contents are durable after ``sync(_:)``, and names after ``syncDirectory(_:)`` of their directory.
 /// Implementations must keep a file open from its creation to its sync, so that no write error is lost.
-public protocol Disk {
+package protocol Disk {
     /// Lists the names in a directory, in any order.
     mutating func list(_ directory: String) throws(DiskError) -> [String]
     /// Returns the size of a file in bytes.

@@ -1,19 +1,19 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Identifies an open file of the journal. Never reused within one run of the process.
-@frozen public struct FileID: TypedUInt64 {
+@frozen package struct FileID: TypedUInt64 {
     /// The raw value.
-    public let rawValue: UInt64
+    package let rawValue: UInt64
     /// Creates an instance from its raw value.
-    @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    @inlinable package init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
 /// The sequence number of a disk effect, starting at 1.
-@frozen public struct DiskEffectNumber: TypedUInt64 {
+@frozen package struct DiskEffectNumber: TypedUInt64 {
     /// The raw value.
-    public let rawValue: UInt64
+    package let rawValue: UInt64
     /// Creates an instance from its raw value.
-    @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
+    @inlinable package init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
 /// A disk operation for the driver. The driver answers each effect with one ``DiskCompletion`` of the same number.
@@ -21,9 +21,9 @@ public import LeaseholdBase
 /// Effects on the same file must be performed in order, each after the previous one has completed. Effects on different
 /// files may be reordered: where order matters, the journal waits for the completion. If an effect fails, the driver
 /// may perform or fail the following effects on the same file. Names have the same form as for ``Disk``.
-@frozen public struct DiskEffect: Hashable, Sendable {
+@frozen package struct DiskEffect: Hashable, Sendable {
     /// The operation.
-    @frozen public enum Operation: Hashable, Sendable {
+    @frozen package enum Operation: Hashable, Sendable {
         /// Opens an existing file for reading and writing.
         case open(FileID, name: String)
         /// Creates an empty file or truncates an existing one, and opens it.
@@ -54,21 +54,21 @@ public import LeaseholdBase
         case verify(FileID?)
     }
     /// The sequence number, which the completion repeats.
-    public var number: DiskEffectNumber
+    package var number: DiskEffectNumber
     /// The operation.
-    public var operation: Operation
+    package var operation: Operation
 
     /// Creates an effect.
-    public init(number: DiskEffectNumber, operation: Operation) {
+    package init(number: DiskEffectNumber, operation: Operation) {
         self.number = number
         self.operation = operation
     }
 }
 
 /// The result of a ``DiskEffect``.
-@frozen public struct DiskCompletion: Hashable, Sendable {
+@frozen package struct DiskCompletion: Hashable, Sendable {
     /// The outcome of an operation.
-    @frozen public enum Result: Hashable, Sendable {
+    @frozen package enum Result: Hashable, Sendable {
         /// The operation succeeded completely.
         case success
         /// The operation failed, or its outcome is unknown. Contains the error number of the system.
@@ -80,7 +80,7 @@ public import LeaseholdBase
         case replaced(ReplacedItem)
     }
     /// What was deleted or replaced while the node was running.
-    @frozen public enum ReplacedItem: Hashable, Sendable {
+    @frozen package enum ReplacedItem: Hashable, Sendable {
         /// The data directory. Its path leads to another directory or to nothing.
         case directory
         /// The lock, which another process holds now.
@@ -89,12 +89,12 @@ public import LeaseholdBase
         case file
     }
     /// The sequence number of the effect.
-    public var number: DiskEffectNumber
+    package var number: DiskEffectNumber
     /// The outcome.
-    public var result: Result
+    package var result: Result
 
     /// Creates a completion.
-    public init(number: DiskEffectNumber, result: Result) {
+    package init(number: DiskEffectNumber, result: Result) {
         self.number = number
         self.result = result
     }

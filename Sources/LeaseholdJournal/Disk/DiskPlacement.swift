@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Chooses the thread for each disk effect. Every driver uses it, so that the simulator and the server behave alike.
 ///
@@ -6,9 +6,9 @@ public import LeaseholdBase
 /// separate thread syncs them until 1,000 syncs in a row were fast. Another thread always prepares segments and syncs
 /// directories, because no batch waits for that. The journal cannot tell the difference, since it handles a completion
 /// in each case.
-public struct DiskPlacement: Hashable, Sendable {
+package struct DiskPlacement: Hashable, Sendable {
     /// Where an effect is performed.
-    @frozen public enum AssignedThread: Hashable, Sendable {
+    @frozen package enum AssignedThread: Hashable, Sendable {
         /// The event loop, which is blocked meanwhile.
         case loop
         /// The thread that syncs batches while the disk is slow.
@@ -18,24 +18,24 @@ public struct DiskPlacement: Hashable, Sendable {
     }
 
     /// A sync of a batch that takes longer moves to the sync thread.
-    public let slowSyncThreshold: Nanoseconds
+    package let slowSyncThreshold: Nanoseconds
     /// Whether the event loop syncs batches.
-    public private(set) var isInline = true
+    package private(set) var isInline = true
     private var consecutiveFastSyncs = 0
     /// Files that no batch waits for: preallocated segments and snapshots.
     private var backgroundFiles: [FileID] = []
 
     /// How many fast syncs in a row move the syncs back to the event loop.
-    public static let fastSyncsBeforeInline = 1_000
+    package static let fastSyncsBeforeInline = 1_000
 
     /// Creates a placement that starts on the event loop.
     ///
     /// - Parameter electionTimeout: A sync may block the event loop for a twentieth of it.
-    public init(electionTimeout: Nanoseconds) { slowSyncThreshold = electionTimeout / 20 }
+    package init(electionTimeout: Nanoseconds) { slowSyncThreshold = electionTimeout / 20 }
 
     /// Returns the thread for an effect. Call this in the order of the effects, because the role of a file changes with
     /// its name. For a sync, it can be called repeatedly.
-    public mutating func assignThread(to effect: DiskEffect) -> AssignedThread {
+    package mutating func assignThread(to effect: DiskEffect) -> AssignedThread {
         switch effect.operation {
         case .sync(let file): return backgroundFiles.contains(file) ? .backgroundThread : isInline ? .loop : .syncThread
         case .syncDirectory: return .backgroundThread
@@ -49,7 +49,7 @@ public struct DiskPlacement: Hashable, Sendable {
     }
 
     /// Records how long the sync of a batch took on any thread.
-    public mutating func recordSyncDuration(_ time: Nanoseconds) {
+    package mutating func recordSyncDuration(_ time: Nanoseconds) {
         if time > slowSyncThreshold {
             isInline = false
             consecutiveFastSyncs = 0

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The header of a batch.
 ///
@@ -12,40 +12,40 @@ public import LeaseholdBase
 ///      | commit index      | payload length | payload checksum |
 ///
 /// The checksum covers bytes 8 to 96. The payload has its own checksum.
-public struct BatchHeader: Hashable, Sendable {
+package struct BatchHeader: Hashable, Sendable {
     /// The type of a batch.
-    public struct Flags: OptionSet, Hashable, Sendable {
+    package struct Flags: OptionSet, Hashable, Sendable {
         /// The bits as stored in the header.
-        public let rawValue: UInt16
+        package let rawValue: UInt16
         /// Creates flags from their bits.
-        public init(rawValue: UInt16) { self.rawValue = rawValue }
+        package init(rawValue: UInt16) { self.rawValue = rawValue }
         /// A sync marker: a header without records, written when no batch follows. It proves that the batch before it
         /// was durable, so that damage to that batch is not mistaken for a torn write.
-        public static let syncMarker = Flags(rawValue: 1)
+        package static let syncMarker = Flags(rawValue: 1)
         /// A sync marker at the end of a clean shutdown.
-        public static let cleanShutdown = Flags(rawValue: 2)
+        package static let cleanShutdown = Flags(rawValue: 2)
         /// The flags that this build understands.
         static let supported: Flags = [.syncMarker, .cleanShutdown]
     }
 
     /// The type of the batch.
-    public var flags: Flags
+    package var flags: Flags
     /// The node, directory and cluster that the batch belongs to.
-    public var identity: JournalIdentity
+    package var identity: JournalIdentity
     /// The ID of the segment in which the batch was written.
-    public var segmentID: UInt64
+    package var segmentID: UInt64
     /// The sequence number of the batch, across all segments of the directory, starting at 1.
-    public var number: UInt64
+    package var number: UInt64
     /// The last index of the log after this batch.
-    public var lastIndex: LogIndex
+    package var lastIndex: LogIndex
     /// The term of the entry at the last index.
-    public var lastTerm: Term
+    package var lastTerm: Term
     /// The highest index known to be committed when the batch was written.
-    public var commitIndex: LogIndex
+    package var commitIndex: LogIndex
     /// The size of the payload in bytes.
-    public var payloadCount: Int
+    package var payloadCount: Int
     /// The CRC-32C of the payload.
-    public var payloadChecksum: UInt32
+    package var payloadChecksum: UInt32
 
     /// Creates an instance from its fields.
     package init(

@@ -1,18 +1,18 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The node, directory and cluster that a journal belongs to. Every segment and every batch contains it.
-public struct JournalIdentity: Hashable, Sendable, CustomStringConvertible {
+package struct JournalIdentity: Hashable, Sendable, CustomStringConvertible {
     /// The consensus group. Currently always 0.
-    public var group: UInt32
+    package var group: UInt32
     /// The node.
-    public var node: NodeID
+    package var node: NodeID
     /// The lifetime of the data directory.
-    public var incarnation: Incarnation
+    package var incarnation: Incarnation
     /// The cluster, or ``ClusterID/uninitialized`` before the bootstrap.
-    public var cluster: ClusterID
+    package var cluster: ClusterID
 
     /// Creates an instance from its fields.
-    public init(group: UInt32 = 0, node: NodeID, incarnation: Incarnation, cluster: ClusterID = .uninitialized) {
+    package init(group: UInt32 = 0, node: NodeID, incarnation: Incarnation, cluster: ClusterID = .uninitialized) {
         self.group = group
         self.node = node
         self.incarnation = incarnation
@@ -20,7 +20,7 @@ public struct JournalIdentity: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// `node 1 incarnation … cluster …`.
-    public var description: String {
+    package var description: String {
         "node \(node) incarnation \(hexadecimal(incarnation.rawValue)) cluster \(cluster)"
             + (group == 0 ? "" : " group \(group)")
     }

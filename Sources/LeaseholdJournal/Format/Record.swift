@@ -1,8 +1,8 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 /// The kind of a record in a batch.
-@frozen public enum RecordKind: UInt8, Sendable {
+@frozen package enum RecordKind: UInt8, Sendable {
     /// Padding after the last record. It has neither a length nor a body.
     case padding = 0
     /// The current term and the vote in it (0 for none), eight bytes each.
@@ -16,12 +16,12 @@ public import Raft
 }
 
 /// A record that installs a snapshot. The file of the snapshot was durable before the record was written.
-public struct SnapshotInstall: Hashable, Sendable {
+package struct SnapshotInstall: Hashable, Sendable {
     /// The snapshot.
-    public var id: SnapshotID
+    package var id: SnapshotID
     /// Whether the snapshot replaces the log. If so, all earlier entries are void, and the next entry follows the last
     /// one of the snapshot. Otherwise the snapshot was taken of this log.
-    public var resetsLog: Bool
+    package var resetsLog: Bool
 
     /// Creates an instance from its fields.
     package init(id: SnapshotID, resetsLog: Bool) {
@@ -31,7 +31,7 @@ public struct SnapshotInstall: Hashable, Sendable {
 }
 
 /// A record of a batch.
-public enum JournalRecord: Hashable, Sendable {
+package enum JournalRecord: Hashable, Sendable {
     /// The current term and the vote in it.
     case hardState(term: Term, votedFor: NodeID?)
     /// Removes the entries after an index.

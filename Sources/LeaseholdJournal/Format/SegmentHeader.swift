@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The header of a segment.
 ///
@@ -15,24 +15,24 @@ public import LeaseholdBase
 ///
 /// It repeats the current term, the vote and the latest snapshot, so that they survive the removal of earlier segments
 /// (trap 37). The flag at byte 10 says whether there is a snapshot. Builds without support for snapshots reject it.
-public struct SegmentHeader: Hashable, Sendable {
+package struct SegmentHeader: Hashable, Sendable {
     /// The node, directory and cluster that the segment belongs to.
-    public var identity: JournalIdentity
+    package var identity: JournalIdentity
     /// A random ID. Batches with another ID are remains of an earlier use of the same disk space.
-    public var segmentID: UInt64
+    package var segmentID: UInt64
     /// The index after the last one of the log when the segment was started. A truncation in the first batch can lead
     /// to lower indices.
-    public var firstIndex: LogIndex
+    package var firstIndex: LogIndex
     /// The number of the segment's first batch.
-    public var firstBatch: UInt64
+    package var firstBatch: UInt64
     /// The term of the entry before the first index, or zero if there is none.
-    public var previousTerm: Term
+    package var previousTerm: Term
     /// The current term when the segment was started.
-    public var term: Term
+    package var term: Term
     /// The vote in that term.
-    public var votedFor: NodeID?
+    package var votedFor: NodeID?
     /// The latest snapshot that was installed before the segment, if any.
-    public var latestInstall: SnapshotInstall?
+    package var latestInstall: SnapshotInstall?
 
     /// Creates an instance from its fields.
     package init(

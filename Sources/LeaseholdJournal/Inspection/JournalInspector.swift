@@ -7,9 +7,9 @@ import Raft
 /// var inspector = try JournalInspector(on: &disk)
 /// while let item = inspector.next(on: &disk) { … }
 /// ```
-public struct JournalInspector: Sendable {
+package struct JournalInspector: Sendable {
     /// An element of the journal, in its order on disk.
-    public enum Item: Sendable {
+    package enum Item: Sendable {
         /// The start of a segment.
         case segment(name: String, SegmentHeader, size: Int)
         /// A batch of the segment.
@@ -24,7 +24,7 @@ public struct JournalInspector: Sendable {
     }
 
     /// The owner of the directory, or nil if the identity file is missing or damaged.
-    public let owner: DirectoryIdentity?
+    package let owner: DirectoryIdentity?
     private var cursors: [SegmentCursor] = []
     private var pending: [JournalError] = []
     private var pendingBatchError: JournalError?
@@ -36,7 +36,7 @@ public struct JournalInspector: Sendable {
     private var hasReportedDamage = false
 
     /// Reads the identity file and the headers of all segments.
-    public init(on disk: inout some Disk) throws(JournalError) {
+    package init(on disk: inout some Disk) throws(JournalError) {
         do { owner = try JournalDirectory.identity(on: &disk) } catch {
             owner = nil
             pending.append(error)
@@ -58,14 +58,14 @@ public struct JournalInspector: Sendable {
     }
 
     /// Returns the payload of an entry in the current batch.
-    public func payload(at range: Range<Int>) -> [UInt8] {
+    package func payload(at range: Range<Int>) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.append(bytes: cursors[segmentIndex].payload.extracting(range))
         return bytes
     }
 
     /// Returns the next item, or nil at the end.
-    public mutating func next(on disk: inout some Disk) -> Item? {
+    package mutating func next(on disk: inout some Disk) -> Item? {
         if !pending.isEmpty {
             hasReportedDamage = true
             return .damage(pending.removeFirst())

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 extension Journal {
     /// Recovers the journal of a data directory. Passes its contents to the visitor, in order.
@@ -24,7 +24,7 @@ extension Journal {
     ///   - configuration: Sizes and times. Existing segments keep their size.
     ///   - seed: A new random number for each call, for the IDs of segments.
     ///   - visitor: Receives the contents. Discard it if this throws.
-    public static func recover<Visitor: JournalVisitor>(
+    package static func recover<Visitor: JournalVisitor>(
         from disk: inout some Disk, node: NodeID, cluster: ClusterID? = nil, configuration: JournalConfiguration,
         seed: UInt64, visitor: inout Visitor
     ) throws(JournalError) -> Journal {

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Why a data directory cannot be opened, or can no longer be used.
-public enum JournalError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum JournalError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Durable data is damaged or missing. Nothing was changed (trap 41).
     case corrupt(file: String, offset: Int, reason: String)
     /// A required snapshot is damaged or missing, and no older one can replace it.
@@ -25,7 +25,7 @@ public enum JournalError: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// The stable error code for scripts: `journal_corrupt`, `snapshot_corrupt`, `wrong_identity`, `not_supported`,
     /// `io_error` or `internal`.
-    public var code: String {
+    package var code: String {
         switch self {
         case .corrupt: "journal_corrupt"
         case .snapshotCorrupt: "snapshot_corrupt"
@@ -37,7 +37,7 @@ public enum JournalError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// An error message with file and offset, if there are any.
-    public var description: String {
+    package var description: String {
         switch self {
         case .corrupt(let file, let offset, let reason), .snapshotCorrupt(let file, let offset, let reason):
             "\(file) is corrupt at offset \(offset): \(reason)"

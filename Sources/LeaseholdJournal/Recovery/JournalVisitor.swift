@@ -1,10 +1,10 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 /// Receives the contents of a journal during recovery, in the order in which they were written.
 ///
 /// If the journal starts with a snapshot, that comes first, followed only by the entries after it.
-public protocol JournalVisitor {
+package protocol JournalVisitor {
     /// Starts a snapshot. Its content follows, then ``visitSnapshotEnd()``.
     /// - Returns: False to reject the snapshot. Recovery then fails with ``JournalError/rejected(index:reason:)``. The
     ///   same applies to the next two methods.
@@ -27,9 +27,9 @@ public protocol JournalVisitor {
 /// By default, visitors reject snapshots.
 extension JournalVisitor {
     /// Rejects the snapshot.
-    public mutating func visitSnapshot(_ snapshot: DurableSnapshot) -> Bool { false }
+    package mutating func visitSnapshot(_ snapshot: DurableSnapshot) -> Bool { false }
     /// Rejects the content.
-    public mutating func visitSnapshotContent(_ bytes: RawSpan) -> Bool { false }
+    package mutating func visitSnapshotContent(_ bytes: RawSpan) -> Bool { false }
     /// Rejects the snapshot.
-    public mutating func visitSnapshotEnd() -> Bool { false }
+    package mutating func visitSnapshotEnd() -> Bool { false }
 }

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A read of older entries that is in progress.
 struct EntryRead: Hashable, Sendable {
@@ -29,7 +29,7 @@ struct FoundEntry: Hashable, Sendable {
 }
 
 /// The result of a completed read.
-public enum EntryReadResult: Hashable, Sendable {
+package enum EntryReadResult: Hashable, Sendable {
     /// The batch contains consecutive entries from this index on, at least one.
     case entries(for: NodeID, from: LogIndex)
     /// More data is needed, and another read was started.

@@ -1,5 +1,5 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 extension Journal {
     /// Starts a persistence request. Add its entries with ``appendEntry(_:payload:)``. Everything in a request becomes
@@ -10,7 +10,7 @@ extension Journal {
     ///   - hardState: The current term and vote, if they have changed.
     ///   - truncateAfter: The index after which entries are removed, if any.
     ///   - commitIndex: The highest index known to be committed. Recovery uses it to apply entries earlier.
-    public mutating func beginAppend(
+    package mutating func beginAppend(
         number: PersistNumber, issuedIn term: Term, hardState: (term: Term, votedFor: NodeID?)?,
         truncateAfter: LogIndex?, commitIndex: LogIndex
     ) {
@@ -37,7 +37,7 @@ extension Journal {
 
     /// Adds an entry to the current request. It must follow the last entry of the log.
     /// - Complexity: O(payload). Does not allocate under constant load.
-    public mutating func appendEntry(_ header: EntryHeader, payload: RawSpan) {
+    package mutating func appendEntry(_ header: EntryHeader, payload: RawSpan) {
         precondition(!pending.isEmpty, "start a request before appending entries")
         terms.append(header.index, header.term)
         pending.appendEntry(header, payload: payload)
@@ -47,7 +47,7 @@ extension Journal {
     ///
     /// Call this before the request with the bootstrap entry, or at the latest before the next request. Recovery
     /// accepts batches without a cluster ID only before the first one that has it.
-    public mutating func setCluster(_ cluster: ClusterID) {
+    package mutating func setCluster(_ cluster: ClusterID) {
         precondition(
             identity.cluster == .uninitialized || identity.cluster == cluster, "the cluster ID can only be set once")
         identity.cluster = cluster
@@ -56,7 +56,7 @@ extension Journal {
     /// Records the commit index for the next batch or sync marker. Does not cause a write.
     ///
     /// Without this, a stopped node would not know that its last entries are committed.
-    public mutating func recordCommit(through index: LogIndex) {
+    package mutating func recordCommit(through index: LogIndex) {
         pending.recordCommit(through: min(index, terms.lastIndex))
     }
 }

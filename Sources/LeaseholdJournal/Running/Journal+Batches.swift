@@ -1,8 +1,8 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 extension Journal {
     /// Writes the pending records as a batch, unless another batch is in flight.
-    public mutating func submit(now: MonotonicTime, into effects: inout [DiskEffect]) {
+    package mutating func submit(now: MonotonicTime, into effects: inout [DiskEffect]) {
         guard failure == nil, !pending.isEmpty else { return }
         guard stage == .idle else { return marks.hit(.submitDeferred) }
         appendPendingInstall()
@@ -13,7 +13,7 @@ extension Journal {
     /// Handles the completion of any effect except a read, and continues the operation that waited for it. Call
     /// ``submit(now:into:)`` afterwards to start the next batch.
     /// - Returns: The progress, if any.
-    public mutating func handleCompletion(
+    package mutating func handleCompletion(
         _ completion: DiskCompletion, now: MonotonicTime, into effects: inout [DiskEffect]
     ) -> JournalProgress? {
         #if PLANTED_BUGS
@@ -65,7 +65,7 @@ extension Journal {
 
     /// Writes a sync marker if no batch has followed, and retries operations that failed for lack of space. Call this
     /// at ``deadline`` at the latest. Earlier calls have no effect.
-    public mutating func tick(now: MonotonicTime, into effects: inout [DiskEffect]) {
+    package mutating func tick(now: MonotonicTime, into effects: inout [DiskEffect]) {
         guard failure == nil else { return }
         if case .failed = nextSegment { preallocateSegment(now: now, into: &effects) }
         if case .awaitingSpaceForRename(let header, let file, let size, let retry) = stage, retry <= now {
@@ -85,7 +85,7 @@ extension Journal {
     /// Writes the pending records and the marker of a clean shutdown, which makes the next start faster. Nothing can be
     /// appended afterwards. ``isStopped`` becomes true, either at once or with the completion that returns
     /// ``JournalProgress/stopped``.
-    public mutating func stop(now: MonotonicTime, into effects: inout [DiskEffect]) {
+    package mutating func stop(now: MonotonicTime, into effects: inout [DiskEffect]) {
         guard failure == nil, !isStopping else { return }
         isStopping = true
         continueStopping(now: now, into: &effects)

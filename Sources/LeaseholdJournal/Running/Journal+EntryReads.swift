@@ -1,9 +1,9 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 extension Journal {
     /// Returns whether an effect is a read for ``handleEntryReadCompletion(_:bytes:into:effects:)``.
-    public func isEntryRead(_ number: DiskEffectNumber) -> Bool { entryReads.contains { $0.number == number } }
+    package func isEntryRead(_ number: DiskEffectNumber) -> Bool { entryReads.contains { $0.number == number } }
 
     /// Starts to read durable entries in their current version.
     /// - Parameters:
@@ -11,7 +11,7 @@ extension Journal {
     ///   - index: The first entry.
     ///   - maxBytes: The maximum size of all payloads. At least one entry is returned.
     /// - Returns: False if the journal has no such durable entry.
-    public mutating func readEntries(
+    package mutating func readEntries(
         for reader: NodeID, from index: LogIndex, maxBytes: Int, into effects: inout [DiskEffect]
     ) -> Bool {
         // An entry that is not durable may belong to a truncation that is not durable either.
@@ -54,7 +54,7 @@ extension Journal {
     ///   - completion: The completion of the read.
     ///   - bytes: The data, or nothing after a failure.
     ///   - batch: Receives the entries.
-    public mutating func handleEntryReadCompletion(
+    package mutating func handleEntryReadCompletion(
         _ completion: DiskCompletion, bytes: RawSpan, into batch: inout EntryBatch, effects: inout [DiskEffect]
     ) -> EntryReadResult {
         batch.removeAll()

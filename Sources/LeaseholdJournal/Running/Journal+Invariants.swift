@@ -2,7 +2,7 @@ import LeaseholdBase
 
 extension Journal {
     /// Returns the violated invariants. Empty unless there is a bug. Tests and simulations call this after every step.
-    public func violations() -> [String] {
+    package func violations() -> [String] {
         var found: [String] = []
         func check(_ holds: Bool, _ what: @autoclosure () -> String) { if !holds { found.append(what()) } }
         check(flushed <= submitted && submitted <= accepted, "request numbers \(flushed) ≤ \(submitted) ≤ \(accepted)")

@@ -8,7 +8,7 @@ import LeaseholdBase
 extension Journal {
     /// Checks the data directory, its lock and the current segment. If the check fails, the journal stops
     /// (``JournalProgress/poisoned(_:)``). Call this about once a second.
-    public mutating func verifyDirectory(into effects: inout [DiskEffect]) {
+    package mutating func verifyDirectory(into effects: inout [DiskEffect]) {
         guard failure == nil, !isStopped, verificationIO.isEmpty else { return }
         // A new segment is verified separately while it gets its name, and may replace the current one.
         switch stage {

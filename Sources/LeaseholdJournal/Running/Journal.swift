@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 import Raft
 
 /// The write-ahead log of a node. Entries, truncations and the vote are written in one sequence of batches, and each
@@ -22,26 +22,26 @@ import Raft
 ///
 /// Memory: two buffers of the size of the largest batch, 24 bytes for each 64 KiB of the journal, and about a hundred
 /// bytes for each segment.
-public struct Journal: Sendable {
+package struct Journal: Sendable {
     private let addressOnlyMarker = AddressOnlyMarker()
     /// Sizes and times.
-    public let configuration: JournalConfiguration
+    package let configuration: JournalConfiguration
     /// The node, directory and cluster that further batches belong to.
-    public internal(set) var identity: JournalIdentity
+    package internal(set) var identity: JournalIdentity
     /// All segments, in order. Batches are written to the last one.
-    public internal(set) var segments: [JournalSegment]
+    package internal(set) var segments: [JournalSegment]
     /// The number of the last durable batch. Peers exchange it to detect a disk that was rolled back to an earlier
     /// state.
-    public internal(set) var lastSyncedBatch: UInt64
+    package internal(set) var lastSyncedBatch: UInt64
 
     /// The last persistence request that was appended.
-    public internal(set) var accepted: PersistNumber = .zero
+    package internal(set) var accepted: PersistNumber = .zero
     /// The last persistence request that was written in a batch.
-    public internal(set) var submitted: PersistNumber = .zero
+    package internal(set) var submitted: PersistNumber = .zero
     /// The last persistence request that is durable.
-    public internal(set) var flushed: PersistNumber = .zero
+    package internal(set) var flushed: PersistNumber = .zero
     /// The error that stopped the journal, if any.
-    public internal(set) var failure: JournalFailure?
+    package internal(set) var failure: JournalFailure?
     /// The coverage marks that were hit, including those of recovery.
     package internal(set) var marks = MarkSet<JournalMark>()
 
@@ -60,7 +60,7 @@ public struct Journal: Sendable {
     /// The number of preallocations that failed in a row.
     var preallocationFailures = 0
     /// Whether the disk was full at the last attempt to preallocate or rename a segment.
-    public internal(set) var isOutOfSpace = false
+    package internal(set) var isOutOfSpace = false
     /// Whether a request was refused for lack of space since the last attempt.
     var isSpaceCheckRequested = false
     /// When to write a sync marker, or never if the last batch has one or another batch follows.
@@ -69,9 +69,9 @@ public struct Journal: Sendable {
     var isCleanShutdown: Bool
     var isStopping = false
     /// The latest installed snapshot. The log may start after its last entry.
-    public internal(set) var snapshot: DurableSnapshot?
+    package internal(set) var snapshot: DurableSnapshot?
     /// Why recovery started from an older snapshot than the latest, if it did.
-    public internal(set) var snapshotWarning: JournalError?
+    package internal(set) var snapshotWarning: JournalError?
     /// The install record of the latest snapshot.
     var latestInstall: SnapshotInstall?
     /// A durable snapshot whose install record is not durable yet.
@@ -81,7 +81,7 @@ public struct Journal: Sendable {
         didSet { isWritingSnapshot = snapshotWrite != nil }
     }
     /// Whether a snapshot is being taken or received. Stored, because comparing `snapshotWrite` with nil copies it.
-    public private(set) var isWritingSnapshot = false
+    package private(set) var isWritingSnapshot = false
     var snapshotIO = PendingIO()
     /// Renames and removals of snapshot files. New snapshots with the same names wait for them.
     var cleanupIO: [DiskEffectNumber] = []
@@ -133,36 +133,36 @@ public struct Journal: Sendable {
 
     /// The bytes for ``DiskEffect/Operation/write(_:offset:bytes:)``. They do not change until those writes have
     /// completed.
-    public var batchBytes: RawSpan {
+    package var batchBytes: RawSpan {
         @_lifetime(borrow self)
         get { unsafe inFlight.bytes.span.bytes }
     }
 
     /// Whether all appended records are durable.
-    public var isIdle: Bool { stage == .idle && pending.isEmpty }
+    package var isIdle: Bool { stage == .idle && pending.isEmpty }
 
     /// Whether the clean shutdown of ``stop(now:into:)`` is complete.
-    public internal(set) var isStopped = false
+    package internal(set) var isStopped = false
 
     /// The last index, durable or not.
-    public var lastIndex: LogIndex { terms.lastIndex }
+    package var lastIndex: LogIndex { terms.lastIndex }
 
     /// The size of the records for the next batch, in bytes.
-    public var pendingBytes: Int { pending.bytes.count - BatchBuffer.payloadStart }
+    package var pendingBytes: Int { pending.bytes.count - BatchBuffer.payloadStart }
 
     /// The capacity of both batch buffers, in bytes.
-    public var bufferCapacity: Int { pending.bytes.capacity + inFlight.bytes.capacity }
+    package var bufferCapacity: Int { pending.bytes.capacity + inFlight.bytes.capacity }
 
     /// The used part of the disk budget, in bytes: old segments, the written part of the current one, and snapshots
     /// with their reserved space.
-    public var usedBytes: Int {
+    package var usedBytes: Int {
         let snapshots = (snapshot?.id.byteCount ?? 0) + (pendingInstall?.snapshot.id.byteCount ?? 0)
         return olderBytes + segments[segments.count - 1].end + snapshots
             + max(recycledBytes, snapshotWrite?.writtenCount ?? 0)
     }
 
     /// The size of the log after the latest snapshot, in bytes.
-    public var bytesSinceSnapshot: Int { appendedBytes - appendedAtSnapshot }
+    package var bytesSinceSnapshot: Int { appendedBytes - appendedAtSnapshot }
 
     /// The last entry that a snapshot covers, installed or not. This entry is committed and can never be truncated.
     package var lastSnapshotIndex: LogIndex {
@@ -174,12 +174,12 @@ public struct Journal: Sendable {
     }
 
     /// The first entry of the log. Only the snapshot covers earlier ones.
-    public var firstIndex: LogIndex { terms.baseIndex.next }
+    package var firstIndex: LogIndex { terms.baseIndex.next }
 
     /// Whether only the reserve of the disk budget is left, or a segment could not be preallocated for lack of space.
     /// The node then refuses acquires (`disk_low`), while renewals and releases continue. The budget itself never stops
     /// the journal.
-    public var isDiskLow: Bool { isOutOfSpace || usedBytes > budgetBytes - configuration.reserveBytes }
+    package var isDiskLow: Bool { isOutOfSpace || usedBytes > budgetBytes - configuration.reserveBytes }
 
     /// The budget grows with the state. There may be two snapshots, and the log that is written until the next one is
     /// complete and the previous one is no longer being sent. Together they need up to eight times the size of a
@@ -190,10 +190,10 @@ public struct Journal: Sendable {
     }
 
     /// Retries a failed preallocation soon. Call this after a request was refused because of ``isDiskLow``.
-    public mutating func requestSpaceCheck() { isSpaceCheckRequested = isOutOfSpace }
+    package mutating func requestSpaceCheck() { isSpaceCheckRequested = isOutOfSpace }
 
     /// When ``tick(now:into:)`` must be called at the latest.
-    public var deadline: MonotonicTime {
+    package var deadline: MonotonicTime {
         guard failure == nil else { return .never }
         var due = syncMarkerDue
         if preallocationIO.isEmpty { due = min(due, preallocationRetry) }

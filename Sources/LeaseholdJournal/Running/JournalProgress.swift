@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The result of a completion.
-public enum JournalProgress: Hashable, Sendable {
+package enum JournalProgress: Hashable, Sendable {
     /// All persistence requests up to this one are durable. The term is the one in which the last of them was issued
     /// (trap 17).
     case persisted(through: PersistNumber, issuedIn: Term)
@@ -20,14 +20,14 @@ public enum JournalProgress: Hashable, Sendable {
 }
 
 /// The failure that stopped a journal.
-public struct JournalFailure: Error, Hashable, Sendable, CustomStringConvertible {
+package struct JournalFailure: Error, Hashable, Sendable, CustomStringConvertible {
     /// The file, relative to the data directory.
-    public var file: String
+    package var file: String
     /// The result of the failed operation.
-    public var result: DiskCompletion.Result
+    package var result: DiskCompletion.Result
 
     /// An error message in one line.
-    public var description: String {
+    package var description: String {
         switch result {
         case .success: "the journal stopped in \(file)"
         case .failed(let code): "writing or syncing \(file) failed with error \(code)"
@@ -39,5 +39,5 @@ public struct JournalFailure: Error, Hashable, Sendable, CustomStringConvertible
     }
 
     /// Whether another process has changed the data directory, rather than the disk failing.
-    public var isReplacement: Bool { if case .replaced = result { true } else { false } }
+    package var isReplacement: Bool { if case .replaced = result { true } else { false } }
 }

@@ -1,15 +1,15 @@
 import LeaseholdBase
 
 /// A segment of a running journal.
-public struct JournalSegment: Hashable, Sendable {
+package struct JournalSegment: Hashable, Sendable {
     /// Its name, relative to the data directory.
-    public internal(set) var name: String
+    package internal(set) var name: String
     /// Its header.
-    public internal(set) var header: SegmentHeader
+    package internal(set) var header: SegmentHeader
     /// The size of the file in bytes.
-    public internal(set) var size: Int
+    package internal(set) var size: Int
     /// The offset after the last batch.
-    public internal(set) var end: Int
+    package internal(set) var end: Int
     /// The file, if it is open.
     var file: FileID?
     /// Whether the segment contains no batch. This happens if a crash came before the first one.

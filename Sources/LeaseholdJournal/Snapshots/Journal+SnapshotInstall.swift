@@ -63,7 +63,7 @@ extension Journal {
     ///
     /// - Parameter resetsLog: Pass true if the log does not contain the last entry of the snapshot. All earlier entries
     ///   are void then, and the next one must follow the snapshot.
-    public mutating func appendSnapshotInstall(resetsLog: Bool) {
+    package mutating func appendSnapshotInstall(resetsLog: Bool) {
         precondition(!pending.isEmpty, "start a request before installing a snapshot")
         guard let pendingInstall, pendingInstall.isReceived, pending.snapshotInstall == nil else {
             preconditionFailure("only a durable received snapshot can be installed, once")
@@ -79,7 +79,7 @@ extension Journal {
     }
 
     /// Removes a received snapshot that is no longer needed, because the log has caught up.
-    public mutating func discardReceivedSnapshot(into effects: inout [DiskEffect]) {
+    package mutating func discardReceivedSnapshot(into effects: inout [DiskEffect]) {
         // Until the next batch is written, the last one may still refer to another snapshot.
         guard let received = pendingInstall, received.isReceived,
             pending.snapshotInstall?.id != received.snapshot.id,

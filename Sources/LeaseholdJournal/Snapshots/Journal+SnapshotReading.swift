@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The recipient of a snapshot.
-public enum SnapshotRecipient: Hashable, Sendable {
+package enum SnapshotRecipient: Hashable, Sendable {
     /// A peer that needs entries which are no longer in the log.
     case peer(NodeID)
     /// A client that saves the snapshot. The caller keeps track of the client.
@@ -9,7 +9,7 @@ public enum SnapshotRecipient: Hashable, Sendable {
 }
 
 /// The result of reading a piece of a snapshot.
-public enum SnapshotReadResult: Hashable, Sendable {
+package enum SnapshotReadResult: Hashable, Sendable {
     /// The data of the file from this offset on, at least one byte.
     case piece(for: SnapshotRecipient, SnapshotID, offset: Int)
     /// A newer snapshot has replaced this one.
@@ -24,10 +24,10 @@ public enum SnapshotReadResult: Hashable, Sendable {
 extension Journal {
     /// The newest durable snapshot of this log, installed or not. The install record is part of the next batch, which
     /// may take long if the cluster is idle.
-    public var readableSnapshot: DurableSnapshot? { pendingTakenSnapshot ?? snapshot }
+    package var readableSnapshot: DurableSnapshot? { pendingTakenSnapshot ?? snapshot }
 
     /// Whether a local snapshot waits for the batch that installs it. No other snapshot can be taken before.
-    public var hasPendingInstall: Bool { pendingTakenSnapshot != nil }
+    package var hasPendingInstall: Bool { pendingTakenSnapshot != nil }
 
     private var pendingTakenSnapshot: DurableSnapshot? {
         if let pendingInstall, !pendingInstall.isReceived { pendingInstall.snapshot } else { nil }
@@ -36,12 +36,12 @@ extension Journal {
     private func isReadable(_ id: SnapshotID) -> Bool { snapshot?.id == id || pendingTakenSnapshot?.id == id }
 
     /// Returns whether an effect is a read for ``handleSnapshotReadCompletion(_:bytes:)``.
-    public func isSnapshotRead(_ number: DiskEffectNumber) -> Bool { snapshotReads.contains { $0.number == number } }
+    package func isSnapshotRead(_ number: DiskEffectNumber) -> Bool { snapshotReads.contains { $0.number == number } }
 
     /// Starts to read a piece of a snapshot file.
     /// - Returns: False if the snapshot is neither installed nor ``readableSnapshot``, or if the offset is beyond its
     ///   end.
-    public mutating func readSnapshot(
+    package mutating func readSnapshot(
         for reader: SnapshotRecipient, _ id: SnapshotID, from offset: Int, count: Int, into effects: inout [DiskEffect]
     ) -> Bool {
         guard failure == nil, isReadable(id), offset >= 0, offset < id.byteCount, count > 0 else { return false }
@@ -55,7 +55,7 @@ extension Journal {
     }
 
     /// Handles a completed read. The recipient checks the data, since every part of the file has a checksum.
-    public mutating func handleSnapshotReadCompletion(_ completion: DiskCompletion, bytes: RawSpan)
+    package mutating func handleSnapshotReadCompletion(_ completion: DiskCompletion, bytes: RawSpan)
         -> SnapshotReadResult
     {
         guard let position = snapshotReads.firstIndex(where: { $0.number == completion.number }) else {

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The result of receiving a piece of a snapshot.
-public enum SnapshotReceipt: Hashable, Sendable {
+package enum SnapshotReceipt: Hashable, Sendable {
     /// Send the piece at this offset next. If that is the offset of the piece that was just offered, there was no space
     /// in the buffer, and it must be sent again later.
     case next(offset: Int)
@@ -19,7 +19,7 @@ public enum SnapshotReceipt: Hashable, Sendable {
 /// learns the next offset from the result. The received part is kept until the process ends.
 extension Journal {
     /// Receives a piece of a snapshot file.
-    public mutating func receiveSnapshot(
+    package mutating func receiveSnapshot(
         _ id: SnapshotID, from offset: Int, bytes: RawSpan, now: MonotonicTime, into effects: inout [DiskEffect]
     ) -> SnapshotReceipt {
         guard failure == nil, !isStopping else { return .busy }

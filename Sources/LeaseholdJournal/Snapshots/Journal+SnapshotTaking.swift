@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Taking a snapshot. The caller provides the content in pieces. The journal writes it in small steps, so that batches
 /// are not delayed, and then installs it.
@@ -16,7 +16,7 @@ extension Journal {
     /// Starts a snapshot. All entries that it covers must be durable.
     /// - Returns: False if another snapshot is being written or installed, if this one is not newer than the installed
     ///   one (trap 38), or if some of its entries are not durable.
-    public mutating func beginSnapshot(_ header: SnapshotHeader, into effects: inout [DiskEffect]) -> Bool {
+    package mutating func beginSnapshot(_ header: SnapshotHeader, into effects: inout [DiskEffect]) -> Bool {
         guard failure == nil, !isStopping, snapshotWrite == nil, pendingInstall == nil, cleanupIO.isEmpty,
             header.lastIndex <= min(durableLastIndex, terms.lastIndex),
             header.lastIndex > (latestInstall?.id.lastIndex ?? .zero)
@@ -36,7 +36,7 @@ extension Journal {
     }
 
     /// How many bytes of content can be appended now. Zero while the buffer is full.
-    public var snapshotContentCapacity: Int {
+    package var snapshotContentCapacity: Int {
         guard isWritingSnapshot, let snapshotWrite, !snapshotWrite.isReceived, !snapshotWrite.isComplete,
             !snapshotWrite.isCancelled
         else { return 0 }
@@ -44,10 +44,10 @@ extension Journal {
     }
 
     /// Whether a snapshot is being taken, received or installed, or old snapshot files are being removed.
-    public var isBusyWithSnapshot: Bool { isWritingSnapshot || pendingInstall != nil || !cleanupIO.isEmpty }
+    package var isBusyWithSnapshot: Bool { isWritingSnapshot || pendingInstall != nil || !cleanupIO.isEmpty }
 
     /// The snapshot that is being received. It stays set if the leader stops sending.
-    public var receivingSnapshot: SnapshotID? {
+    package var receivingSnapshot: SnapshotID? {
         if isWritingSnapshot, let snapshotWrite, snapshotWrite.isReceived, !snapshotWrite.isComplete,
             !snapshotWrite.isCancelled
         {
@@ -58,12 +58,12 @@ extension Journal {
     }
 
     /// Whether a local snapshot is being taken.
-    public var isTakingSnapshot: Bool {
+    package var isTakingSnapshot: Bool {
         if let snapshotWrite { !snapshotWrite.isReceived && !snapshotWrite.isCancelled } else { false }
     }
 
     /// Adds content to the snapshot. More than ``snapshotContentCapacity`` is allowed, but needs memory.
-    public mutating func appendSnapshot(
+    package mutating func appendSnapshot(
         _ content: RawSpan, now: MonotonicTime, into effects: inout [DiskEffect]
     ) {
         guard var write = snapshotWrite.take() else { return }
@@ -76,7 +76,7 @@ extension Journal {
     }
 
     /// Ends the content of the snapshot.
-    public mutating func finishSnapshot(now: MonotonicTime, into effects: inout [DiskEffect]) {
+    package mutating func finishSnapshot(now: MonotonicTime, into effects: inout [DiskEffect]) {
         guard var write = snapshotWrite.take() else { return }
         if !write.isReceived, !write.isComplete {
             write.id = write.writer?.finish()
@@ -88,7 +88,7 @@ extension Journal {
     }
 
     /// Cancels the snapshot, after its current step. Has no effect if it is already being renamed.
-    public mutating func cancelSnapshot(into effects: inout [DiskEffect]) {
+    package mutating func cancelSnapshot(into effects: inout [DiskEffect]) {
         guard let stage = snapshotWrite?.stage else { return }
         switch stage {
         case .idle:
@@ -134,7 +134,7 @@ extension Journal {
 
     /// The bytes for ``DiskEffect/Operation/writeSnapshot(_:offset:bytes:)``. They do not change until those writes
     /// have completed.
-    public var snapshotBytes: RawSpan {
+    package var snapshotBytes: RawSpan {
         @_lifetime(borrow self)
         get {
             guard let snapshotWrite else { return RawSpan() }
@@ -145,7 +145,7 @@ extension Journal {
 
     /// Returns the bytes that an effect writes. Empty for other effects.
     @_lifetime(borrow self)
-    public func bytes(of effect: DiskEffect) -> RawSpan {
+    package func bytes(of effect: DiskEffect) -> RawSpan {
         switch effect.operation {
         case .write(_, _, let range): return batchBytes.extracting(range)
         case .writeSnapshot(_, _, let range): return snapshotBytes.extracting(range)

@@ -9,9 +9,9 @@ internal import LeaseholdBase
 ///     }
 ///
 /// Data after the trailer is ignored. Memory: the unread pieces and one chunk.
-public struct SnapshotFileReader: Sendable {
+package struct SnapshotFileReader: Sendable {
     /// A part of the file.
-    public enum Item: Hashable, Sendable {
+    package enum Item: Hashable, Sendable {
         /// The header, which comes first.
         case header(SnapshotHeader)
         /// A chunk. Its data is in ``SnapshotFileReader/content`` until the next call.
@@ -35,19 +35,19 @@ public struct SnapshotFileReader: Sendable {
     private var hasReadTrailer = false
 
     /// Creates a reader at the start of a file. Errors contain the name.
-    public init(name: String) { self.name = name }
+    package init(name: String) { self.name = name }
 
     /// The content of the current chunk.
-    public var content: RawSpan {
+    package var content: RawSpan {
         @_lifetime(borrow self)
         get { unsafe window.span.bytes.extracting(contentRange) }
     }
 
     /// The offset of the membership in a file.
-    public static var membershipOffset: Int { SnapshotFileFormat.headerBytes }
+    package static var membershipOffset: Int { SnapshotFileFormat.headerBytes }
 
     /// Returns the offset in the file of a byte of the content, which must already be decoded.
-    public func offset(ofContent position: Int) -> Int {
+    package func offset(ofContent position: Int) -> Int {
         let end = hasReadTrailer ? offset - SnapshotFileFormat.trailerBytes : offset
         let heads = Int(chunks) * SnapshotFileFormat.chunkHeaderBytes
         let first = end - heads - contentBytes
@@ -55,12 +55,12 @@ public struct SnapshotFileReader: Sendable {
     }
 
     /// The error for a file that ends here.
-    public var truncationError: JournalError {
+    package var truncationError: JournalError {
         .snapshotCorrupt(file: name, offset: offset + window.count - consumedCount, reason: "the file ends early")
     }
 
     /// Adds the next bytes of the file.
-    public mutating func feed(_ bytes: RawSpan) {
+    package mutating func feed(_ bytes: RawSpan) {
         window.removeFirst(consumedCount)
         consumedCount = 0
         contentRange = 0..<0
@@ -68,7 +68,7 @@ public struct SnapshotFileReader: Sendable {
     }
 
     /// Returns the next part, or nil if more data is needed or the file is complete.
-    public mutating func next() throws(JournalError) -> Item? {
+    package mutating func next() throws(JournalError) -> Item? {
         guard !hasReadTrailer else { return nil }
         guard let header else { return try readHeader() }
         guard window.count - consumedCount >= SnapshotFileFormat.chunkHeaderBytes else { return nil }

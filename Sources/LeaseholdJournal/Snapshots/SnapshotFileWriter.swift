@@ -7,9 +7,9 @@ internal import LeaseholdBase
 ///     writer.append(piece)             // repeat for all pieces
 ///     let id = writer.finish()
 ///     // After each call, write the contents of writer.output to the file.
-public struct SnapshotFileWriter: Sendable {
+package struct SnapshotFileWriter: Sendable {
     /// Encoded bytes that were not drained yet.
-    public private(set) var output: [UInt8] = []
+    package private(set) var output: [UInt8] = []
     private let lastIndex: LogIndex
     private let lastTerm: Term
     private var payload: [UInt8] = []
@@ -20,7 +20,7 @@ public struct SnapshotFileWriter: Sendable {
     private var byteCount = 0
 
     /// Starts a file with its header.
-    public init(_ header: SnapshotHeader) {
+    package init(_ header: SnapshotHeader) {
         lastIndex = header.lastIndex
         lastTerm = header.lastTerm
         header.encode(into: &output)
@@ -28,7 +28,7 @@ public struct SnapshotFileWriter: Sendable {
     }
 
     /// Adds content.
-    public mutating func append(_ content: RawSpan) {
+    package mutating func append(_ content: RawSpan) {
         var rest = content
         contentBytes += content.byteCount
         while rest.byteCount > 0 {
@@ -40,7 +40,7 @@ public struct SnapshotFileWriter: Sendable {
     }
 
     /// Completes the file and returns its ID.
-    public mutating func finish() -> SnapshotID {
+    package mutating func finish() -> SnapshotID {
         closeChunk()
         let id = SnapshotID(
             lastIndex: lastIndex, lastTerm: lastTerm, byteCount: byteCount + SnapshotFileFormat.trailerBytes,
@@ -56,7 +56,7 @@ public struct SnapshotFileWriter: Sendable {
     }
 
     /// Appends the output to a buffer and clears it.
-    public mutating func drainOutput(into bytes: inout [UInt8]) {
+    package mutating func drainOutput(into bytes: inout [UInt8]) {
         bytes.append(contentsOf: output)
         output.removeAll(keepingCapacity: true)
     }

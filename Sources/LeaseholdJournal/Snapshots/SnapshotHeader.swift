@@ -1,29 +1,29 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Describes the contents of a snapshot.
-public struct SnapshotHeader: Hashable, Sendable {
+package struct SnapshotHeader: Hashable, Sendable {
     /// The consensus group. Currently always 0.
-    public var group: UInt32
+    package var group: UInt32
     /// The cluster.
-    public var cluster: ClusterID
+    package var cluster: ClusterID
     /// The last entry that the snapshot covers.
-    public var lastIndex: LogIndex
+    package var lastIndex: LogIndex
     /// The term of that entry.
-    public var lastTerm: Term
+    package var lastTerm: Term
     /// The log time of that entry.
-    public var logTime: LogTime
+    package var logTime: LogTime
     /// The wall-clock time of that entry, for display.
-    public var wallTime: WallTime
+    package var wallTime: WallTime
     /// The index of the entry that created the membership.
-    public var membershipIndex: LogIndex
+    package var membershipIndex: LogIndex
     /// The membership at the last index, in the format of its entry. It is always committed (trap 29).
-    public var membership: [UInt8]
+    package var membership: [UInt8]
     /// The payload of the cluster's first entry, for configured nodes that missed the bootstrap. Empty for a restored
     /// cluster.
-    public var bootstrapEntry: [UInt8]
+    package var bootstrapEntry: [UInt8]
 
     /// Creates an instance from its fields.
-    public init(
+    package init(
         group: UInt32 = 0, cluster: ClusterID, lastIndex: LogIndex, lastTerm: Term, logTime: LogTime,
         wallTime: WallTime, membershipIndex: LogIndex, membership: [UInt8], bootstrapEntry: [UInt8] = []
     ) {
@@ -63,18 +63,18 @@ public struct SnapshotHeader: Hashable, Sendable {
 }
 
 /// Identifies the contents of a snapshot file: files with the same ID are identical.
-@frozen public struct SnapshotID: Hashable, Sendable, CustomStringConvertible {
+@frozen package struct SnapshotID: Hashable, Sendable, CustomStringConvertible {
     /// The last entry that the snapshot covers.
-    public var lastIndex: LogIndex
+    package var lastIndex: LogIndex
     /// The term of that entry.
-    public var lastTerm: Term
+    package var lastTerm: Term
     /// The size of the file in bytes, including the trailer.
-    public var byteCount: Int
+    package var byteCount: Int
     /// The checksum of everything before the trailer.
-    public var checksum: UInt32
+    package var checksum: UInt32
 
     /// Creates an instance from its fields.
-    public init(lastIndex: LogIndex, lastTerm: Term, byteCount: Int, checksum: UInt32) {
+    package init(lastIndex: LogIndex, lastTerm: Term, byteCount: Int, checksum: UInt32) {
         self.lastIndex = lastIndex
         self.lastTerm = lastTerm
         self.byteCount = byteCount
@@ -82,20 +82,20 @@ public struct SnapshotHeader: Hashable, Sendable {
     }
 
     /// A description with index, term, size and checksum.
-    public var description: String {
+    package var description: String {
         "\(lastIndex) of term \(lastTerm), \(byteCount) bytes, checksum \(hexadecimal(UInt64(checksum), digits: 8))"
     }
 }
 
 /// A snapshot whose file is durable under its final name.
-public struct DurableSnapshot: Hashable, Sendable {
+package struct DurableSnapshot: Hashable, Sendable {
     /// Describes the contents.
-    public var header: SnapshotHeader
+    package var header: SnapshotHeader
     /// The ID that all nodes share.
-    public var id: SnapshotID
+    package var id: SnapshotID
 
     /// Creates an instance from its fields.
-    public init(header: SnapshotHeader, id: SnapshotID) {
+    package init(header: SnapshotHeader, id: SnapshotID) {
         self.header = header
         self.id = id
     }

@@ -7,19 +7,19 @@
 /// The memory doubles up to a limit. When all bytes are consumed, the queue starts again at the front. When there is no
 /// free space at the back, the readable bytes are moved to the front if that frees at least half of the memory.
 /// Otherwise the memory grows. Under constant load, the queue does not allocate.
-@safe public struct ByteQueue: ~Copyable {
+@safe package struct ByteQueue: ~Copyable {
     @usableFromInline var storage: UnsafeMutableRawPointer?
     @usableFromInline var capacity = 0
     @usableFromInline var head = 0
     @usableFromInline var tail = 0
     /// The maximum number of bytes in the queue.
-    public internal(set) var limit: Int
+    package internal(set) var limit: Int
 
     /// The size of the first allocation, in bytes.
     @usableFromInline static var minCapacity: Int { 4096 }
 
     /// Creates an empty queue. It allocates memory with the first byte.
-    public init(limit: Int) {
+    package init(limit: Int) {
         precondition(limit > 0, "the limit must be positive")
         unsafe storage = nil
         self.limit = limit
@@ -28,16 +28,16 @@
     deinit { unsafe storage?.deallocate() }
 
     /// The number of queued bytes.
-    @inlinable public var count: Int { tail &- head }
+    @inlinable package var count: Int { tail &- head }
     /// Whether the queue is empty.
-    @inlinable public var isEmpty: Bool { head == tail }
+    @inlinable package var isEmpty: Bool { head == tail }
     /// How many more bytes fit into the queue.
-    @inlinable public var writableCount: Int { limit &- count }
+    @inlinable package var writableCount: Int { limit &- count }
     /// The size of the allocated memory, in bytes.
-    public var allocatedBytes: Int { capacity }
+    package var allocatedBytes: Int { capacity }
 
     /// All queued bytes, the oldest first.
-    @inlinable public var readableBytes: RawSpan {
+    @inlinable package var readableBytes: RawSpan {
         @_lifetime(borrow self)
         get {
             guard let storage = unsafe storage else { return RawSpan() }
@@ -50,7 +50,7 @@
     ///
     /// - Returns: False if the bytes exceed the limit.
     /// - Complexity: O(bytes), amortized.
-    @inlinable public mutating func append(_ bytes: RawSpan) -> Bool {
+    @inlinable package mutating func append(_ bytes: RawSpan) -> Bool {
         let added = bytes.byteCount
         guard added <= writableCount else { return false }
         guard added > 0 else { return true }
@@ -63,14 +63,14 @@
     }
 
     /// Removes bytes from the front. The queue must contain that many.
-    @inlinable public mutating func consume(_ consumed: Int) {
+    @inlinable package mutating func consume(_ consumed: Int) {
         precondition(consumed >= 0 && consumed <= count, "the queue has fewer bytes")
         head &+= consumed
         if head == tail { (head, tail) = (0, 0) }
     }
 
     /// Removes all bytes. Frees the memory if it exceeds the given size.
-    public mutating func removeAll(keeping maxCapacity: Int = .max) {
+    package mutating func removeAll(keeping maxCapacity: Int = .max) {
         (head, tail) = (0, 0)
         guard capacity > maxCapacity else { return }
         unsafe storage?.deallocate()

@@ -14,7 +14,7 @@ func syscall<Result: FixedWidthInteger>(
 }
 
 /// The result of a system call on a nonblocking descriptor.
-public enum IOResult: Hashable, Sendable {
+package enum IOResult: Hashable, Sendable {
     /// At least one byte was transferred.
     case transferred(Int)
     /// The call would block.

@@ -1,75 +1,75 @@
 internal import CLeaseholdSystem
 
 /// A failed system call.
-public struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The system call.
-    public let call: SystemCall
+    package let call: SystemCall
     /// The error number.
-    public let code: Errno
+    package let code: Errno
 
     /// Creates an error from a call and an error number.
-    public init(call: SystemCall, code: Errno) {
+    package init(call: SystemCall, code: Errno) {
         self.call = call
         self.code = code
     }
 
     /// `bind: Address already in use`.
-    public var description: String { "\(call.rawValue): \(code)" }
+    package var description: String { "\(call.rawValue): \(code)" }
 }
 
 /// The system calls that can fail, by the names of their manual pages.
-public enum SystemCall: String, Hashable, Sendable {
+package enum SystemCall: String, Hashable, Sendable {
     case accept, allocate, bind, chdir, close, connect, epoll, eventfd, fsync, getrandom, kill, list, lock, mkdir, open
     case prctl, read, rename, resolve, rmdir, setsockopt, shutdown, signalfd, socketpair, spawn, stat, statvfs, thread
     case timerfd, truncate, unlink, waitpid, write
 }
 
 /// An error number of the operating system.
-public struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
+package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
     /// The number.
-    public let rawValue: Int32
+    package let rawValue: Int32
     /// Creates an instance from its raw value.
-    public init(rawValue: Int32) { self.rawValue = rawValue }
+    package init(rawValue: Int32) { self.rawValue = rawValue }
 
     /// The call would block.
-    public static var wouldBlock: Errno { Errno(rawValue: leasehold_error_would_block) }
+    package static var wouldBlock: Errno { Errno(rawValue: leasehold_error_would_block) }
     /// A signal interrupted the call.
-    public static var interrupted: Errno { Errno(rawValue: leasehold_error_interrupted) }
+    package static var interrupted: Errno { Errno(rawValue: leasehold_error_interrupted) }
     /// Another socket is bound to the address.
-    public static var addressInUse: Errno { Errno(rawValue: leasehold_error_address_in_use) }
+    package static var addressInUse: Errno { Errno(rawValue: leasehold_error_address_in_use) }
     /// No socket accepts connections at the address.
-    public static var connectionRefused: Errno { Errno(rawValue: leasehold_error_connection_refused) }
+    package static var connectionRefused: Errno { Errno(rawValue: leasehold_error_connection_refused) }
     /// The other side has reset the connection.
-    public static var connectionReset: Errno { Errno(rawValue: leasehold_error_connection_reset) }
+    package static var connectionReset: Errno { Errno(rawValue: leasehold_error_connection_reset) }
     /// The reader has closed the pipe or socket.
-    public static var brokenPipe: Errno { Errno(rawValue: leasehold_error_broken_pipe) }
+    package static var brokenPipe: Errno { Errno(rawValue: leasehold_error_broken_pipe) }
     /// The operation timed out.
-    public static var timedOut: Errno { Errno(rawValue: leasehold_error_timed_out) }
+    package static var timedOut: Errno { Errno(rawValue: leasehold_error_timed_out) }
     /// No such file or directory.
-    public static var notFound: Errno { Errno(rawValue: leasehold_error_not_found) }
+    package static var notFound: Errno { Errno(rawValue: leasehold_error_not_found) }
     /// A file with this name exists.
-    public static var fileExists: Errno { Errno(rawValue: leasehold_error_file_exists) }
+    package static var fileExists: Errno { Errno(rawValue: leasehold_error_file_exists) }
     /// No such process.
-    public static var noSuchProcess: Errno { Errno(rawValue: leasehold_error_no_such_process) }
+    package static var noSuchProcess: Errno { Errno(rawValue: leasehold_error_no_such_process) }
     /// This process has no such child.
-    public static var noChildProcess: Errno { Errno(rawValue: leasehold_error_no_child_process) }
+    package static var noChildProcess: Errno { Errno(rawValue: leasehold_error_no_child_process) }
     /// The device reported an error.
-    public static var ioError: Errno { Errno(rawValue: leasehold_error_io) }
+    package static var ioError: Errno { Errno(rawValue: leasehold_error_io) }
     /// The call does not accept an argument.
-    public static var invalidArgument: Errno { Errno(rawValue: leasehold_error_invalid_argument) }
+    package static var invalidArgument: Errno { Errno(rawValue: leasehold_error_invalid_argument) }
     /// Permission denied.
-    public static var permissionDenied: Errno { Errno(rawValue: leasehold_error_permission_denied) }
+    package static var permissionDenied: Errno { Errno(rawValue: leasehold_error_permission_denied) }
 
     /// Whether the file system or the user's quota is full.
-    public var isOutOfSpace: Bool { rawValue == leasehold_error_no_space || rawValue == leasehold_error_quota }
+    package var isOutOfSpace: Bool { rawValue == leasehold_error_no_space || rawValue == leasehold_error_quota }
 
     /// Whether the process or the system has reached its limit of open descriptors.
-    public var isOutOfDescriptors: Bool {
+    package var isOutOfDescriptors: Bool {
         rawValue == leasehold_error_process_descriptors || rawValue == leasehold_error_system_descriptors
     }
 
     /// The description by the operating system.
-    public var description: String {
+    package var description: String {
         var text = [CChar](repeating: 0, count: 128)
         unsafe text.withUnsafeMutableBufferPointer { buffer in
             unsafe leasehold_error_text(rawValue, buffer.baseAddress, buffer.count)

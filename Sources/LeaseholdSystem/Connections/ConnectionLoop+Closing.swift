@@ -1,10 +1,10 @@
 internal import CLeaseholdSystem
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Closing connections from this side. The loop reports no event for them.
 extension ConnectionLoop {
     /// Closes a connection after its queued output has been sent. The ID becomes stale at once.
-    public mutating func close(_ id: ConnectionID) {
+    package mutating func close(_ id: ConnectionID) {
         guard let slot = table.slot(of: id) else { return }
         switch table[slot].phase {
         case .resolving, .connecting, .tlsHandshake: releaseConnection(slot)
@@ -20,7 +20,7 @@ extension ConnectionLoop {
     }
 
     /// Closes a connection immediately and discards its queued output.
-    public mutating func abort(_ id: ConnectionID) {
+    package mutating func abort(_ id: ConnectionID) {
         if let slot = table.slot(of: id) { releaseConnection(slot) }
     }
 

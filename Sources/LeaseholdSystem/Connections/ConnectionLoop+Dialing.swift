@@ -1,5 +1,5 @@
 internal import CLeaseholdSystem
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Outgoing connections.
 extension ConnectionLoop {
@@ -9,7 +9,7 @@ extension ConnectionLoop {
     /// Names are resolved for each attempt, so that a node that has moved is found. The only exception is a result that
     /// arrived after the previous attempt had timed out.
     /// - Parameter security: The credentials, and the node that must answer. Nil: without TLS.
-    public mutating func dial(
+    package mutating func dial(
         _ endpoint: Endpoint, limits: ConnectionLimits = ConnectionLimits(), security: DialSecurity? = nil
     ) -> ConnectionID? {
         guard !table.isFull else { return nil }

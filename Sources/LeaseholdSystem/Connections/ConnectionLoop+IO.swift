@@ -1,17 +1,17 @@
 internal import CLeaseholdSystem
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Reading and writing.
 extension ConnectionLoop {
     /// Returns the received bytes that are not consumed. Empty if the ID is stale.
     @_lifetime(borrow self)
-    public func input(of id: ConnectionID) -> RawSpan {
+    package func input(of id: ConnectionID) -> RawSpan {
         guard let slot = table.slot(of: id) else { return RawSpan() }
         return unsafe _overrideLifetime(table[slot].input.readableBytes, borrowing: self)
     }
 
     /// Removes bytes from the front of the received data. Ignores stale IDs, because the connection may have ended.
-    public mutating func consume(_ count: Int, of id: ConnectionID) {
+    package mutating func consume(_ count: Int, of id: ConnectionID) {
         guard let slot = table.slot(of: id), table[slot].phase == .open else { return }
         table[slot].input.consume(count)
         if table[slot].decryption == .paused { scheduleDecryption(slot) }
@@ -23,7 +23,7 @@ extension ConnectionLoop {
     /// - Returns: False if the bytes were dropped, because the ID is stale, or because the output limit or the budget
     ///   for buffers is still exceeded. In the latter cases, the connection ends.
     @discardableResult
-    public mutating func send(_ bytes: RawSpan, to id: ConnectionID) -> Bool {
+    package mutating func send(_ bytes: RawSpan, to id: ConnectionID) -> Bool {
         guard let slot = table.slot(of: id), table[slot].phase == .open else { return false }
         if !table[slot].flowControl.canEnqueue(bytes.byteCount, behind: table[slot].output.count) {
             write(slot)
@@ -46,16 +46,16 @@ extension ConnectionLoop {
 
     /// Like ``send(_:to:)``, for an array.
     @discardableResult
-    public mutating func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool { unsafe send(bytes.span.bytes, to: id) }
+    package mutating func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool { unsafe send(bytes.span.bytes, to: id) }
 
     /// Returns the number of bytes that are queued for a connection.
-    public func queuedBytes(for id: ConnectionID) -> Int {
+    package func queuedBytes(for id: ConnectionID) -> Int {
         guard let slot = table.slot(of: id) else { return 0 }
         return table[slot].queuedOutputCount
     }
 
     /// Writes the queued output of each connection once.
-    public mutating func flush() {
+    package mutating func flush() {
         // The list does not grow during this loop, because writing only removes output.
         for index in 0..<scheduledWrites.count { flush(scheduledWrites[index]) }
         scheduledWrites.removeAll(keepingCapacity: true)

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// What the connections of clients share: memory for buffers, and the bytes that one turn reads.
 ///
@@ -28,12 +28,12 @@ extension ConnectionLoop {
     // MARK: Owners
 
     /// Whether ``identify(_:as:)`` can still be called for a connection.
-    public func awaitsIdentity(_ id: ConnectionID) -> Bool {
+    package func awaitsIdentity(_ id: ConnectionID) -> Bool {
         table.slot(of: id).map { table[$0].awaitsIdentity } ?? false
     }
 
     /// Records the principal that the caller of an accepted connection has proved, for example with a bearer token.
-    public mutating func identify(_ id: ConnectionID, as principal: Principal) {
+    package mutating func identify(_ id: ConnectionID, as principal: Principal) {
         guard let slot = table.slot(of: id), table[slot].awaitsIdentity else { return }
         table[slot].awaitsIdentity = false
         endHandshake(slot, hasFailed: false)
@@ -82,7 +82,7 @@ extension ConnectionLoop {
     // MARK: Memory
 
     /// The memory for the buffers of all connections of shared listeners, in bytes. Set it before listening.
-    public var bufferBudget: Int {
+    package var bufferBudget: Int {
         get { shared.buffers.capacity }
         set {
             precondition(listeners.isEmpty, "no connection may use the budget yet")
@@ -162,14 +162,14 @@ extension ConnectionLoop {
     // MARK: Reports
 
     /// Adds the metrics of shared buffers. Their names begin with the prefix.
-    public func writeMetrics(to page: inout MetricsPage, prefix: String) {
+    package func writeMetrics(to page: inout MetricsPage, prefix: String) {
         page.addGauge(prefix + "_buffer_bytes", "Memory of the buffers of connections.", shared.buffers.used)
         page.addCounter(
             prefix + "_evictions_total", "Connections closed because the buffers were full.", shared.evictionCount)
     }
 
     /// Returns a message for the log that names who is being held back. There is at most one every ten seconds.
-    public mutating func takeHeldBackNotice(now: MonotonicTime) -> String? {
+    package mutating func takeHeldBackNotice(now: MonotonicTime) -> String? {
         guard now >= nextNotice else { return nil }
         var parts: [String] = []
         if let owner = shared.evictedOwner.take() {

@@ -1,5 +1,5 @@
 internal import CLeaseholdSystem
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Connections that use TLS.
 ///
@@ -13,25 +13,25 @@ extension ConnectionLoop {
     private static var maxStepsPerTurn: Int { 2 }
 
     /// Returns who is at the other end of an accepted connection, as far as TLS proves it.
-    public func identity(of id: ConnectionID) -> TLSIdentity {
+    package func identity(of id: ConnectionID) -> TLSIdentity {
         guard let slot = table.slot(of: id), let session = table[slot].tls else { return .unencrypted }
         return session.clientIdentity
     }
 
     /// Returns the address of the other side, for log lines.
-    public func remoteAddress(of id: ConnectionID) -> String {
+    package func remoteAddress(of id: ConnectionID) -> String {
         guard let slot = table.slot(of: id) else { return "unknown" }
         return unsafe textFromC { unsafe leasehold_remote_address(table[slot].descriptor, $0, $1) }
     }
 
     /// Whether nobody on the network can read the data of a connection: it uses TLS, or does not leave this machine.
-    public func isPrivate(_ id: ConnectionID) -> Bool {
+    package func isPrivate(_ id: ConnectionID) -> Bool {
         guard let slot = table.slot(of: id) else { return false }
         return table[slot].tls != nil || leasehold_remote_is_local(table[slot].descriptor) != 0
     }
 
     /// Replaces the credentials of a listener. Established connections keep the old ones.
-    public mutating func replaceContext(_ context: TLSContext, ofListener tag: Int) {
+    package mutating func replaceContext(_ context: TLSContext, ofListener tag: Int) {
         for index in listeners.indices where listeners[index].tag == tag {
             listeners[index].security?.context = context
         }

@@ -1,5 +1,5 @@
 internal import CLeaseholdSystem
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// An event loop for connections, listeners and wake-ups on one thread.
 ///
@@ -25,7 +25,7 @@ public import LeaseholdBase
 /// ```
 /// Under constant load, the loop does not allocate. Only bursts of more than a quarter of a connection's output limit
 /// do, because their memory is freed once they are sent, and connections that were idle.
-public struct ConnectionLoop: ~Copyable {
+package struct ConnectionLoop: ~Copyable {
     var poller: Poller
     var table: ConnectionTable
     var listeners: [ListeningSocket] = []
@@ -56,17 +56,17 @@ public struct ConnectionLoop: ~Copyable {
     var reservedDescriptor: Int32
 
     /// The number of connections that were rejected because of a connection limit.
-    public internal(set) var rejectedConnections = 0
+    package internal(set) var rejectedConnections = 0
     /// The last error of a name lookup.
-    public internal(set) var lastResolutionError: ResolutionError?
+    package internal(set) var lastResolutionError: ResolutionError?
     /// The time limit for establishing an outgoing connection.
-    public var dialTimeout = ConnectionTimeouts.dial
+    package var dialTimeout = ConnectionTimeouts.dial
     /// The time limit from accepting a connection to the end of its TLS handshake.
-    public var handshakeTimeout = ConnectionTimeouts.dial
+    package var handshakeTimeout = ConnectionTimeouts.dial
     /// The time limit for the other side to close after this side did.
-    public var lingerTimeout = ConnectionTimeouts.linger
+    package var lingerTimeout = ConnectionTimeouts.linger
     /// The time limit for a client to read any of its queued output.
-    public var outputTimeout = ConnectionTimeouts.output
+    package var outputTimeout = ConnectionTimeouts.output
 
     struct ListeningSocket {
         var descriptor: Int32
@@ -89,7 +89,7 @@ public struct ConnectionLoop: ~Copyable {
     }
 
     /// Creates a loop for up to this many connections.
-    public init(maxConnections: Int) throws(SystemError) {
+    package init(maxConnections: Int) throws(SystemError) {
         let seed = try SystemRandom.next()
         poller = try Poller()
         shared = SharedResources(hash: SeededHash(seed: seed))
@@ -107,13 +107,13 @@ public struct ConnectionLoop: ~Copyable {
     }
 
     /// The number of connections, including those that are being established or closed.
-    public var count: Int { table.count }
+    package var count: Int { table.count }
 
     /// Accepts connections from a listener, up to a limit.
     /// - Parameters:
     ///   - security: How the connections are protected. Nil: they do not use TLS.
     ///   - isShared: Whether the principals of the connections share the budget for buffers and the reads of a turn.
-    public mutating func listen(
+    package mutating func listen(
         _ listener: consuming Listener, tag: Int, limits: ConnectionLimits = ConnectionLimits(),
         maxConnections: Int = .max, security: ListenerSecurity? = nil, isShared: Bool = false
     ) throws(SystemError) {
@@ -131,7 +131,7 @@ public struct ConnectionLoop: ~Copyable {
     }
 
     /// Stops accepting connections. Existing connections continue.
-    public mutating func stopListening() {
+    package mutating func stopListening() {
         // Connections refer to their listener by index, so the entries must stay.
         for index in listeners.indices where listeners[index].descriptor >= 0 {
             poller.remove(listeners[index].descriptor)
@@ -141,40 +141,40 @@ public struct ConnectionLoop: ~Copyable {
     }
 
     /// Reports `ready(tag:)` when the wake-up is signalled. The caller clears it and keeps it alive.
-    public mutating func watch(_ wakeUp: WakeUp, tag: Int) throws(SystemError) {
+    package mutating func watch(_ wakeUp: WakeUp, tag: Int) throws(SystemError) {
         precondition(tag >= 0 && tag < Source.maxTag, "the tag is out of range")
         try poller.add(wakeUp.number, .readable, data: Source.watched | UInt64(tag))
     }
 
     /// Reports `ready(tag:)` when a signal arrives. The caller takes it from the queue and keeps the queue alive.
-    public mutating func watch(_ signals: borrowing SignalQueue, tag: Int) throws(SystemError) {
+    package mutating func watch(_ signals: borrowing SignalQueue, tag: Int) throws(SystemError) {
         precondition(tag >= 0 && tag < Source.maxTag, "the tag is out of range")
         try poller.add(signals.descriptor.number, .readable, data: Source.watched | UInt64(tag))
     }
 
     /// Stops watching a signal queue. Do this if nobody reads it any more, because pending signals would wake the loop
     /// again and again.
-    public mutating func unwatch(_ signals: borrowing SignalQueue) { poller.remove(signals.descriptor.number) }
+    package mutating func unwatch(_ signals: borrowing SignalQueue) { poller.remove(signals.descriptor.number) }
 
     /// Reports `ready(tag:)` when a message arrives or the other end closes. The caller receives it and keeps the
     /// channel alive.
-    public mutating func watch(_ channel: borrowing MessageChannel, tag: Int) throws(SystemError) {
+    package mutating func watch(_ channel: borrowing MessageChannel, tag: Int) throws(SystemError) {
         precondition(tag >= 0 && tag < Source.maxTag, "the tag is out of range")
         try poller.add(channel.descriptor.number, .readable, data: Source.watched | UInt64(tag))
     }
 
     /// Reports `ready(tag:)` once the timer has expired, until it is set again. The caller keeps the timer alive.
-    public mutating func watch(_ timer: borrowing MonotonicTimer, tag: Int) throws(SystemError) {
+    package mutating func watch(_ timer: borrowing MonotonicTimer, tag: Int) throws(SystemError) {
         precondition(tag >= 0 && tag < Source.maxTag, "the tag is out of range")
         try poller.add(timer.descriptor.number, .readable, data: Source.watched | UInt64(tag))
     }
 
     /// Stops watching a channel. Do this when its other end has closed, because it would wake the loop again and again.
-    public mutating func unwatch(_ channel: borrowing MessageChannel) { poller.remove(channel.descriptor.number) }
+    package mutating func unwatch(_ channel: borrowing MessageChannel) { poller.remove(channel.descriptor.number) }
 
     /// Flushes queued output, waits for events or the deadline, and replaces `events`. Each readable connection is read
     /// once. Those of shared listeners take turns if they have more than 256 KiB.
-    public mutating func wait(until deadline: MonotonicTime, into events: inout [LoopEvent]) throws(SystemError) {
+    package mutating func wait(until deadline: MonotonicTime, into events: inout [LoopEvent]) throws(SystemError) {
         flush()
         if shared.isOverBudget { enforceBufferBudget() }
         table.recycleReportedSlots()

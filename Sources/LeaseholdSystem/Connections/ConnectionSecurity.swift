@@ -1,21 +1,21 @@
 internal import LeaseholdBase
 
 /// How a listener protects its connections.
-public struct ListenerSecurity: Sendable {
+package struct ListenerSecurity: Sendable {
     /// The credentials of this side, for accepted connections.
-    public var context: TLSContext
+    package var context: TLSContext
     /// Whether connections without TLS are accepted too.
-    public var acceptsPlaintext: Bool
+    package var acceptsPlaintext: Bool
     /// Who connects.
-    public var callers: Callers
+    package var callers: Callers
     /// How many connections may be in the handshake at the same time. At the limit, the source that has the most loses
     /// one.
-    public var maxHandshakes: Int
+    package var maxHandshakes: Int
     /// Runs the handshakes of the listener, and those that its loop dials.
     var thread = HandshakeThread.shared
 
     /// Who connects to a listener.
-    public enum Callers: Sendable {
+    package enum Callers: Sendable {
         /// Other nodes. The addresses that the loop dials are those of members, and have capacity of their own.
         case nodes
         /// Clients that prove who they are once. Without a valid certificate, a connection counts as a handshake until
@@ -26,7 +26,7 @@ public struct ListenerSecurity: Sendable {
     }
 
     /// Creates an instance from its fields.
-    public init(context: TLSContext, acceptsPlaintext: Bool, callers: Callers, maxHandshakes: Int) {
+    package init(context: TLSContext, acceptsPlaintext: Bool, callers: Callers, maxHandshakes: Int) {
         self.context = context
         self.acceptsPlaintext = acceptsPlaintext
         self.callers = callers
@@ -35,21 +35,21 @@ public struct ListenerSecurity: Sendable {
 }
 
 /// How an outgoing connection is protected.
-public struct DialSecurity: Sendable {
+package struct DialSecurity: Sendable {
     /// The credentials of this side, for dialed connections.
-    public var context: TLSContext
+    package var context: TLSContext
     /// The ID of the node that must answer. Nil: any node.
-    public var node: UInt64?
+    package var node: UInt64?
 
     /// Creates an instance from its fields.
-    public init(context: TLSContext, node: UInt64? = nil) {
+    package init(context: TLSContext, node: UInt64? = nil) {
         self.context = context
         self.node = node
     }
 }
 
 /// A protocol that a listener has recognized, and does not speak.
-public enum UnexpectedProtocol: Hashable, Sendable {
+package enum UnexpectedProtocol: Hashable, Sendable {
     /// TLS, and the listener has no certificate.
     case tls
     /// No TLS, and the listener requires it.
@@ -58,7 +58,7 @@ public enum UnexpectedProtocol: Hashable, Sendable {
     case http
 
     /// The answer to ``tls``: a record with the fatal alert `insufficient_security`.
-    public static var tlsNotSpokenAlert: [UInt8] { [0x15, 3, 3, 0, 2, 2, 71] }
+    package static var tlsNotSpokenAlert: [UInt8] { [0x15, 3, 3, 0, 2, 2, 71] }
 
     private static let httpPrefixes = [
         "GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI ",

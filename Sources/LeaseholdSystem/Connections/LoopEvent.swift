@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// An event of a ``ConnectionLoop``.
-public enum LoopEvent: Sendable {
+package enum LoopEvent: Sendable {
     /// A listener accepted a connection. Contains the tag of the listener.
     case accepted(ConnectionID, listener: Int)
     /// An outgoing connection is established.
@@ -23,7 +23,7 @@ public enum LoopEvent: Sendable {
 }
 
 /// Why an outgoing connection could not be established.
-public enum DialFailure: Hashable, Sendable, CustomStringConvertible {
+package enum DialFailure: Hashable, Sendable, CustomStringConvertible {
     /// The name has no address. ``ConnectionLoop/lastResolutionError`` has the reason.
     case unresolvable
     /// The other side did not respond in time.
@@ -34,7 +34,7 @@ public enum DialFailure: Hashable, Sendable, CustomStringConvertible {
     case tls(TLSFailure)
 
     /// A short description for a log line.
-    public var description: String {
+    package var description: String {
         switch self {
         case .unresolvable: "no address"
         case .timedOut: "no answer"
@@ -45,7 +45,7 @@ public enum DialFailure: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Why a connection ended.
-public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
+package enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     /// The other side closed the connection.
     case closedByPeer
     /// The other side did not read, and the queued output reached its limit.
@@ -62,7 +62,7 @@ public enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     case tls(TLSFailure)
 
     /// A short description for a log line.
-    public var description: String {
+    package var description: String {
         switch self {
         case .closedByPeer: "closed by the other side"
         case .outputLimitExceeded, .outputTimedOut: "the other side does not read the data"

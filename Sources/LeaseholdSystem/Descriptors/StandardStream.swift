@@ -1,25 +1,25 @@
 internal import CLeaseholdSystem
 
 /// A standard stream. Output is not buffered, so nothing is lost when the process exits.
-public struct StandardStream: Sendable {
+package struct StandardStream: Sendable {
     let descriptor: Int32
 
     /// Creates a stream for a descriptor, which the caller keeps open.
     package init(descriptor: Int32) { self.descriptor = descriptor }
 
     /// Standard input.
-    public static var input: StandardStream { StandardStream(descriptor: 0) }
+    package static var input: StandardStream { StandardStream(descriptor: 0) }
     /// Standard output, for results.
-    public static var output: StandardStream { StandardStream(descriptor: 1) }
+    package static var output: StandardStream { StandardStream(descriptor: 1) }
     /// Standard error, for errors and logs.
-    public static var error: StandardStream { StandardStream(descriptor: 2) }
+    package static var error: StandardStream { StandardStream(descriptor: 2) }
 
     /// Whether the stream is a terminal.
-    public var isTerminal: Bool { leasehold_is_terminal(descriptor) == 1 }
+    package var isTerminal: Bool { leasehold_is_terminal(descriptor) == 1 }
 
     /// Writes all of the text. Returns false if that fails.
     @discardableResult
-    public func write(_ text: String) -> Bool {
+    package func write(_ text: String) -> Bool {
         do throws(SystemError) {
             try writeAll(Array(text.utf8))
             return true
@@ -28,7 +28,7 @@ public struct StandardStream: Sendable {
 
     /// Writes a short text if that is possible without blocking. Otherwise the text is dropped, so that a reader that
     /// hangs cannot block this process.
-    public func writeNonblocking(_ text: String) {
+    package func writeNonblocking(_ text: String) {
         let bytes = Array(text.utf8)
         _ = unsafe bytes.withUnsafeBytes { buffer in
             unsafe leasehold_write_nonblocking(descriptor, buffer.baseAddress, buffer.count)
@@ -36,7 +36,7 @@ public struct StandardStream: Sendable {
     }
 
     /// Writes all of the bytes. Throws if the disk is full or the reader is gone, for example.
-    public func writeAll(_ bytes: [UInt8]) throws(SystemError) {
+    package func writeAll(_ bytes: [UInt8]) throws(SystemError) {
         var start = 0
         while start < bytes.count {
             let written = unsafe bytes.withUnsafeBytes { buffer in

@@ -2,14 +2,14 @@ internal import CLeaseholdSystem
 internal import LeaseholdBase
 
 /// Why a directory could not be locked.
-public enum DirectoryLockError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum DirectoryLockError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Another process holds the lock.
     case alreadyLocked(directory: String)
     /// A system call failed.
     case failed(directory: String, SystemError)
 
     /// An error message that names the directory.
-    public var description: String {
+    package var description: String {
         switch self {
         case .alreadyLocked(let directory): "\(directory) is in use by another process"
         case .failed(let directory, let error): "cannot lock \(directory): \(error)"
@@ -25,17 +25,17 @@ public enum DirectoryLockError: Error, Hashable, Sendable, CustomStringConvertib
 ///
 /// Some network file systems lock files across machines, but directories only on one machine or not at all. The file
 /// lock protects the directory there, and ``check()`` detects when the file was replaced.
-public struct DirectoryLock: ~Copyable, Sendable {
+package struct DirectoryLock: ~Copyable, Sendable {
     /// The locked directory.
-    public let directory: Directory
+    package let directory: Directory
     /// Whether the directory itself is locked, and not only its `lock` file.
-    public let isDirectoryLocked: Bool
+    package let isDirectoryLocked: Bool
     private var file: File
 
     private static let fileName = "lock"
 
     /// Locks a directory. Fails at once if another process holds one of the locks.
-    public init(_ path: String) throws(DirectoryLockError) {
+    package init(_ path: String) throws(DirectoryLockError) {
         do throws(SystemError) {
             let directory = try Directory(path)
             // Before the file, so that a rejected process does not touch the file.
@@ -60,7 +60,7 @@ public struct DirectoryLock: ~Copyable, Sendable {
     }
 
     /// The result of ``check()``.
-    public enum State: Hashable, Sendable {
+    package enum State: Hashable, Sendable {
         /// Both locks are in force.
         case held
         /// The `lock` file was deleted or replaced. A new one is locked.
@@ -73,7 +73,7 @@ public struct DirectoryLock: ~Copyable, Sendable {
 
     /// Checks whether the locks still exclude other processes. Creates and locks the `lock` file again if it was
     /// deleted.
-    public mutating func check() -> State {
+    package mutating func check() -> State {
         guard directory.isStillAtPath else { return .directoryReplaced }
         guard !file.isAt("\(directory.path)/\(Self.fileName)") else { return .held }
         do throws(SystemError) {

@@ -2,7 +2,7 @@ internal import CLeaseholdSystem
 internal import LeaseholdBase
 
 /// A file operation that would block an event loop for too long.
-public enum DiskJob: Hashable, Sendable {
+package enum DiskJob: Hashable, Sendable {
     /// Makes the data of an open file durable. The file must stay open until the completion.
     case synchronizeData(file: Int32)
     /// Makes the data and all metadata of an open file or directory durable.
@@ -33,18 +33,18 @@ public enum DiskJob: Hashable, Sendable {
 }
 
 /// The result of a ``DiskJob``.
-public struct DiskJobCompletion: Hashable, Sendable {
+package struct DiskJobCompletion: Hashable, Sendable {
     /// The number that was passed to ``DiskThread/submit(_:number:)``.
-    public let number: UInt64
+    package let number: UInt64
     /// The error, or nil if the job succeeded.
-    public let failure: SystemError?
+    package let failure: SystemError?
 }
 
 /// A thread that runs disk jobs in order.
 ///
 /// A driver uses one thread for syncs when the disk is slow, and another one to prepare segments. A sync therefore
 /// never waits for the preparation of a segment.
-public final class DiskThread: Sendable {
+package final class DiskThread: Sendable {
     private struct State: Sendable {
         var queue: [(number: UInt64, job: DiskJob)] = []
         var running = 0
@@ -57,7 +57,7 @@ public final class DiskThread: Sendable {
     private let capacity: Int
 
     /// Starts the thread. Each completion signals the wake-up.
-    public init(name: String, capacity: Int = 64, wakeUp: WakeUp) throws(SystemError) {
+    package init(name: String, capacity: Int = 64, wakeUp: WakeUp) throws(SystemError) {
         let state = Monitor(State())
         self.state = state
         self.capacity = capacity
@@ -67,7 +67,7 @@ public final class DiskThread: Sendable {
     deinit { stop() }
 
     /// Queues a job. Returns false if the queue is full.
-    public func submit(_ job: DiskJob, number: UInt64) -> Bool {
+    package func submit(_ job: DiskJob, number: UInt64) -> Bool {
         state.withLockAndNotify { state in
             guard !state.isStopping, state.queue.count + state.running < capacity else { return false }
             state.queue.append((number, job))
@@ -76,7 +76,7 @@ public final class DiskThread: Sendable {
     }
 
     /// Appends the completions since the last call.
-    public func takeCompletions(into completions: inout [DiskJobCompletion]) {
+    package func takeCompletions(into completions: inout [DiskJobCompletion]) {
         let done = state.withLock { state in
             let done = state.completions
             state.completions.removeAll(keepingCapacity: true)
@@ -86,7 +86,7 @@ public final class DiskThread: Sendable {
     }
 
     /// Finishes the queued jobs and ends the thread.
-    public func stop() {
+    package func stop() {
         state.withLockAndNotify { $0.isStopping = true }
         thread.join()
     }

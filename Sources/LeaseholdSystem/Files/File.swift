@@ -1,11 +1,11 @@
 internal import CLeaseholdSystem
 
 /// An open file. Reads and writes specify their offset. There is no buffer in this process.
-public struct File: ~Copyable, Sendable {
+package struct File: ~Copyable, Sendable {
     private let descriptor: FileDescriptor
 
     /// How a file is opened.
-    public enum Mode: Hashable, Sendable {
+    package enum Mode: Hashable, Sendable {
         /// Opens an existing file for reading.
         case read
         /// Opens an existing file for reading and writing.
@@ -35,39 +35,39 @@ public struct File: ~Copyable, Sendable {
     }
 
     /// Opens a file. A new file is only accessible to its owner.
-    public init(_ path: String, _ mode: Mode) throws(SystemError) {
+    package init(_ path: String, _ mode: Mode) throws(SystemError) {
         let flags = Int32(mode.flags)
         descriptor = FileDescriptor(owning: try syscall(.open) { unsafe leasehold_open(path, flags, 0o600) })
     }
 
     /// Opens a file in an open directory.
-    public init(_ name: String, in directory: Directory, _ mode: Mode) throws(SystemError) {
+    package init(_ name: String, in directory: Directory, _ mode: Mode) throws(SystemError) {
         let flags = Int32(mode.flags)
         descriptor = FileDescriptor(
             owning: try syscall(.open) { unsafe leasehold_open_at(directory.number, name, flags, 0o600) })
     }
 
     /// Whether the path leads to this file. Also true if that cannot be determined.
-    public func isAt(_ path: String) -> Bool { unsafe leasehold_is_at(number, path) != 0 }
+    package func isAt(_ path: String) -> Bool { unsafe leasehold_is_at(number, path) != 0 }
 
     /// Locks the file against other processes while it is open. Fails with ``Errno/wouldBlock`` if another process
     /// holds the lock.
-    public func lock() throws(SystemError) { _ = try syscall(.lock) { leasehold_lock(number) } }
+    package func lock() throws(SystemError) { _ = try syscall(.lock) { leasehold_lock(number) } }
 
     /// The descriptor, for jobs on other threads while the file stays open.
-    public var number: Int32 { descriptor.number }
+    package var number: Int32 { descriptor.number }
 
     /// Whether only the owner of the file can read it.
     var isPrivate: Bool { leasehold_is_private(number) != 0 }
 
     /// Returns the size of the file in bytes.
-    public func size() throws(SystemError) -> Int { Int(try syscall(.stat) { leasehold_size(number) }) }
+    package func size() throws(SystemError) -> Int { Int(try syscall(.stat) { leasehold_size(number) }) }
 
     /// Appends up to `count` bytes at an offset to the buffer. Fewer if the file ends before.
     ///
     /// - Returns: The number of bytes that were read.
     @discardableResult
-    public func read(
+    package func read(
         at offset: Int, count: Int, appendingTo buffer: inout [UInt8]
     ) throws(SystemError) -> Int {
         let start = buffer.count
@@ -89,7 +89,7 @@ public struct File: ~Copyable, Sendable {
     }
 
     /// Writes all of the bytes at an offset. They are not durable before a sync.
-    public func write(_ bytes: RawSpan, at offset: Int) throws(SystemError) {
+    package func write(_ bytes: RawSpan, at offset: Int) throws(SystemError) {
         var done = 0
         while done < bytes.byteCount {
             let moved = try syscall(.write) {
@@ -107,23 +107,23 @@ public struct File: ~Copyable, Sendable {
     ///
     /// If this fails, all writes since the last successful sync may be lost. Never retry: the kernel may have marked
     /// the pages as clean, and the retry would succeed without writing them (trap 42).
-    public func synchronizeData() throws(SystemError) { try DiskJob.synchronizeData(number) }
+    package func synchronizeData() throws(SystemError) { try DiskJob.synchronizeData(number) }
 
     /// Like ``synchronizeData()``, with all metadata.
-    public func synchronize() throws(SystemError) { _ = try syscall(.fsync) { leasehold_sync(number) } }
+    package func synchronize() throws(SystemError) { _ = try syscall(.fsync) { leasehold_sync(number) } }
 
     /// Changes the size of the file.
-    public func truncate(to size: Int) throws(SystemError) {
+    package func truncate(to size: Int) throws(SystemError) {
         _ = try syscall(.truncate) { leasehold_truncate(number, Int64(size)) }
     }
 
     /// Allocates disk space without writing to it.
-    public func allocate(_ size: Int) throws(SystemError) {
+    package func allocate(_ size: Int) throws(SystemError) {
         _ = try syscall(.allocate) { leasehold_allocate(number, Int64(size)) }
     }
 
     /// Writes zeros to a range. Later writes to the range need no allocation, which halves the time of their syncs.
-    public func fillWithZeros(_ range: Range<Int>) throws(SystemError) {
+    package func fillWithZeros(_ range: Range<Int>) throws(SystemError) {
         let zeros = [UInt8](repeating: 0, count: min(range.count, 1 << 20))
         var offset = range.lowerBound
         while offset < range.upperBound {

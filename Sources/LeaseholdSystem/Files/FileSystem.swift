@@ -2,14 +2,14 @@ internal import CLeaseholdSystem
 internal import LeaseholdBase
 
 /// Operations on paths.
-public enum FileSystem {
+package enum FileSystem {
     /// The type of a directory entry.
-    public enum Kind: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
         case missing, file, directory, other
     }
 
     /// Returns the type of the entry at a path.
-    public static func kind(of path: String) throws(SystemError) -> Kind {
+    package static func kind(of path: String) throws(SystemError) -> Kind {
         switch try syscall(.stat, { unsafe leasehold_kind(path) }) {
         case 0: .missing
         case 1: .file
@@ -19,7 +19,7 @@ public enum FileSystem {
     }
 
     /// Lists the names in a directory, in byte order.
-    public static func list(_ directory: String) throws(SystemError) -> [String] {
+    package static func list(_ directory: String) throws(SystemError) -> [String] {
         try unsafe names { context, visit in unsafe leasehold_list(directory, context, visit) }
     }
 
@@ -42,7 +42,7 @@ public enum FileSystem {
     }
 
     /// Creates a directory and its missing parents. Succeeds if the directory exists.
-    public static func makeDirectory(_ path: String) throws(SystemError) {
+    package static func makeDirectory(_ path: String) throws(SystemError) {
         if try kind(of: path) == .directory { return }
         if let parent = path.split(atLast: "/")?.before, !parent.isEmpty { try makeDirectory(parent) }
         do {
@@ -53,23 +53,23 @@ public enum FileSystem {
     }
 
     /// Renames a file and replaces an existing one. Durable after the directory is synchronized.
-    public static func rename(_ old: String, to new: String) throws(SystemError) {
+    package static func rename(_ old: String, to new: String) throws(SystemError) {
         _ = try syscall(.rename) { unsafe leasehold_rename(old, new) }
     }
 
     /// Renames a file. Fails with ``Errno/fileExists`` if the new name exists. Durable after the directory is
     /// synchronized.
-    public static func renameWithoutReplacing(_ old: String, to new: String) throws(SystemError) {
+    package static func renameWithoutReplacing(_ old: String, to new: String) throws(SystemError) {
         _ = try syscall(.rename) { unsafe leasehold_rename_without_replacing(old, new) }
     }
 
     /// Removes a file.
-    public static func remove(_ path: String) throws(SystemError) {
+    package static func remove(_ path: String) throws(SystemError) {
         _ = try syscall(.unlink) { unsafe leasehold_unlink(path) }
     }
 
     /// Returns the target of a symbolic link.
-    public static func linkTarget(of path: String) throws(SystemError) -> String {
+    package static func linkTarget(of path: String) throws(SystemError) -> String {
         var target = [CChar](repeating: 0, count: 4097)
         let length = try syscall(.stat) { unsafe leasehold_link_target(path, &target, target.count - 1) }
         target[length] = 0
@@ -77,7 +77,7 @@ public enum FileSystem {
     }
 
     /// Removes a directory with its contents.
-    public static func removeTree(_ path: String) throws(SystemError) {
+    package static func removeTree(_ path: String) throws(SystemError) {
         for name in try list(path) {
             let inner = "\(path)/\(name)"
             if try kind(of: inner) == .directory { try removeTree(inner) } else { try remove(inner) }
@@ -86,7 +86,7 @@ public enum FileSystem {
     }
 
     /// Makes created, renamed and removed names in a directory durable.
-    public static func synchronizeDirectory(_ path: String) throws(SystemError) {
+    package static func synchronizeDirectory(_ path: String) throws(SystemError) {
         let flags = Int32(Int(leasehold_open_directory))
         let number = try syscall(.open) { unsafe leasehold_open(path, flags, 0) }
         let descriptor = FileDescriptor(owning: number)
@@ -95,14 +95,14 @@ public enum FileSystem {
 
     /// Creates a file of zeros and makes its contents durable. This takes as long as the device needs to write them.
     /// The name is durable after the directory is synchronized.
-    public static func createFilled(_ path: String, size: Int) throws(SystemError) {
+    package static func createFilled(_ path: String, size: Int) throws(SystemError) {
         let file = try File(path, .create)
         try file.fillWithZeros(0..<size)
         try file.synchronize()
     }
 
     /// Returns the contents of a file.
-    public static func readAll(_ path: String) throws(SystemError) -> [UInt8] {
+    package static func readAll(_ path: String) throws(SystemError) -> [UInt8] {
         let file = try File(path, .read)
         var bytes: [UInt8] = []
         try file.read(at: 0, count: try file.size(), appendingTo: &bytes)
@@ -110,18 +110,18 @@ public enum FileSystem {
     }
 
     /// Replaces the contents of a file, without making them durable.
-    public static func writeAll(_ bytes: [UInt8], to path: String) throws(SystemError) {
+    package static func writeAll(_ bytes: [UInt8], to path: String) throws(SystemError) {
         let file = try File(path, .replace)
         try file.write(unsafe bytes.span.bytes, at: 0)
     }
 
     /// Returns the size of the file system at a path, in bytes.
-    public static func size(ofVolumeAt path: String) throws(SystemError) -> Int {
+    package static func size(ofVolumeAt path: String) throws(SystemError) -> Int {
         Int(try syscall(.statvfs) { unsafe leasehold_volume_bytes(path) })
     }
 
     /// Returns the available space of the file system at a path, in bytes.
-    public static func freeBytes(at path: String) throws(SystemError) -> Int {
+    package static func freeBytes(at path: String) throws(SystemError) -> Int {
         Int(try syscall(.statvfs) { unsafe leasehold_free_bytes(path) })
     }
 }

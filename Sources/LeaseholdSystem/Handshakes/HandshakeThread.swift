@@ -1,13 +1,13 @@
 internal import CLeaseholdSystem
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Runs the steps of TLS handshakes for all loops of a server, in the order that a ``HandshakeScheduler`` decides.
 ///
 /// A step takes up to a few milliseconds, and anybody can ask for one. On the thread of a loop, steps would delay
 /// heartbeats and renewals. The loops still read and write the sockets.
-public final class HandshakeThread: Sendable {
+package final class HandshakeThread: Sendable {
     /// The thread of this process. It starts with the first listener that uses TLS.
-    public static let shared = HandshakeThread(processors: CurrentProcess.processorQuota())
+    package static let shared = HandshakeThread(processors: CurrentProcess.processorQuota())
 
     /// One step. Its session belongs to the thread until the step is in the inbox.
     struct Step: @unchecked Sendable {
@@ -119,7 +119,7 @@ public final class HandshakeThread: Sendable {
     var stepCount: Int { state.withLock { $0.stepCount } }
 
     /// Adds the metrics of handshakes.
-    public func writeMetrics(to page: inout MetricsPage) {
+    package func writeMetrics(to page: inout MetricsPage) {
         let (waiting, steps, failures, used, paused) = state.withLock {
             ($0.jobs.count, $0.stepCount, $0.failureCount, $0.usedTime, $0.pausedTime)
         }

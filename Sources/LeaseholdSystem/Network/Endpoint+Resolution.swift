@@ -7,14 +7,14 @@ struct SocketAddress: Sendable {
 }
 
 /// Why an endpoint could not be resolved.
-public struct ResolutionError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct ResolutionError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The endpoint.
-    public let endpoint: Endpoint
+    package let endpoint: Endpoint
     /// The description by the system's resolver.
-    public let reason: String
+    package let reason: String
 
     /// `db.example:7401: Name or service not known`.
-    public var description: String { "\(endpoint): \(reason)" }
+    package var description: String { "\(endpoint): \(reason)" }
 }
 
 extension Endpoint {
@@ -31,14 +31,14 @@ extension Endpoint {
 
     /// Whether other machines can connect to this endpoint. Wildcard addresses (`0.0.0.0`, `[::]`) and port zero are
     /// only valid for listening. Names are not resolved.
-    public var isAdvertisable: Bool {
+    package var isAdvertisable: Bool {
         guard case .internet(_, let port) = self else { return true }
         guard port != 0, var address = numericAddress?.raw else { return port != 0 }
         return unsafe leasehold_address_is_any(&address) == 0
     }
 
     /// Whether only this machine can connect to the endpoint. Resolves names, which may block.
-    public func isLocal() throws(ResolutionError) -> Bool {
+    package func isLocal() throws(ResolutionError) -> Bool {
         for address in try resolve() {
             var raw = address.raw
             guard unsafe leasehold_address_is_local(&raw) != 0 else { return false }

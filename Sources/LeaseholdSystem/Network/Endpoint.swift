@@ -2,14 +2,14 @@ internal import LeaseholdBase
 
 /// An address to listen at or connect to: `host:port`, `[v6]:port` or `unix:path`. A host name is resolved for each
 /// connection.
-public enum Endpoint: Hashable, Sendable, CustomStringConvertible {
+package enum Endpoint: Hashable, Sendable, CustomStringConvertible {
     /// A host name or numeric address, and a port.
     case internet(host: String, port: UInt16)
     /// The path of a Unix domain socket.
     case unixSocket(path: String)
 
     /// Parses the text form. Returns nil if it is invalid.
-    public init?(_ text: String) {
+    package init?(_ text: String) {
         if let path = text.removingPrefix("unix:") {
             // The path and its terminating null must fit into the 108 bytes of a socket address.
             guard !path.isEmpty, path.utf8.count < 108, !path.utf8.contains(0) else { return nil }
@@ -32,7 +32,7 @@ public enum Endpoint: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The text form.
-    public var description: String {
+    package var description: String {
         switch self {
         case .internet(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
         case .unixSocket(let path): "unix:\(path)"
@@ -48,7 +48,7 @@ public enum Endpoint: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The port, or zero for a Unix domain socket.
-    public var port: UInt16 {
+    package var port: UInt16 {
         switch self {
         case .internet(_, let port): port
         case .unixSocket: 0

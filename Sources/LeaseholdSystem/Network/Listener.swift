@@ -1,7 +1,7 @@
 internal import CLeaseholdSystem
 
 /// Why a listener could not be opened.
-public enum ListenError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum ListenError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Another socket is bound to the address.
     case addressInUse(Endpoint)
     /// The endpoint has no address on this machine.
@@ -10,7 +10,7 @@ public enum ListenError: Error, Hashable, Sendable, CustomStringConvertible {
     case failed(Endpoint, SystemError)
 
     /// An error message that names the endpoint.
-    public var description: String {
+    package var description: String {
         switch self {
         case .addressInUse(let endpoint): "\(endpoint) is in use by another process"
         case .unresolvable(let error): "cannot listen at \(error)"
@@ -20,16 +20,16 @@ public enum ListenError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 /// A nonblocking socket that accepts connections.
-public struct Listener: ~Copyable {
+package struct Listener: ~Copyable {
     let descriptor: FileDescriptor
     /// The endpoint, with the actual port if port zero was requested.
-    public let endpoint: Endpoint
+    package let endpoint: Endpoint
 
     /// How many connections the kernel queues between two turns.
     private static var backlog: Int32 { 4096 }
 
     /// Opens a listener at an endpoint.
-    public init(at endpoint: Endpoint) throws(ListenError) {
+    package init(at endpoint: Endpoint) throws(ListenError) {
         let addresses: [SocketAddress]
         do { addresses = try endpoint.resolve() } catch { throw .unresolvable(error) }
         do {

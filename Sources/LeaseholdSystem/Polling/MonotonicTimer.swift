@@ -1,20 +1,20 @@
 internal import CLeaseholdSystem
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A timer that wakes an event loop at a time of the monotonic clock.
 ///
 /// The timeout of a poll does not advance while the machine is suspended. This timer does, so a deadline that passed
 /// during suspension is noticed immediately afterwards (trap 67).
-public struct MonotonicTimer: ~Copyable {
+package struct MonotonicTimer: ~Copyable {
     let descriptor: FileDescriptor
 
     /// Creates a timer that is not set.
-    public init() throws(SystemError) {
+    package init() throws(SystemError) {
         descriptor = FileDescriptor(owning: try syscall(.timerfd) { leasehold_timer_create() })
     }
 
     /// Sets the expiration time and replaces the previous one. `never` turns the timer off.
-    public func set(_ time: MonotonicTime) throws(SystemError) {
+    package func set(_ time: MonotonicTime) throws(SystemError) {
         // Zero would turn the timer off, and the kernel rejects values above the signed maximum.
         let raw = time == .never ? 0 : min(max(time.rawValue, 1), UInt64(Int64.max))
         _ = try syscall(.timerfd) { leasehold_timer_set(descriptor.number, raw) }

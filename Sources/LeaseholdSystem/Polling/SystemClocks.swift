@@ -1,19 +1,19 @@
 internal import CLeaseholdSystem
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The clocks of this machine. Drivers pass their readings to the pure code.
-public enum SystemClocks {
+package enum SystemClocks {
     /// The clock for decisions. It advances while the machine is suspended (trap 67).
-    public static var monotonic: MonotonicTime { MonotonicTime(leasehold_clock_monotonic()) }
+    package static var monotonic: MonotonicTime { MonotonicTime(leasehold_clock_monotonic()) }
     /// The clock for display.
-    public static var wall: WallTime { WallTime(leasehold_clock_wall()) }
+    package static var wall: WallTime { WallTime(leasehold_clock_wall()) }
     /// A reading of both clocks.
-    public static var now: TimeReading { TimeReading(monotonic: monotonic, wall: wall) }
+    package static var now: TimeReading { TimeReading(monotonic: monotonic, wall: wall) }
     /// The processor time that the calling thread has used.
     static var threadTime: Nanoseconds { Nanoseconds(Int64(leasehold_clock_thread())) }
 
     /// Blocks the calling thread. Never call it on the thread of an event loop.
-    public static func sleep(_ time: Nanoseconds) {
+    package static func sleep(_ time: Nanoseconds) {
         if time > .zero { leasehold_sleep(time.rawValue) }
     }
 }

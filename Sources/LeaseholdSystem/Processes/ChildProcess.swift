@@ -2,14 +2,14 @@ internal import CLeaseholdSystem
 internal import LeaseholdBase
 
 /// How a process ended.
-public enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
+package enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
     /// The process exited with a code.
     case exited(Int32)
     /// A signal killed the process.
     case killed(signal: Int32)
 
     /// `exited with code 1`, `killed by signal 9`.
-    public var description: String {
+    package var description: String {
         switch self {
         case .exited(let code): "exited with code \(code)"
         case .killed(let signal): "killed by signal \(signal)"
@@ -18,53 +18,53 @@ public enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// A child process.
-public struct ChildProcess: Hashable, Sendable {
+package struct ChildProcess: Hashable, Sendable {
     /// The process ID.
-    public let id: Int32
+    package let id: Int32
 
     /// Options for starting a child process.
-    public struct Options: Sendable {
+    package struct Options: Sendable {
         /// The arguments, starting with the name of the program.
-        public var arguments: [String]
+        package var arguments: [String]
         /// Arguments before ``arguments`` that may not be valid UTF-8.
-        public var rawArguments: [[UInt8]]?
+        package var rawArguments: [[UInt8]]?
         /// The environment as `NAME=value` strings, or nil to inherit it.
-        public var environment: [String]?
+        package var environment: [String]?
         /// The working directory, or nil to inherit it.
-        public var directory: String?
+        package var directory: String?
         /// The descriptor for standard input, or nil to inherit it.
-        public var input: Int32?
+        package var input: Int32?
         /// The descriptor for standard output, or nil to inherit it.
-        public var output: Int32?
+        package var output: Int32?
         /// The descriptor for standard error, or nil to inherit it.
-        public var error: Int32?
+        package var error: Int32?
         /// Whether the child gets its own process group. Ctrl-C in the terminal does not reach it.
-        public var hasOwnGroup = false
+        package var hasOwnGroup = false
         /// Whether the child gets its own session. It continues when this process and its terminal end.
-        public var hasOwnSession = false
+        package var hasOwnSession = false
         /// Whether the kernel kills the child when the *thread* that started it ends. Linux only.
-        public var diesWithParent = false
+        package var diesWithParent = false
         /// Whether the child inherits ignored signals, as from a shell.
-        public var inheritsIgnoredSignals = false
+        package var inheritsIgnoredSignals = false
         /// Whether the child inherits the signal mask of this thread, so that it misses no signal while it starts.
-        public var inheritsBlockedSignals = false
+        package var inheritsBlockedSignals = false
         /// A descriptor that stays open in the child, with the same number.
-        public var inheritedDescriptor: Int32?
+        package var inheritedDescriptor: Int32?
         /// The terminal whose foreground group becomes the child's own group.
-        public var foregroundTerminal: Int32?
+        package var foregroundTerminal: Int32?
 
         /// Creates options that inherit everything.
-        public init(arguments: [String]) { self.arguments = arguments }
+        package init(arguments: [String]) { self.arguments = arguments }
     }
 
     /// Starts a program. Throws if it cannot be executed.
-    public static func spawn(executable: String, _ options: Options) throws(SystemError) -> ChildProcess {
+    package static func spawn(executable: String, _ options: Options) throws(SystemError) -> ChildProcess {
         try start(executable, options)
     }
 
     /// Starts the program that the first argument names, which is searched for in `PATH`. Only allowed while this
     /// process has a single thread.
-    public static func spawn(_ options: Options) throws(SystemError) -> ChildProcess { try start(nil, options) }
+    package static func spawn(_ options: Options) throws(SystemError) -> ChildProcess { try start(nil, options) }
 
     private static func start(_ executable: String?, _ options: Options) throws(SystemError) -> ChildProcess {
         let program = CStringArray(executable.map { [$0] } ?? [])
@@ -96,17 +96,17 @@ public struct ChildProcess: Hashable, Sendable {
 
     /// Returns the exit status, or nil if the child is running. After the status was returned, the process ID may be
     /// reused.
-    public func poll() throws(SystemError) -> ExitStatus? { try reap(waiting: false) }
+    package func poll() throws(SystemError) -> ExitStatus? { try reap(waiting: false) }
 
     /// Waits for the child to end.
-    public func wait() throws(SystemError) -> ExitStatus {
+    package func wait() throws(SystemError) -> ExitStatus {
         while true {
             if let status = try reap(waiting: true) { return status }
         }
     }
 
     /// Sends a signal to the child.
-    public func send(_ signal: Signal) throws(SystemError) {
+    package func send(_ signal: Signal) throws(SystemError) {
         _ = try syscall(.kill) { leasehold_kill(id, signal.number) }
     }
 

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 extension CurrentProcess {
     /// The unit of times in `/proc`, which Linux keeps the same for all kernels.
@@ -6,7 +6,7 @@ extension CurrentProcess {
 
     /// Adds the standard metrics of a process. Adds nothing that the system does not report.
     /// - Complexity: O(open files).
-    public static func writeMetrics(to page: inout MetricsPage) {
+    package static func writeMetrics(to page: inout MetricsPage) {
         var stat: [UInt8] = []
         _ = try? File("/proc/self/stat", .read).read(at: 0, count: 4_096, appendingTo: &stat)
         // The fields after the name, which is in parentheses. They begin with field 3 of proc_pid_stat(5).

@@ -1,12 +1,12 @@
 internal import CLeaseholdSystem
 
 /// The current process.
-public enum CurrentProcess {
+package enum CurrentProcess {
     /// The process ID.
-    public static var id: Int32 { leasehold_process_id() }
+    package static var id: Int32 { leasehold_process_id() }
 
     /// Returns the path of the running program.
-    public static func executablePath() throws(SystemError) -> String {
+    package static func executablePath() throws(SystemError) -> String {
         var path = [CChar](repeating: 0, count: 4097)
         let length = try syscall(.open) { unsafe leasehold_executable_path(&path, path.count - 1) }
         path[length] = 0
@@ -14,7 +14,7 @@ public enum CurrentProcess {
     }
 
     /// Returns a path for starting the running program again. It works even if an upgrade has replaced the file.
-    public static func respawnPath() throws(SystemError) -> String {
+    package static func respawnPath() throws(SystemError) -> String {
         #if os(Linux)
         "/proc/self/exe"
         #else
@@ -23,7 +23,7 @@ public enum CurrentProcess {
     }
 
     /// The arguments as bytes, starting with the name of the program. They need not be valid UTF-8.
-    public static var arguments: [[UInt8]] {
+    package static var arguments: [[UInt8]] {
         let count = Int(CommandLine.argc)
         return (0..<count).compactMap { index in
             guard let word = unsafe CommandLine.unsafeArgv[index] else { return nil }
@@ -38,66 +38,66 @@ public enum CurrentProcess {
     }
 
     /// The working directory.
-    public static var workingDirectory: String {
+    package static var workingDirectory: String {
         var path = [CChar](repeating: 0, count: 4097)
         guard unsafe leasehold_working_directory(&path, path.count) >= 0 else { return "." }
         return decodeCString(path)
     }
 
     /// The name of the machine, or `localhost` if it has none.
-    public static var hostName: String {
+    package static var hostName: String {
         var name = [CChar](repeating: 0, count: 256)
         guard unsafe leasehold_host_name(&name, name.count) >= 0, name[0] != 0 else { return "localhost" }
         return decodeCString(name)
     }
 
     /// Returns an environment variable, or nil if it is not set.
-    public static func environment(_ name: String) -> String? {
+    package static func environment(_ name: String) -> String? {
         guard let value = unsafe leasehold_environment(name) else { return nil }
         return unsafe String(cString: value)
     }
 
     /// Sets an environment variable for this process and its children. Only allowed while this process has a single
     /// thread.
-    public static func setEnvironment(_ name: String, _ value: String) {
+    package static func setEnvironment(_ name: String, _ value: String) {
         _ = unsafe leasehold_set_environment(name, value)
     }
 
     /// Opens closed standard streams, so that no later descriptor is mistaken for one of them. Child processes find
     /// them closed, as this process did.
-    public static func reserveStandardStreams() { leasehold_reserve_standard_streams() }
+    package static func reserveStandardStreams() { leasehold_reserve_standard_streams() }
 
     /// Exits after running the exit handlers.
-    public static func exit(_ code: Int32) -> Never { leasehold_exit(code) }
+    package static func exit(_ code: Int32) -> Never { leasehold_exit(code) }
 
     /// Exits immediately, without running exit handlers. Writes the message to standard error if that is possible
     /// without blocking.
-    public static func exitImmediately(_ code: Int32, message: String) -> Never {
+    package static func exitImmediately(_ code: Int32, message: String) -> Never {
         StandardStream.error.writeNonblocking(message + "\n")
         leasehold_exit_immediately(code)
     }
 
     /// Keeps the kernel from writing the memory of this process to a file if it crashes. The memory contains a private
     /// key.
-    public static func disableCoreFiles() { leasehold_disable_core_files() }
+    package static func disableCoreFiles() { leasehold_disable_core_files() }
 
     /// Sets the name of the process in system tools, up to 15 bytes.
-    public static func setName(_ name: String) { unsafe leasehold_set_process_name(name) }
+    package static func setName(_ name: String) { unsafe leasehold_set_process_name(name) }
 
     /// Raises the limit for open descriptors as far as allowed. Returns the new limit.
     @discardableResult
-    public static func raiseDescriptorLimit() -> Int { max(leasehold_raise_descriptor_limit(), 0) }
+    package static func raiseDescriptorLimit() -> Int { max(leasehold_raise_descriptor_limit(), 0) }
 
     /// Returns the resident memory of a process in bytes. The default is this process. Nil if the system does not
     /// report it.
-    public static func residentBytes(of process: Int32? = nil) -> Int? {
+    package static func residentBytes(of process: Int32? = nil) -> Int? {
         let bytes = leasehold_resident_bytes(process ?? id)
         return bytes < 0 ? nil : Int(bytes)
     }
 
     /// Sends a signal to a process. Returns false if it does not exist.
     @discardableResult
-    public static func send(_ signal: Signal, to process: Int32) -> Bool {
+    package static func send(_ signal: Signal, to process: Int32) -> Bool {
         process > 0 && leasehold_kill(process, signal.number) == 0
     }
 }

@@ -4,14 +4,14 @@ internal import CLeaseholdSystem
 ///
 /// After ``becomeSubreaper()``, descendants cannot escape by leaving their process group or session, or by outliving
 /// their parent: orphans become children of this process. When there is no child left, there is no descendant left.
-public enum Descendants {
+package enum Descendants {
     /// Makes this process the parent of orphaned descendants.
-    public static func becomeSubreaper() throws(SystemError) {
+    package static func becomeSubreaper() throws(SystemError) {
         _ = try syscall(.prctl) { leasehold_become_subreaper() }
     }
 
     /// A state change of a child.
-    public enum Change: Hashable, Sendable {
+    package enum Change: Hashable, Sendable {
         case ended(Int32, ExitStatus)
         /// The child was stopped by a signal.
         case stopped(Int32, by: Int32)
@@ -23,7 +23,7 @@ public enum Descendants {
 
     /// Returns the next state change of any child. The end of a child is reported once, and its process ID may be
     /// reused afterwards.
-    public static func nextChange() throws(SystemError) -> Change {
+    package static func nextChange() throws(SystemError) -> Change {
         var (code, signal, stopped): (Int32, Int32, Int32) = (0, 0, 0)
         let id: Int32
         do throws(SystemError) {
@@ -45,7 +45,7 @@ public enum Descendants {
     /// be missed, so call this again until no descendant is left. The kernel reuses process IDs only after all others,
     /// so a signal does not reach a new process by mistake.
     @discardableResult
-    public static func send(_ signals: [Signal], group: Int32? = nil, excluding excluded: Set<Int32> = []) -> Int {
+    package static func send(_ signals: [Signal], group: Int32? = nil, excluding excluded: Set<Int32> = []) -> Int {
         let found = ProcessTable.current().descendants(of: CurrentProcess.id, excluding: excluded)
         // Where the system does not list processes, only the given group is known.
         let groups = found.isEmpty ? [group].compactMap { $0 } : ProcessTable.groupsLed(by: found, including: group)

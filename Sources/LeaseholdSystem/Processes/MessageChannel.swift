@@ -4,13 +4,13 @@ internal import CLeaseholdSystem
 /// end closes.
 ///
 /// No call blocks. The kernel queues a few hundred unread messages and then rejects more.
-public struct MessageChannel: ~Copyable {
+package struct MessageChannel: ~Copyable {
     let descriptor: FileDescriptor
     /// The maximum size of a message in bytes.
-    public static var maxMessageBytes: Int { 256 }
+    package static var maxMessageBytes: Int { 256 }
 
     /// The result of ``receive()``.
-    public enum ReceiveResult: Hashable, Sendable {
+    package enum ReceiveResult: Hashable, Sendable {
         case message([UInt8])
         /// No message is available.
         case wouldBlock
@@ -19,7 +19,7 @@ public struct MessageChannel: ~Copyable {
     }
 
     /// Creates a pair of connected channels.
-    public static func pair() throws(SystemError) -> ChannelPair {
+    package static func pair() throws(SystemError) -> ChannelPair {
         var ends: [Int32] = [-1, -1]
         _ = try syscall(.socketpair) { unsafe leasehold_channel_create(&ends) }
         return ChannelPair(near: MessageChannel(owning: ends[0]), far: MessageChannel(owning: ends[1]))
@@ -27,17 +27,17 @@ public struct MessageChannel: ~Copyable {
 
     /// Takes ownership of a channel that was inherited from the parent. Child processes do not inherit it, so that the
     /// other end notices when this process ends.
-    public init(owning number: Int32) {
+    package init(owning number: Int32) {
         _ = leasehold_close_at_exec(number)
         descriptor = FileDescriptor(owning: number)
     }
 
     /// The descriptor, to pass it to a child.
-    public var number: Int32 { descriptor.number }
+    package var number: Int32 { descriptor.number }
 
     /// Sends a message. Returns false if the other end is closed or has not read for a long time.
     @discardableResult
-    public func send(_ message: [UInt8]) -> Bool {
+    package func send(_ message: [UInt8]) -> Bool {
         precondition(message.count <= Self.maxMessageBytes, "the message is too long")
         return unsafe message.withUnsafeBytes { bytes in
             unsafe leasehold_send(descriptor.number, bytes.baseAddress, bytes.count) == bytes.count
@@ -45,7 +45,7 @@ public struct MessageChannel: ~Copyable {
     }
 
     /// Receives the next message.
-    public func receive() -> ReceiveResult {
+    package func receive() -> ReceiveResult {
         var bytes = [UInt8](repeating: 0, count: Self.maxMessageBytes)
         var wasReset = false
         while true {
@@ -66,12 +66,12 @@ public struct MessageChannel: ~Copyable {
 }
 
 /// Both ends of a channel.
-public struct ChannelPair: ~Copyable {
+package struct ChannelPair: ~Copyable {
     /// The end for this process.
-    public let near: MessageChannel
+    package let near: MessageChannel
     /// The end for the child.
-    public let far: MessageChannel
+    package let far: MessageChannel
 
     /// Closes the child's end in this process and returns the other one.
-    public consuming func takeNearEnd() -> MessageChannel { near }
+    package consuming func takeNearEnd() -> MessageChannel { near }
 }

@@ -1,24 +1,24 @@
 internal import CLeaseholdSystem
 
 /// A process group.
-public struct ProcessGroup: Hashable, Sendable {
+package struct ProcessGroup: Hashable, Sendable {
     /// The process ID of the group leader.
-    public let id: Int32
+    package let id: Int32
 
     /// Creates a group from its ID.
-    public init(id: Int32) { self.id = id }
+    package init(id: Int32) { self.id = id }
 
     /// The group of this process.
-    public static var current: ProcessGroup { ProcessGroup(id: leasehold_process_group()) }
+    package static var current: ProcessGroup { ProcessGroup(id: leasehold_process_group()) }
 
     /// Sends a signal to the group. Returns false if it is empty.
     @discardableResult
-    public func send(_ signal: Signal) -> Bool { leasehold_kill_group(id, signal.number) == 0 }
+    package func send(_ signal: Signal) -> Bool { leasehold_kill_group(id, signal.number) == 0 }
 
     /// Whether the group has any members.
-    public var exists: Bool { leasehold_kill_group(id, 0) != -leasehold_error_no_such_process }
+    package var exists: Bool { leasehold_kill_group(id, 0) != -leasehold_error_no_such_process }
 
     /// Stops this process and its group, as Ctrl-Z does. Returns after they have been resumed. The kernel does not stop
     /// a group that nobody could resume.
-    public static func stopCurrent() { _ = leasehold_stop_group() }
+    package static func stopCurrent() { _ = leasehold_stop_group() }
 }

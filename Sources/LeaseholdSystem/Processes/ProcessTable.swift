@@ -1,18 +1,18 @@
 internal import CLeaseholdSystem
 
 /// A snapshot of the machine's processes, with their parents and groups.
-public struct ProcessTable: Hashable, Sendable {
+package struct ProcessTable: Hashable, Sendable {
     /// A process.
-    public struct Entry: Hashable, Sendable {
+    package struct Entry: Hashable, Sendable {
         /// The process ID.
-        public let id: Int32
+        package let id: Int32
         /// The process ID of the parent.
-        public let parent: Int32
+        package let parent: Int32
         /// The process group: the process ID of its leader.
-        public let group: Int32
+        package let group: Int32
 
         /// Creates an instance from its fields.
-        public init(id: Int32, parent: Int32, group: Int32) {
+        package init(id: Int32, parent: Int32, group: Int32) {
             self.id = id
             self.parent = parent
             self.group = group
@@ -20,15 +20,15 @@ public struct ProcessTable: Hashable, Sendable {
     }
 
     /// The processes, in arbitrary order.
-    public let entries: [Entry]
+    package let entries: [Entry]
     /// The maximum number of processes that are read: the default number of process IDs.
     private static var maxEntries: Int { 1 << 16 }
 
     /// Creates a table from its entries.
-    public init(_ entries: [Entry]) { self.entries = entries }
+    package init(_ entries: [Entry]) { self.entries = entries }
 
     /// Reads the visible processes. Empty if the system does not list them.
-    public static func current() -> ProcessTable {
+    package static func current() -> ProcessTable {
         var list = [leasehold_process](repeating: leasehold_process(), count: maxEntries)
         let count = unsafe leasehold_processes(&list, Int32(maxEntries))
         return ProcessTable(
@@ -37,7 +37,7 @@ public struct ProcessTable: Hashable, Sendable {
 
     /// Returns all descendants of a process, except the excluded ones and their descendants.
     /// - Complexity: O(entries).
-    public func descendants(of root: Int32, excluding excluded: Set<Int32> = []) -> [Entry] {
+    package func descendants(of root: Int32, excluding excluded: Set<Int32> = []) -> [Entry] {
         var children: [Int32: [Entry]] = [:]
         for entry in entries where entry.id != root { children[entry.parent, default: []].append(entry) }
         var found: [Entry] = []
@@ -52,7 +52,7 @@ public struct ProcessTable: Hashable, Sendable {
     }
 
     /// Returns the groups whose leader is among the processes, and the given group. No other processes are in them.
-    public static func groupsLed(by processes: [Entry], including group: Int32? = nil) -> [Int32] {
+    package static func groupsLed(by processes: [Entry], including group: Int32? = nil) -> [Int32] {
         let ids = Set(processes.map(\.id))
         return Set(processes.map(\.group)).filter { ids.contains($0) || $0 == group }.sorted()
     }

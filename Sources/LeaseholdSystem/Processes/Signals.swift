@@ -1,7 +1,7 @@
 internal import CLeaseholdSystem
 
 /// The signals that Leasehold sends or handles.
-public enum Signal: Hashable, Sendable {
+package enum Signal: Hashable, Sendable {
     case terminate, interrupt, child, hangUp, kill, stop, `continue`
     /// Ctrl-\ in a terminal.
     case quit
@@ -17,7 +17,7 @@ public enum Signal: Hashable, Sendable {
     case terminalOutput
 
     /// The number of the signal.
-    public var number: Int32 {
+    package var number: Int32 {
         switch self {
         case .terminate: leasehold_signal_terminate
         case .interrupt: leasehold_signal_interrupt
@@ -37,7 +37,7 @@ public enum Signal: Hashable, Sendable {
     }
 
     /// Returns the signal with a number, or nil if it is not one of these.
-    public init?(number: Int32) {
+    package init?(number: Int32) {
         let known: [Signal] = [
             .terminate, .interrupt, .child, .hangUp, .kill, .stop, .continue, .quit, .user1, .user2, .window,
             .terminalStop, .terminalInput, .terminalOutput,
@@ -51,18 +51,18 @@ public enum Signal: Hashable, Sendable {
 ///
 /// Create it on the main thread before any other thread starts. The kernel delivers a signal to any thread that does
 /// not block it, and threads inherit the signal mask.
-public struct SignalQueue: ~Copyable {
+package struct SignalQueue: ~Copyable {
     let descriptor: FileDescriptor
 
     /// Blocks the signals and queues them.
-    public init(_ signals: [Signal]) throws(SystemError) {
+    package init(_ signals: [Signal]) throws(SystemError) {
         let numbers = signals.map(\.number)
         let number = try syscall(.signalfd) { unsafe leasehold_signals_create(numbers, Int32(numbers.count)) }
         descriptor = FileDescriptor(owning: number)
     }
 
     /// Returns the next signal, or nil. Several signals of the same kind may arrive as one.
-    public func next() throws(SystemError) -> Signal? {
+    package func next() throws(SystemError) -> Signal? {
         let result = leasehold_signals_next(descriptor.number)
         if result >= 0 { return Signal(number: result) }
         let code = Errno(rawValue: -result)
@@ -71,10 +71,10 @@ public struct SignalQueue: ~Copyable {
     }
 
     /// Whether a signal is ignored. `nohup` starts programs with SIGHUP ignored, for example.
-    public static func isIgnored(_ signal: Signal) -> Bool { leasehold_is_ignored(signal.number) == 1 }
+    package static func isIgnored(_ signal: Signal) -> Bool { leasehold_is_ignored(signal.number) == 1 }
 
     /// Ignores SIGPIPE, so that writing to a closed pipe or socket returns an error.
-    public static func ignoreBrokenPipes() { leasehold_ignore_broken_pipes() }
+    package static func ignoreBrokenPipes() { leasehold_ignore_broken_pipes() }
 }
 
 /// Sends a signal to the calling thread.

@@ -1,9 +1,9 @@
 internal import CLeaseholdSystem
 
 /// Random numbers from the kernel, for seeds, incarnations and client instances.
-public enum SystemRandom {
+package enum SystemRandom {
     /// Returns 64 random bits.
-    public static func next() throws(SystemError) -> UInt64 {
+    package static func next() throws(SystemError) -> UInt64 {
         var value: UInt64 = 0
         _ = try syscall(.getrandom) { unsafe leasehold_random(&value, MemoryLayout<UInt64>.size) }
         return value

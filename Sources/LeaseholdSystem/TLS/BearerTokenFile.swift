@@ -1,10 +1,10 @@
 internal import CLeaseholdTLS
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A client's bearer token, from a file. It follows changes of the file.
 ///
 /// A token is never in an argument or an environment variable, because other processes can read these.
-public struct BearerTokenFile: Sendable {
+package struct BearerTokenFile: Sendable {
     /// The largest token in bytes, as the protocol allows.
     private static var maxBytes: Int { 4_096 }
 
@@ -12,14 +12,14 @@ public struct BearerTokenFile: Sendable {
     private var token: [UInt8]
 
     /// Reads a token. A byte order mark, and whitespace at the end, are ignored.
-    public init(_ path: String) throws(TLSError) {
+    package init(_ path: String) throws(TLSError) {
         self.path = path
         token = try Self.read(path)
     }
 
     /// Returns the token for the next connection. Reads the file again. A file that cannot be used is ignored: it may be in
     /// the middle of a change.
-    public mutating func nextConnection() -> [UInt8] {
+    package mutating func nextConnection() -> [UInt8] {
         if let changed = try? Self.read(path) { token = changed }
         return token
     }
@@ -44,7 +44,7 @@ public struct BearerTokenFile: Sendable {
 
 extension BearerTokenHash {
     /// Hashes a bearer token with SHA-256. Loads OpenSSL.
-    public init(of token: RawSpan) throws(TLSError) {
+    package init(of token: RawSpan) throws(TLSError) {
         try TLSLibrary.load()
         var hash = [UInt8](repeating: 0, count: Self.byteCount)
         let result = unsafe token.withUnsafeBytes { unsafe leasehold_sha256($0.baseAddress, $0.count, &hash) }

@@ -1,15 +1,15 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Why a valid certificate does not identify its owner.
-public struct UnclearIdentity: Error, Hashable, Sendable, CustomStringConvertible {
+package struct UnclearIdentity: Error, Hashable, Sendable, CustomStringConvertible {
     /// The reason.
-    public let description: String
+    package let description: String
 }
 
 /// Who a certificate identifies.
 extension Certificate {
     /// The URI of a Leasehold CA.
-    public static let authorityURI = "leasehold:authority"
+    package static let authorityURI = "leasehold:authority"
     /// The longest verified chain of another CA, including the CA.
     static var maxChainLength: Int { 4 }
 
@@ -18,13 +18,13 @@ extension Certificate {
     /// Only such a CA can issue certificates for nodes, administrators and clients, and it must sign them directly.
     /// Otherwise any company CA whose users choose their own names could create administrators. In a chain that the other
     /// side has sent, the URI proves nothing: any other CA below the same root can issue it.
-    public var hasAuthorityURI: Bool { uris.contains { $0.elementsEqual(Self.authorityURI.utf8) } }
+    package var hasAuthorityURI: Bool { uris.contains { $0.elementsEqual(Self.authorityURI.utf8) } }
 
     /// Returns the principal that a verified chain identifies.
     /// - Parameters:
     ///   - chain: The verified certificates. The owner's comes first, the trusted CA last.
     ///   - authorityKeys: The ``keyHash`` of each Leasehold CA in `ca.crt`.
-    public static func principal(
+    package static func principal(
         ofVerified chain: [Certificate], authorityKeys: [[UInt8]]
     ) throws(UnclearIdentity) -> Principal {
         guard let own = chain.first, chain.count <= maxChainLength else {

@@ -1,29 +1,29 @@
 internal import CLeaseholdTLS
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// What a certificate says about its owner.
-public struct Certificate: Hashable, Sendable {
+package struct Certificate: Hashable, Sendable {
     /// The owner's distinguished name, for people.
-    public let subject: String
+    package let subject: String
     /// The issuer's distinguished name, for people.
-    public let issuer: String
+    package let issuer: String
     /// The SHA-256 hash of the owner's public key.
-    public let keyHash: [UInt8]
+    package let keyHash: [UInt8]
     /// The owner's common name. It may contain any bytes.
-    public internal(set) var commonName: [UInt8]?
+    package internal(set) var commonName: [UInt8]?
     /// The URIs among the alternative names. They may contain any bytes.
-    public internal(set) var uris: [[UInt8]] = []
+    package internal(set) var uris: [[UInt8]] = []
     /// The host names and IP addresses among the alternative names.
-    public internal(set) var hosts: [String] = []
+    package internal(set) var hosts: [String] = []
     /// The beginning of its validity.
-    public let validFrom: WallTime
+    package let validFrom: WallTime
     /// The end of its validity.
-    public let validUntil: WallTime
+    package let validUntil: WallTime
 
     /// Returns the certificates in the text of a PEM file. Needs a loaded library.
     /// - Parameter path: The path for error messages.
     /// - Complexity: O(n).
-    public static func parse(_ text: [UInt8], path: String) throws(TLSError) -> [Certificate] {
+    package static func parse(_ text: [UInt8], path: String) throws(TLSError) -> [Certificate] {
         var found: [Certificate] = []
         var offset = 0
         while true {
@@ -44,7 +44,7 @@ public struct Certificate: Hashable, Sendable {
     }
 
     /// Returns the index of the certificate to which a private key belongs. Needs a loaded library.
-    public static func index(ofKey key: [UInt8], in text: [UInt8]) -> Int? {
+    package static func index(ofKey key: [UInt8], in text: [UInt8]) -> Int? {
         let index = unsafe text.withUnsafeBytes { text in
             unsafe key.withUnsafeBytes { key in
                 unsafe leasehold_certificate_of_key(text.baseAddress, text.count, key.baseAddress, key.count)
@@ -97,7 +97,7 @@ public struct Certificate: Hashable, Sendable {
     }
 
     /// The period in which it is valid.
-    public var validity: CertificateValidity { CertificateValidity(from: validFrom, until: validUntil) }
+    package var validity: CertificateValidity { CertificateValidity(from: validFrom, until: validUntil) }
 
     private static func wallTime(_ seconds: Int64) -> WallTime {
         // The type covers the years from 1970 to 2554. Certificates may be valid for longer.
@@ -105,7 +105,7 @@ public struct Certificate: Hashable, Sendable {
     }
 
     /// Whether the certificate is for a host name or an IP address. A leading `*` stands for one label (RFC 6125).
-    public func covers(host: String) -> Bool {
+    package func covers(host: String) -> Bool {
         func address(of text: String) -> [UInt8]? {
             Endpoint.internet(host: text, port: 1).numericAddress.map { unsafe withUnsafeBytes(of: $0.raw, Array.init) }
         }

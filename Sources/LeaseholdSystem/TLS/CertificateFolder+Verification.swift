@@ -6,7 +6,7 @@ internal import LeaseholdBase
 /// few milliseconds. Each returns the validity of the certificate in the chain that expires first.
 extension CertificateFolder {
     /// Verifies the certificate as other nodes and clients with the same `ca.crt` will, in both directions.
-    public func verify(asNode node: UInt64) throws(TLSError) -> CertificateValidity {
+    package func verify(asNode node: UInt64) throws(TLSError) -> CertificateValidity {
         let dialing = try TLSContext(self, .dialing, .peer)
         guard dialing.trustsLeaseholdAuthority else {
             throw error(
@@ -28,7 +28,7 @@ extension CertificateFolder {
     }
 
     /// Verifies the certificate of a client as nodes with the same `ca.crt` will.
-    public func verifyAsClient() throws(TLSError) -> CertificateValidity {
+    package func verifyAsClient() throws(TLSError) -> CertificateValidity {
         // The certificate may not be allowed for servers, so another one plays the node.
         let node = try CertificateRequest(role: .server, uri: nil, commonName: "node", lifetime: .seconds(3_600))
             .issue()
@@ -41,7 +41,7 @@ extension CertificateFolder {
 
     /// Verifies the certificate as HTTP clients will that trust `ca.crt`. Without that file, they are assumed to trust the
     /// last certificate of the chain. Host names are not checked.
-    public func verifyAsHTTPServer() throws(TLSError) -> CertificateValidity {
+    package func verifyAsHTTPServer() throws(TLSError) -> CertificateValidity {
         try TLSLibrary.load()
         // Without this, the error would name ca.crt.
         _ = try Certificate.parse(certificates, path: "\(path)/\(Self.certificatesName)")

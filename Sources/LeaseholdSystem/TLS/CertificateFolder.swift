@@ -1,29 +1,29 @@
 internal import LeaseholdBase
 
 /// The files of a certificate folder. One folder is one identity.
-public struct CertificateFolder: Hashable, Sendable {
+package struct CertificateFolder: Hashable, Sendable {
     /// The file with the certificates of the trusted CAs.
-    public static let authoritiesName = "ca.crt"
+    package static let authoritiesName = "ca.crt"
     /// The file with the owner's certificate, and those that lead to its CA.
-    public static let certificatesName = "tls.crt"
+    package static let certificatesName = "tls.crt"
     /// The file with the owner's private key.
-    public static let keyName = "tls.key"
+    package static let keyName = "tls.key"
     /// The largest file that is read, in bytes.
     private static var maxFileBytes: Int { 1 << 20 }
 
     /// The path of the folder.
-    public let path: String
+    package let path: String
     /// The certificates of the trusted CAs, in PEM format.
-    public let authorities: [UInt8]
+    package let authorities: [UInt8]
     /// The owner's certificates, in PEM format. Empty for a client without a certificate.
-    public let certificates: [UInt8]
+    package let certificates: [UInt8]
     let key: [UInt8]
     /// Whether only the owner of the key's file can read it. Also true if that cannot be determined.
-    public var isKeyPrivate: Bool { (try? File("\(path)/\(Self.keyName)", .read).isPrivate) ?? true }
+    package var isKeyPrivate: Bool { (try? File("\(path)/\(Self.keyName)", .read).isPrivate) ?? true }
 
     /// Reads the files of a folder. Follows symbolic links, because mounted secrets consist of them.
     /// - Parameter needsCertificate: Whether the owner needs a certificate. Clients that use a bearer token do not.
-    public init(_ path: String, needsCertificate: Bool = true) throws(TLSError) {
+    package init(_ path: String, needsCertificate: Bool = true) throws(TLSError) {
         self.path = path
         if Self.isMissing(path) { throw Self.missingFolder(path) }
         authorities = try Self.read("\(path)/\(Self.authoritiesName)")
@@ -44,7 +44,7 @@ public struct CertificateFolder: Hashable, Sendable {
     }
 
     /// Reads the folder of a certificate for HTTP clients. It needs no `ca.crt`, because public CAs deliver none.
-    public init(forHTTP path: String) throws(TLSError) {
+    package init(forHTTP path: String) throws(TLSError) {
         self.path = path
         let authoritiesPath = "\(path)/\(Self.authoritiesName)"
         authorities = Self.isMissing(authoritiesPath) ? [] : try Self.read(authoritiesPath)
@@ -54,12 +54,12 @@ public struct CertificateFolder: Hashable, Sendable {
 
     /// Returns a folder with the same certificate and key that trusts other CAs.
     /// - Parameter authorities: Their certificates, in PEM format.
-    public func trusting(_ authorities: [UInt8]) -> CertificateFolder {
+    package func trusting(_ authorities: [UInt8]) -> CertificateFolder {
         CertificateFolder(path: path, authorities: authorities, certificates: certificates, key: key)
     }
 
     /// Returns the error that names one of the files.
-    public func error(in name: String, _ reason: String) -> TLSError {
+    package func error(in name: String, _ reason: String) -> TLSError {
         .invalidFile(path: "\(path)/\(name)", reason: reason)
     }
 

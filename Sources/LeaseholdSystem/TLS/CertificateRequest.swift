@@ -1,13 +1,13 @@
 internal import CLeaseholdTLS
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A certificate to create, with a new key.
 ///
 /// All names are checked here, because OpenSSL reads them as a comma-separated list: the client name
 /// `worker,URI:leasehold:admin/x` would make an administrator.
-public struct CertificateRequest: Hashable, Sendable {
+package struct CertificateRequest: Hashable, Sendable {
     /// What the owner may do.
-    public enum Role: Hashable, Sendable {
+    package enum Role: Hashable, Sendable {
         /// Signs the certificates of others.
         case authority
         /// Accepts and opens connections.
@@ -17,34 +17,34 @@ public struct CertificateRequest: Hashable, Sendable {
     }
 
     /// A certificate and its key, in PEM format.
-    public struct Issued: Hashable, Sendable {
+    package struct Issued: Hashable, Sendable {
         /// The certificate.
-        public let certificate: [UInt8]
+        package let certificate: [UInt8]
         /// The private key, in PKCS #8 format without a passphrase.
-        public let key: [UInt8]
+        package let key: [UInt8]
 
         /// Creates an instance from its fields.
-        public init(certificate: [UInt8], key: [UInt8]) {
+        package init(certificate: [UInt8], key: [UInt8]) {
             self.certificate = certificate
             self.key = key
         }
     }
 
     /// What the owner may do.
-    public var role: Role
+    package var role: Role
     /// The owner's URI, such as `leasehold:client/worker`. Nil: none.
-    public var uri: String?
+    package var uri: String?
     /// The owner's name for people. Certificates have room for 64 bytes.
-    public var commonName: String
+    package var commonName: String
     /// The host names and IP addresses of the owner.
-    public var hosts: [String]
+    package var hosts: [String]
     /// How long ago the validity began. Clocks differ.
-    public var age: Nanoseconds = .seconds(3_600)
+    package var age: Nanoseconds = .seconds(3_600)
     /// How long the certificate is valid from now on. It has expired if this is negative.
-    public var lifetime: Nanoseconds
+    package var lifetime: Nanoseconds
 
     /// Creates a request.
-    public init(role: Role, uri: String?, commonName: String, hosts: [String] = [], lifetime: Nanoseconds) {
+    package init(role: Role, uri: String?, commonName: String, hosts: [String] = [], lifetime: Nanoseconds) {
         self.role = role
         self.uri = uri
         self.commonName = commonName
@@ -53,7 +53,7 @@ public struct CertificateRequest: Hashable, Sendable {
     }
 
     /// Whether the text consists of letters, digits, `.`, `-`, `_` and `/`.
-    public static func isPlainName(_ text: String) -> Bool {
+    package static func isPlainName(_ text: String) -> Bool {
         !text.isEmpty
             && text.utf8.allSatisfy { byte in
                 (0x61...0x7A).contains(byte | 0x20) || (0x2D...0x39).contains(byte) || byte == UInt8(ascii: "_")
@@ -61,7 +61,7 @@ public struct CertificateRequest: Hashable, Sendable {
     }
 
     /// Whether the text is a host name or an IP address.
-    public static func isHost(_ text: String) -> Bool {
+    package static func isHost(_ text: String) -> Bool {
         isAddress(text) || (isPlainName(text) && !text.contains("/") && text.utf8.count <= 253)
     }
 
@@ -72,7 +72,7 @@ public struct CertificateRequest: Hashable, Sendable {
     /// Creates a key and the certificate.
     /// - Parameter authority: The CA that signs it. Its text may contain further certificates. Nil: the certificate signs
     ///   itself.
-    public func issue(by authority: Issued? = nil) throws(TLSError) -> Issued {
+    package func issue(by authority: Issued? = nil) throws(TLSError) -> Issued {
         try TLSLibrary.load()
         if let uri, !Self.isPlainName(uri.replacingEach(":", with: "")) { throw .failed("'\(uri)' cannot be a URI") }
         for host in hosts where !Self.isHost(host) {

@@ -1,23 +1,23 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The period in which a certificate is valid.
-public struct CertificateValidity: Hashable, Sendable {
+package struct CertificateValidity: Hashable, Sendable {
     /// The beginning.
-    public var from: WallTime
+    package var from: WallTime
     /// The end.
-    public var until: WallTime
+    package var until: WallTime
 
     /// Creates an instance from its fields.
-    public init(from: WallTime, until: WallTime) { (self.from, self.until) = (from, until) }
+    package init(from: WallTime, until: WallTime) { (self.from, self.until) = (from, until) }
 
     /// The length of the period, in seconds.
-    public var lifetimeSeconds: Int64 { Self.seconds(until) - Self.seconds(from) }
+    package var lifetimeSeconds: Int64 { Self.seconds(until) - Self.seconds(from) }
 
     /// How many of the three warnings before the expiration are due.
     ///
     /// They are due when a quarter, a twelfth and a 48th of the lifetime are left, but not earlier than 30, 7 and 1 days
     /// before the end. cert-manager and ACME clients renew when a third is left, so a warning means that they have failed.
-    public func warningsDue(at now: WallTime) -> Int {
+    package func warningsDue(at now: WallTime) -> Int {
         let limits: [(days: Int64, divisor: Int64)] = [(30, 4), (7, 12), (1, 48)]
         return limits.count { until - now < .seconds(min($0.days * 86_400, lifetimeSeconds / $0.divisor)) }
     }

@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 
 /// The credentials of a client, from a certificate folder. They follow changes of its files.
-public struct DialCredentials: Sendable {
+package struct DialCredentials: Sendable {
     /// Nil if the owner replaces the credentials.
     private var folder: CertificateFolder?
     private var context: TLSContext
@@ -10,18 +10,18 @@ public struct DialCredentials: Sendable {
     private static var checkInterval: Nanoseconds { .seconds(1) }
 
     /// Loads OpenSSL and the folder. The folder of a client without a certificate contains only `ca.crt`.
-    public init(folder path: String) throws(TLSError) {
+    package init(folder path: String) throws(TLSError) {
         let files = try CertificateFolder(path, needsCertificate: false)
         (folder, context) = (files, try TLSContext(files, .dialing, .client))
     }
 
     /// Creates credentials that never change.
-    public init(_ context: TLSContext) { self.context = context }
+    package init(_ context: TLSContext) { self.context = context }
 
     /// Returns the security of the next connection. Reads the files, unless it did in the last second, and loads them if
     /// they have changed. Files that cannot be used are ignored: they may be in the middle of a change.
     /// - Parameter node: The ID of the node that must answer. Nil: any node.
-    public mutating func nextConnection(to node: UInt64? = nil) -> DialSecurity {
+    package mutating func nextConnection(to node: UInt64? = nil) -> DialSecurity {
         let now = SystemClocks.monotonic
         guard let folder, now - checkedAt >= Self.checkInterval else {
             return DialSecurity(context: context, node: node)
@@ -37,12 +37,12 @@ public struct DialCredentials: Sendable {
 }
 
 /// The credentials of a process that serves HTTP.
-public struct HTTPCredentials: Sendable {
+package struct HTTPCredentials: Sendable {
     /// For accepted connections of HTTP clients.
-    public var accepting: TLSContext
+    package var accepting: TLSContext
     /// For connections to the client ports of the nodes.
-    public var dialing: TLSContext
+    package var dialing: TLSContext
 
     /// Creates an instance from its fields.
-    public init(accepting: TLSContext, dialing: TLSContext) { (self.accepting, self.dialing) = (accepting, dialing) }
+    package init(accepting: TLSContext, dialing: TLSContext) { (self.accepting, self.dialing) = (accepting, dialing) }
 }

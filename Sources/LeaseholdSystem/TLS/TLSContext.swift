@@ -2,7 +2,7 @@ internal import CLeaseholdTLS
 
 /// The protocols between clients and nodes, as named in the TLS handshake (ALPN). Otherwise a client of another protocol
 /// could be tricked into talking to a port of Leasehold.
-public enum TLSProtocol: String, Sendable {
+package enum TLSProtocol: String, Sendable {
     /// Between clients and nodes.
     case client = "leasehold-client"
     /// Between nodes.
@@ -12,9 +12,9 @@ public enum TLSProtocol: String, Sendable {
 }
 
 /// The credentials and rules of connections that use TLS. Any thread can use them.
-@safe public final class TLSContext: @unchecked Sendable {
+@safe package final class TLSContext: @unchecked Sendable {
     /// Which side of its connections a context is for.
-    public enum Side: Sendable {
+    package enum Side: Sendable {
         /// Accepts connections. The certificate of the other side is verified, but the handshake is completed even if it
         /// is not valid, so that the owner can explain the refusal. See ``TLSIdentity``.
         case accepting
@@ -25,14 +25,14 @@ public enum TLSProtocol: String, Sendable {
     let raw: OpaquePointer
     let protocolName: TLSProtocol
     /// The hashes of the keys of the Leasehold CAs in `ca.crt`.
-    public let authorityKeys: [[UInt8]]
+    package let authorityKeys: [[UInt8]]
     /// Whether one of the trusted CAs is a Leasehold CA. Then only its nodes are accepted, whatever their host name.
-    public var trustsLeaseholdAuthority: Bool { !authorityKeys.isEmpty }
+    package var trustsLeaseholdAuthority: Bool { !authorityKeys.isEmpty }
     /// The owner's certificate. Nil if it has none.
-    public let certificate: Certificate?
+    package let certificate: Certificate?
 
     /// Loads OpenSSL, and the certificates and key of a folder. This takes several milliseconds.
-    public init(_ folder: CertificateFolder, _ side: Side, _ name: TLSProtocol) throws(TLSError) {
+    package init(_ folder: CertificateFolder, _ side: Side, _ name: TLSProtocol) throws(TLSError) {
         try TLSLibrary.load()
         protocolName = name
         let authorities = try Certificate.parse(

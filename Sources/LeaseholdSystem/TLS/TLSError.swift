@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 
 /// Why TLS cannot be used on this machine or with these files.
-public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     /// OpenSSL cannot be loaded. Contains the reason.
     case unavailable(String)
     /// A certificate or key cannot be used. Contains the path of its file.
@@ -10,7 +10,7 @@ public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     case failed(String)
 
     /// The stable error code for scripts.
-    public var code: String {
+    package var code: String {
         switch self {
         case .unavailable: "tls_unavailable"
         case .invalidFile: "certificate_invalid"
@@ -19,7 +19,7 @@ public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// An error message that says what to do next.
-    public var description: String {
+    package var description: String {
         switch self {
         case .unavailable(let reason):
             "TLS needs OpenSSL 3, which cannot be loaded (\(reason)): install libssl3 (Debian, Ubuntu, Alpine) or "
@@ -31,7 +31,7 @@ public enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Why a connection with TLS has failed.
-public enum TLSFailure: Hashable, Sendable, CustomStringConvertible {
+package enum TLSFailure: Hashable, Sendable, CustomStringConvertible {
     /// The other side does not use TLS.
     case notSpoken
     /// The certificate of the other side is not accepted. Contains the reason.
@@ -44,7 +44,7 @@ public enum TLSFailure: Hashable, Sendable, CustomStringConvertible {
     case required
 
     /// A short description for a log line.
-    public var description: String {
+    package var description: String {
         switch self {
         case .notSpoken: "the other side does not use TLS"
         case .untrusted(let reason): "the certificate of the other side is not accepted: \(reason)"

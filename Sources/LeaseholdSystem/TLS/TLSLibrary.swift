@@ -1,11 +1,11 @@
 internal import CLeaseholdTLS
 
 /// The system's OpenSSL. It is loaded when TLS is used for the first time.
-public enum TLSLibrary {
+package enum TLSLibrary {
     /// Loads the library, unless it is loaded. The variable `LEASE_OPENSSL` can name its directory.
     /// - Returns: The name and version of the library.
     @discardableResult
-    public static func load() throws(TLSError) -> String {
+    package static func load() throws(TLSError) -> String {
         var reason = [CChar](repeating: 0, count: Int(leasehold_tls_reason_max))
         let result =
             if let directory = CurrentProcess.environment("LEASE_OPENSSL") {

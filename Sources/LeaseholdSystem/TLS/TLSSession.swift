@@ -1,6 +1,6 @@
 internal import CLeaseholdSystem
 internal import CLeaseholdTLS
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// One end of a connection that uses TLS. It encrypts and decrypts in memory.
 @safe final class TLSSession {
@@ -190,7 +190,7 @@ public import LeaseholdBase
 // MARK: The other side
 
 /// Who is at the other end of a connection, as far as the connection proves it.
-public enum TLSIdentity: Hashable, Sendable {
+package enum TLSIdentity: Hashable, Sendable {
     /// The connection is not encrypted, and proves nothing.
     case unencrypted
     /// The other side has proved that it is this principal.

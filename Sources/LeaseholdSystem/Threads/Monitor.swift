@@ -3,12 +3,12 @@ internal import CLeaseholdSystem
 /// A value that is protected by a lock, with a condition to wait for its changes.
 ///
 /// It uses the lock of the operating system, which the thread sanitizer supports.
-@safe public final class Monitor<Value: Sendable>: @unchecked Sendable {
+@safe package final class Monitor<Value: Sendable>: @unchecked Sendable {
     private let raw: OpaquePointer
     private var value: Value
 
     /// Creates a monitor for a value.
-    public init(_ value: Value) {
+    package init(_ value: Value) {
         unsafe raw = leasehold_monitor_create()
         self.value = value
     }
@@ -16,14 +16,14 @@ internal import CLeaseholdSystem
     deinit { unsafe leasehold_monitor_destroy(raw) }
 
     /// Calls the body with exclusive access to the value.
-    public func withLock<Result>(_ body: (inout Value) -> Result) -> Result {
+    package func withLock<Result>(_ body: (inout Value) -> Result) -> Result {
         unsafe leasehold_monitor_lock(raw)
         defer { unsafe leasehold_monitor_unlock(raw) }
         return body(&value)
     }
 
     /// Like ``withLock(_:)``, and wakes the threads in ``wait(until:)``.
-    public func withLockAndNotify<Result>(_ body: (inout Value) -> Result) -> Result {
+    package func withLockAndNotify<Result>(_ body: (inout Value) -> Result) -> Result {
         unsafe leasehold_monitor_lock(raw)
         defer {
             unsafe leasehold_monitor_signal(raw)
@@ -33,7 +33,7 @@ internal import CLeaseholdSystem
     }
 
     /// Waits until the body returns a result.
-    public func wait<Result>(until body: (inout Value) -> Result?) -> Result {
+    package func wait<Result>(until body: (inout Value) -> Result?) -> Result {
         unsafe leasehold_monitor_lock(raw)
         defer { unsafe leasehold_monitor_unlock(raw) }
         while true {

@@ -1,11 +1,11 @@
 internal import CLeaseholdSystem
 
 /// A thread for blocking work, such as an event loop or a sync.
-public final class SystemThread: Sendable {
+package final class SystemThread: Sendable {
     private let handle: Monitor<UInt64?>
 
     /// Starts a thread. System tools show its name, up to 15 bytes. The thread receives no signals.
-    public init(name: String, _ body: @escaping @Sendable () -> Void) throws(SystemError) {
+    package init(name: String, _ body: @escaping @Sendable () -> Void) throws(SystemError) {
         let box = unsafe Unmanaged.passRetained(Body(run: body))
         var started: UInt64 = 0
         do {
@@ -29,7 +29,7 @@ public final class SystemThread: Sendable {
     }
 
     /// Waits for the thread to end. Only the first call waits. A thread that is never joined continues independently.
-    public func join() {
+    package func join() {
         if let handle = takeHandle() { _ = leasehold_thread_join(handle) }
     }
 

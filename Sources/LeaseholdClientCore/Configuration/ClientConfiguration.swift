@@ -1,90 +1,90 @@
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// The configuration of a ``ClientCore``. Only the endpoints are required.
-public struct ClientConfiguration: Sendable {
+package struct ClientConfiguration: Sendable {
     /// The addresses of nodes: `host:port`, `[v6]:port` or `unix:path`. The client discovers others.
-    public var endpoints: [String]
+    package var endpoints: [String]
     /// The only cluster to use. Without one, the client uses the first that answers, and may move to its replacement.
-    public var clusterID: ClusterID = .uninitialized
+    package var clusterID: ClusterID = .uninitialized
     /// How long all endpoints must report another cluster before the client moves there. At least ``requestTimeout``
     /// applies.
-    public var clusterChangeDelay: Nanoseconds = .seconds(10)
+    package var clusterChangeDelay: Nanoseconds = .seconds(10)
     /// How long a request may take if it has no timeout of its own.
-    public var requestTimeout: Nanoseconds = .seconds(10)
+    package var requestTimeout: Nanoseconds = .seconds(10)
     /// How long one attempt of a request may take. For renewals, at most a quarter of the TTL applies.
-    public var attemptTimeout: Nanoseconds = .seconds(1)
+    package var attemptTimeout: Nanoseconds = .seconds(1)
     /// How long a dial and its handshake may take.
-    public var dialTimeout: Nanoseconds = .seconds(1)
+    package var dialTimeout: Nanoseconds = .seconds(1)
     /// While no leader is known, the next endpoint is dialed when one has not answered for this time.
-    public var hedgeDelay: Nanoseconds = .milliseconds(100)
+    package var hedgeDelay: Nanoseconds = .milliseconds(100)
     /// The delay between attempts of a request.
-    public var retryBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(500))
+    package var retryBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(500))
     /// The delay between dials of one endpoint.
-    public var dialBackoff = Backoff(shortest: .milliseconds(20), longest: .seconds(1))
+    package var dialBackoff = Backoff(shortest: .milliseconds(20), longest: .seconds(1))
     /// The delay between pings that ask for the leader.
-    public var leaderSearchBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(200))
+    package var leaderSearchBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(200))
     /// The clock drift and the margin to assume, if they are stricter than the cluster's.
-    public var validityRule = ValidityRule(driftPartsPerMillion: 0, margin: .zero)
+    package var validityRule = ValidityRule(driftPartsPerMillion: 0, margin: .zero)
     /// The limit on requests in flight, up to ``ClientLimits/requests``.
-    public var maxConcurrentRequests = 1_024
+    package var maxConcurrentRequests = 1_024
     /// The limit on managed leases, up to ``ClientLimits/leases``.
-    public var maxLeases = 10_000
+    package var maxLeases = 10_000
     /// How many retries may be made at once, in addition to a tenth of all requests. Renewals, releases and cancels are
     /// not limited.
-    public var retryBurst = 100
+    package var retryBurst = 100
     /// Connects without waiting for the first request, and stays connected.
-    public var connectsEagerly = false
+    package var connectsEagerly = false
     /// Keeps a connection to a second node while there are leases. After a failure of the leader, the first renewal
     /// then needs no new connection, which takes long with TLS.
-    public var keepsSpareConnection = false
+    package var keepsSpareConnection = false
     /// The shortest TTL to expect of claims that callers renew themselves. While the client has no claims of its own, it
     /// replaces a dead connection as quickly as for a managed lease with this TTL.
-    public var callerTTL: Nanoseconds?
+    package var callerTTL: Nanoseconds?
     /// How long a node that serves watches may be silent, or know no leader, before another one is used. Nodes report
     /// every second.
-    public var watchTimeout: Nanoseconds = .seconds(3)
+    package var watchTimeout: Nanoseconds = .seconds(3)
     /// Whether a node counts as lagging while it is behind the position at which a watch has started. A client that
     /// watches for several callers must not assume that: one position from the future would affect all watches.
-    public var trustsWatchPositions = true
+    package var trustsWatchPositions = true
     /// If a turn comes this much later than its deadline, the process was paused.
-    public var pauseThreshold: Nanoseconds = .milliseconds(100)
+    package var pauseThreshold: Nanoseconds = .milliseconds(100)
 
     /// Creates a configuration with default values for everything but the endpoints.
-    public init(endpoints: [String]) { self.endpoints = endpoints }
+    package init(endpoints: [String]) { self.endpoints = endpoints }
 }
 
 /// The fixed limits of a client.
-public enum ClientLimits {
+package enum ClientLimits {
     /// Requests in flight, with those that the client makes itself.
-    public static let requests = 32_768
+    package static let requests = 32_768
     /// With more requests in flight, releases wait for the leader instead of trying any node.
-    public static let leaderlessRequests = 64
+    package static let leaderlessRequests = 64
     /// Managed leases.
-    public static let leases = 1_000_000
+    package static let leases = 1_000_000
     /// Acquires that wait in a queue. They do not count as requests.
-    public static let queuedAcquires = 16_384
+    package static let queuedAcquires = 16_384
     /// Endpoints, with discovered ones. A new one replaces a discovered one that is not in use.
-    public static let endpoints = 32
+    package static let endpoints = 32
     /// Claims in one renewal. More are renewed by several requests at the same time.
-    public static let claimsPerRenewal = 1_000
+    package static let claimsPerRenewal = 1_000
     /// Attempts of one request that may still be answered. The outcome of an older one becomes unknown.
-    public static let attemptsInFlight = 4
+    package static let attemptsInFlight = 4
     /// How often a request may be redirected before the redirects count as retries.
-    public static let freeRedirects = 4
+    package static let freeRedirects = 4
     /// The longest timeout of a request.
-    public static let maxTimeout = Nanoseconds.seconds(86_400)
+    package static let maxTimeout = Nanoseconds.seconds(86_400)
     /// Request numbers from the lowest unanswered one on. Further commands wait. The cluster remembers at least as
     /// many.
-    public static let sequenceWindow = 8_192
+    package static let sequenceWindow = 8_192
     /// Watches. A node serves as many on one connection.
-    public static let watches = 1_000
+    package static let watches = 1_000
     /// The client acknowledges watched events after this number of bytes.
-    public static let pushReceiptBytes: UInt64 = 64 << 10
+    package static let pushReceiptBytes: UInt64 = 64 << 10
     /// Bytes sent in one turn. Further requests follow a millisecond later, so that a node can handle the renewals of a
     /// client with a million leases.
-    public static let sentBytesPerTurn = 1 << 20
+    package static let sentBytesPerTurn = 1 << 20
     /// Bytes that the driver buffers for one connection. This is more than the renewals of a million leases need at
     /// once. A node that leaves more unread is not reading.
-    public static let connectionBufferBytes = 64 << 20
+    package static let connectionBufferBytes = 64 << 20
 }

@@ -1,11 +1,11 @@
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// Connections: the driver's reports, timeouts, and the search for the leader.
 extension ClientCore {
     /// Reports that a dial has succeeded. If the client no longer needs the connection, it closes it.
     /// - Parameter credential: How the client authenticates. Nil: by its certificate, if it has one.
-    public mutating func connected(
+    package mutating func connected(
         _ endpoint: EndpointID, _ connection: ConnectionID, credential: ClientCredential? = nil, now: MonotonicTime
     ) {
         advance(to: now)
@@ -18,14 +18,14 @@ extension ClientCore {
     }
 
     /// Reports that a dial has failed.
-    public mutating func dialFailed(_ endpoint: EndpointID, now: MonotonicTime) {
+    package mutating func dialFailed(_ endpoint: EndpointID, now: MonotonicTime) {
         advance(to: now)
         guard let index = connections.dialingEndpoint(endpoint) else { return }
         handleDisconnection(index, at: context.now)
     }
 
     /// Reports that a connection has ended. Requests in flight on it will not be answered.
-    public mutating func closed(_ connection: ConnectionID, now: MonotonicTime) {
+    package mutating func closed(_ connection: ConnectionID, now: MonotonicTime) {
         advance(to: now)
         guard let index = connections.endpoints.firstIndex(where: { $0.connection == connection }) else { return }
         handleDisconnection(index, at: context.now)

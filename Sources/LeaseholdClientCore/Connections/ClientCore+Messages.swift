@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdWire
 
 /// Frames from nodes. All messages are dispatched here.
@@ -6,7 +6,7 @@ extension ClientCore {
     /// Reports bytes that arrived on a connection: those that were not consumed before, and all newer ones.
     /// - Returns: How many bytes were consumed. The driver passes the others again, together with newer ones.
     /// - Complexity: O(bytes)
-    public mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: MonotonicTime) -> Int {
+    package mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: MonotonicTime) -> Int {
         advance(to: now)
         guard let index = connections.endpoints.firstIndex(where: { $0.connection == connection }) else {
             return bytes.byteCount

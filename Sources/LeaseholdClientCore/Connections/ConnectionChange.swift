@@ -1,9 +1,9 @@
 internal import LeaseholdBase
 
 /// A connection that was opened, lost or not established, for events and metrics.
-public struct ConnectionChange: Hashable, Sendable {
+package struct ConnectionChange: Hashable, Sendable {
     /// What has changed.
-    public enum Kind: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
         /// The handshake is complete.
         case opened
         /// An open connection has ended.
@@ -13,7 +13,7 @@ public struct ConnectionChange: Hashable, Sendable {
     }
 
     /// What has changed.
-    public let kind: Kind
+    package let kind: Kind
     /// The address of the node.
-    public let address: String
+    package let address: String
 }

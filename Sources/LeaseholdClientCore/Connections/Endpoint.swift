@@ -2,7 +2,7 @@ import LeaseholdBase
 import LeaseholdWire
 
 /// Identifies one dial of one endpoint, so that a report about an older dial is ignored.
-@frozen public struct EndpointID: Hashable, Sendable {
+@frozen package struct EndpointID: Hashable, Sendable {
     let slot: UInt32
     let dial: UInt32
 }

@@ -1,44 +1,44 @@
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// The output of a turn, and the state of the client for drivers, metrics and tests.
 extension ClientCore {
     /// What the driver does next, in order.
-    public var effects: [ClientEffect] { context.effects }
+    package var effects: [ClientEffect] { context.effects }
     /// The bytes that ``ClientEffect/send(_:_:)`` refers to.
-    public var outgoing: [UInt8] { context.outgoing }
+    package var outgoing: [UInt8] { context.outgoing }
     /// The claims that ``RequestAnswer/renewed(_:)`` refers to.
-    public var renewedClaims: [RenewedClaim] { context.renewedClaims }
+    package var renewedClaims: [RenewedClaim] { context.renewedClaims }
     /// The events that ``WatchUpdate/events(_:)`` refers to.
-    public var watchedEvents: [WatchedEvent] { context.watchedEvents }
+    package var watchedEvents: [WatchedEvent] { context.watchedEvents }
 
     /// The ID of the cluster: the configured one, or that of the first node that answered. Without a configured ID, the
     /// client may move to a cluster that has replaced its own (``ClientEffect/clusterChanged(from:to:)``).
-    public var clusterID: ClusterID { cluster.id }
+    package var clusterID: ClusterID { cluster.id }
     /// The code and message of the last connection error that a node sent. Nil if no node has sent one.
-    public var connectionError: ConnectionErrorMessage? {
+    package var connectionError: ConnectionErrorMessage? {
         connections.lastError.map { ConnectionErrorMessage(code: $0, message: connections.lastErrorMessage) }
     }
     /// The node that must answer a dial, if another node has directed the client to it. Otherwise any node may.
-    public func expectedNode(of endpoint: EndpointID) -> NodeID? {
+    package func expectedNode(of endpoint: EndpointID) -> NodeID? {
         connections.dialingEndpoint(endpoint).flatMap { connections.endpoints[$0].expectedNode }
     }
     /// How the client derives the validity of a lease from an answer: the strictest rule that was configured or
     /// reported.
-    public var validityRule: ValidityRule { cluster.validityRule }
+    package var validityRule: ValidityRule { cluster.validityRule }
     /// The limits that the cluster has reported.
-    public var limits: AdvertisedLimits { cluster.limits }
+    package var limits: AdvertisedLimits { cluster.limits }
     /// The newest log time that a node has reported.
-    public var newestLogTime: LogTime { cluster.newestLogTime }
+    package var newestLogTime: LogTime { cluster.newestLogTime }
     /// The addresses of the cluster, configured and discovered.
-    public var knownAddresses: [String] { connections.endpoints.map(\.address) }
+    package var knownAddresses: [String] { connections.endpoints.map(\.address) }
     /// The leader, if a connected node has reported it.
-    public var knownLeader: NodeID? { connections.leader.flatMap { connections.endpoints[$0].node } }
+    package var knownLeader: NodeID? { connections.leader.flatMap { connections.endpoints[$0].node } }
     /// Counters since the start.
-    public var counts: ClientCounts { context.counts }
+    package var counts: ClientCounts { context.counts }
 
     /// Returns the changes of connections since the last call. Only the last 64 are kept.
-    public mutating func takeConnectionChanges() -> [ConnectionChange] { connections.takeChanges() }
+    package mutating func takeConnectionChanges() -> [ConnectionChange] { connections.takeChanges() }
 
     /// Rare branches that were taken since the start.
     package var marks: MarkSet<ClientMark> { context.marks }

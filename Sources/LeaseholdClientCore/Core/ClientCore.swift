@@ -1,5 +1,5 @@
 import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdWire
 
 /// A client without I/O: it decides what to send to which node and when, and which leases the client holds.
@@ -23,11 +23,11 @@ import LeaseholdWire
 /// Each part of the state belongs to a component that knows nothing of requests and leases elsewhere: ``ClusterView``,
 /// ``ConnectionPool``, ``RequestTable``, ``LeaseTable`` and ``WatchTable``. The core defines the order of a turn, and
 /// passes on what concerns several of them.
-public struct ClientCore: Sendable {
+package struct ClientCore: Sendable {
     /// When the next turn is due, as of the last ``endTurn(now:)``.
-    public internal(set) var deadline = MonotonicTime.never
+    package internal(set) var deadline = MonotonicTime.never
     /// Identifies this run of the client to the cluster.
-    public let instance: ClientInstance
+    package let instance: ClientInstance
 
     let configuration: ClientConfiguration
     var context: ClientContext
@@ -44,7 +44,7 @@ public struct ClientCore: Sendable {
     var hasUnsentRequests = false
 
     /// Creates a client without connections. The caller draws the instance and the seed at random.
-    public init(configuration: ClientConfiguration, instance: ClientInstance, seed: UInt64, now: MonotonicTime) {
+    package init(configuration: ClientConfiguration, instance: ClientInstance, seed: UInt64, now: MonotonicTime) {
         self.configuration = configuration
         self.instance = instance
         context = ClientContext(seed: seed, now: now)
@@ -58,7 +58,7 @@ public struct ClientCore: Sendable {
 
     /// Ends the turn of the driver: handles everything that is due, and sends requests.
     /// - Complexity: O(requests sent + endpoints), and O(requests + leases) when a timer is due.
-    public mutating func endTurn(now: MonotonicTime) {
+    package mutating func endTurn(now: MonotonicTime) {
         guard !isShutDown else { return }
         leases.followGrantNotices(&context)
         // One timer can make another one due at once: an attempt that fails, the next renewal.
@@ -88,7 +88,7 @@ public struct ClientCore: Sendable {
     }
 
     /// Tells the client the time, without any other event.
-    public mutating func tick(now: MonotonicTime) { advance(to: now) }
+    package mutating func tick(now: MonotonicTime) { advance(to: now) }
 
     /// Advances the time. Leases that have expired are lost before the events of the turn are handled: an answer that
     /// was read late does not revive a lease.
@@ -98,7 +98,7 @@ public struct ClientCore: Sendable {
     }
 
     /// Forgets the effects that the driver has performed, and keeps the memory.
-    public mutating func clearEffects() {
+    package mutating func clearEffects() {
         context.clearOutput()
         connections.finishSends()
     }
@@ -106,7 +106,7 @@ public struct ClientCore: Sendable {
     /// Completes all requests, loses all leases and closes all connections. Afterwards nothing can be submitted.
     ///
     /// Leases are not released. A caller that wants that releases them first, and waits for the answers.
-    public mutating func shutDown(now: MonotonicTime) {
+    package mutating func shutDown(now: MonotonicTime) {
         advance(to: now)
         guard !isShutDown else { return }
         isShutDown = true

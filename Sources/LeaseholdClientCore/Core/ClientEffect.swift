@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// What the driver of a client does next.
-public enum ClientEffect: Sendable {
+package enum ClientEffect: Sendable {
     /// Connect to the address, and report ``ClientCore/connected(_:_:now:)`` or ``ClientCore/dialFailed(_:now:)`` with
     /// the same ID.
     case dial(EndpointID, address: String)

@@ -1,29 +1,29 @@
 import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdWire
 
 /// Managed leases: those that the client renews until they are lost or released.
 extension ClientCore {
     /// Returns what is known of a managed lease, or nil after its loss.
-    public func lease(_ handle: LeaseHandle) -> HeldLease? { leases.index(of: handle).map { leases[$0].details } }
+    package func lease(_ handle: LeaseHandle) -> HeldLease? { leases.index(of: handle).map { leases[$0].details } }
 
     /// Whether the client holds the lease at this time.
-    public func isHeld(_ handle: LeaseHandle, at now: MonotonicTime) -> Bool {
+    package func isHeld(_ handle: LeaseHandle, at now: MonotonicTime) -> Bool {
         guard let index = leases.index(of: handle) else { return false }
         return now < leases[index].details.heldUntil
     }
 
     /// The number of managed leases, without queued claims.
-    public var managedLeaseCount: Int { leases.count - requests.queuedCount }
+    package var managedLeaseCount: Int { leases.count - requests.queuedCount }
 
     /// All managed leases. The order has no meaning, but is the same in each run.
-    public var managedLeases: [LeaseHandle] {
+    package var managedLeases: [LeaseHandle] {
         leases.indices.filter { leases[$0].isManaged }.map(leases.handle)
     }
 
     /// Lets a lease be renewed only until a time. Later calls can extend it, so that stalled work loses its lease (trap
     /// 52). A lost lease is ignored.
-    public mutating func limitRenewal(of lease: LeaseHandle, until end: MonotonicTime, now: MonotonicTime) {
+    package mutating func limitRenewal(of lease: LeaseHandle, until end: MonotonicTime, now: MonotonicTime) {
         advance(to: now)
         guard let index = leases.index(of: lease) else { return }
         leases[index].renewalLimit = end

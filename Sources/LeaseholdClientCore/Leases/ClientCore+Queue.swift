@@ -1,5 +1,5 @@
 import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdWire
 
 /// Acquires that wait in the queue of a lease.
@@ -18,20 +18,20 @@ extension ClientCore {
     private static let maxLateGrants = 3
 
     /// Reports a node's notice that a queued claim holds the lease now. Other claims are ignored.
-    public mutating func handleGrantNotice(for claim: ClaimID, now: MonotonicTime) {
+    package mutating func handleGrantNotice(for claim: ClaimID, now: MonotonicTime) {
         advance(to: now)
         if requests.queuedCount > 0 { leases.recordGrantNotice(claim) }
     }
 
     /// Returns the last known position of an acquire in the queue; 1 is next. Nil if it is not queued.
-    public func queuePosition(of request: RequestHandle) -> Int? {
+    package func queuePosition(of request: RequestHandle) -> Int? {
         guard let index = requests.index(of: request), requests[index].isQueued, !requests[index].isResuming
         else { return nil }
         return requests[index].queuePosition
     }
 
     /// Returns the claim of a queued acquire. The holder can transfer the lease to it.
-    public func queuedClaim(of request: RequestHandle) -> ClaimID? {
+    package func queuedClaim(of request: RequestHandle) -> ClaimID? {
         guard let index = requests.index(of: request), requests[index].isQueued, !requests[index].isResuming
         else { return nil }
         return requests[index].lease.flatMap(leases.index).map { leases[$0].details.claim }

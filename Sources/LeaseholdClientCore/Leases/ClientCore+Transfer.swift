@@ -1,5 +1,5 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 import LeaseholdWire
 
 /// Transfers of a lease to a queued claim.
@@ -8,7 +8,7 @@ extension ClientCore {
     ///
     /// From now on the lease is not held here. If the transfer succeeds, or its outcome is unknown, the lease is lost.
     /// If it fails, the lease is held again after a renewal has confirmed it, and only then does the request complete.
-    public mutating func transfer(
+    package mutating func transfer(
         _ lease: LeaseHandle, to successor: ClaimID, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle? {
         advance(to: now)
@@ -27,7 +27,7 @@ extension ClientCore {
     }
 
     /// Transfers a claim that the client does not manage. The caller has stopped its work under the claim before.
-    public mutating func transfer(
+    package mutating func transfer(
         _ claim: ClaimReference, to successor: ClaimID, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }

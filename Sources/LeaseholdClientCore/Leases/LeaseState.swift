@@ -1,16 +1,16 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 
 /// Identifies a tenure that the client manages. Each tenure has its own handle, so that a late message about an older
 /// one cannot affect a newer one (trap 59).
-@frozen public struct LeaseHandle: Hashable, Sendable {
+@frozen package struct LeaseHandle: Hashable, Sendable {
     /// The slot in the table of leases. It is reused, so that tables indexed by slot stay small.
-    public let slot: UInt32
+    package let slot: UInt32
     let generation: UInt32
 }
 
 /// The state of a managed lease.
-public enum LeaseState: Hashable, Sendable {
+package enum LeaseState: Hashable, Sendable {
     /// The lease is held at least until this time, and renewed.
     case held(until: MonotonicTime)
     /// A renewal failed. The lease is held until this time, and the client retries.
@@ -22,7 +22,7 @@ public enum LeaseState: Hashable, Sendable {
 }
 
 /// Why a managed lease is no longer held.
-public enum LossReason: Hashable, Sendable {
+package enum LossReason: Hashable, Sendable {
     /// No renewal was confirmed in time. The cluster may count the claim as held for a little longer.
     case expiredLocally
     /// The lease expired while the process was paused, for about this time.
@@ -54,7 +54,7 @@ public enum LossReason: Hashable, Sendable {
     case dropped
 
     /// Converts the cluster's reason for the end of a claim, with its note.
-    public init(_ reason: EndReason, _ note: EndNote? = nil) {
+    package init(_ reason: EndReason, _ note: EndNote? = nil) {
         self =
             switch reason {
             case .released: .released
@@ -69,19 +69,19 @@ public enum LossReason: Hashable, Sendable {
 }
 
 /// What a client knows of a lease that it holds.
-public struct HeldLease: Hashable, Sendable {
+package struct HeldLease: Hashable, Sendable {
     /// The name of the lease.
-    public var name: String
+    package var name: String
     /// Identifies the claim.
-    public var claim: ClaimID
+    package var claim: ClaimID
     /// The fencing token.
-    public var token: FencingToken
+    package var token: FencingToken
     /// The TTL of the acquire.
-    public var ttl: Nanoseconds
+    package var ttl: Nanoseconds
     /// Until when the client holds the lease.
-    public var heldUntil: MonotonicTime
+    package var heldUntil: MonotonicTime
     /// The acquire that created the claim.
-    public var requestID: RequestID
+    package var requestID: RequestID
     /// The cluster that granted the lease.
-    public var clusterID = ClusterID.uninitialized
+    package var clusterID = ClusterID.uninitialized
 }

@@ -1,32 +1,32 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Random delays with a limit that doubles with each failure (full jitter), so that clients which failed together do
 /// not return together (trap 57).
-@frozen public struct Backoff: Hashable, Sendable {
+@frozen package struct Backoff: Hashable, Sendable {
     /// The limit after the first failure.
-    public var shortest: Nanoseconds
+    package var shortest: Nanoseconds
     /// The limit after many failures.
-    public var longest: Nanoseconds
+    package var longest: Nanoseconds
 
     /// Creates a backoff between two limits.
-    @inlinable public init(shortest: Nanoseconds, longest: Nanoseconds) {
+    @inlinable package init(shortest: Nanoseconds, longest: Nanoseconds) {
         self.shortest = shortest
         self.longest = longest
     }
 
     /// Returns the longest delay after a number of failures.
-    public func bound(afterFailures failures: Int) -> Nanoseconds {
+    package func bound(afterFailures failures: Int) -> Nanoseconds {
         let doublings = Swift.min(Swift.max(failures - 1, 0), 32)
         return Swift.max(.zero, Swift.min(longest, shortest * (1 << Int64(doublings))))
     }
 
     /// Returns a random delay after a number of failures.
-    public func delay(afterFailures failures: Int, _ random: inout RandomSource) -> Nanoseconds {
+    package func delay(afterFailures failures: Int, _ random: inout RandomSource) -> Nanoseconds {
         random.duration(in: .zero...bound(afterFailures: failures))
     }
 
     /// The backoff of renewals: from 50 ms, or a twentieth of a short TTL, to a tenth of the TTL.
-    public static func renewal(ttl: Nanoseconds) -> Backoff {
+    package static func renewal(ttl: Nanoseconds) -> Backoff {
         Backoff(shortest: Swift.min(.milliseconds(50), ttl / 20), longest: ttl / 10)
     }
 }

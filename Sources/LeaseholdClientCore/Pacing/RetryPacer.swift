@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Delays between acquires of a client that always wants a lease: a candidate, or a member of a service.
 ///
@@ -14,13 +14,13 @@ public import LeaseholdBase
 ///     let delay = pacer.nextDelay()
 /// }
 /// ```
-public struct RetryPacer: Sendable {
+package struct RetryPacer: Sendable {
     private let backoff: Backoff
     private var random: RandomSource
     private var failures = 0
 
     /// Creates a pacer. The caller draws the seed at random.
-    public init(
+    package init(
         seed: UInt64, backoff: Backoff = Backoff(shortest: .milliseconds(100), longest: .seconds(10))
     ) {
         self.backoff = backoff
@@ -28,10 +28,10 @@ public struct RetryPacer: Sendable {
     }
 
     /// Records that the lease was granted.
-    public mutating func recordSuccess() { failures = 0 }
+    package mutating func recordSuccess() { failures = 0 }
 
     /// Returns the delay before the next acquire, in addition to the one that the cluster asked for.
-    public mutating func nextDelay(atLeast minimum: Nanoseconds = .zero) -> Nanoseconds {
+    package mutating func nextDelay(atLeast minimum: Nanoseconds = .zero) -> Nanoseconds {
         failures += 1
         return minimum + backoff.delay(afterFailures: failures, &random)
     }

@@ -1,13 +1,13 @@
-public import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// Requests of operators.
 extension ClientCore {
     /// Ends a claim of any client. A managed lease of this client learns of it by its next renewal, like any other.
     ///
     /// A client with an identity may leave out who ends the claim.
-    public mutating func forceEnd(
+    package mutating func forceEnd(
         _ forcedEnd: ForcedEnd, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard forcedEnd.claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
@@ -18,7 +18,7 @@ extension ClientCore {
     }
 
     /// Limits the number of claims under a prefix of names, or removes the limit.
-    public mutating func setQuota(
+    package mutating func setQuota(
         _ quota: Quota, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard (1...Limits.nameBytes).contains(quota.prefix.utf8.count) else { throw .invalid(.nameInvalid) }
@@ -26,21 +26,21 @@ extension ClientCore {
     }
 
     /// Ends the quarantine that follows a restore.
-    public mutating func endQuarantine(
+    package mutating func endQuarantine(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         try submit(.endQuarantine, .endQuarantine, timeout: timeout, now: now)
     }
 
     /// Changes who may do what.
-    public mutating func changeRights(
+    package mutating func changeRights(
         _ change: RightsChange, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         try submit(.changeRights, .changeRights(change), timeout: timeout, now: now)
     }
 
     /// Reads who may do what.
-    public mutating func getRights(
+    package mutating func getRights(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.rights, timeout: timeout, now: now)
@@ -49,14 +49,14 @@ extension ClientCore {
     }
 
     /// Creates or revokes a bearer token.
-    public mutating func changeBearerTokens(
+    package mutating func changeBearerTokens(
         _ change: BearerTokenChange, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         try submit(.changeBearerTokens, .changeBearerTokens(change), timeout: timeout, now: now)
     }
 
     /// Reads the bearer tokens after an ID, without their secrets.
-    public mutating func getBearerTokens(
+    package mutating func getBearerTokens(
         after id: BearerTokenID = BearerTokenID(0), timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.bearerTokens, timeout: timeout, now: now)
@@ -66,7 +66,7 @@ extension ClientCore {
     }
 
     /// Asks whether the caller of a gateway may use the cluster. Only a refusal needs a leader.
-    public mutating func checkCaller(
+    package mutating func checkCaller(
         _ caller: CallerIdentity, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.checkCaller, timeout: timeout, now: now)
@@ -77,7 +77,7 @@ extension ClientCore {
     }
 
     /// Changes replicated settings.
-    public mutating func changeSettings(
+    package mutating func changeSettings(
         _ changes: [SettingChange], timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard changes.count <= Limits.settingsPerCommand else { throw .invalid(.malformed) }
@@ -93,7 +93,7 @@ extension ClientCore {
     }
 
     /// Reads the replicated settings.
-    public mutating func getSettings(
+    package mutating func getSettings(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.settings, timeout: timeout, now: now)
@@ -103,7 +103,7 @@ extension ClientCore {
 
     /// Reads the status of the node at an address, or of any node. If the node cannot be reached, the request completes
     /// as *not done* at once.
-    public mutating func getStatus(
+    package mutating func getStatus(
         of address: String? = nil, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let endpoint = try address.map { address throws(SubmissionError) in try pinnedEndpoint(at: address) }
@@ -124,7 +124,7 @@ extension ClientCore {
     /// Transfers the leadership to a voter, or to the one with the newest log.
     ///
     /// The request is retried until its timeout. Without a target, a lost answer may cause one more transfer.
-    public mutating func transferLeadership(
+    package mutating func transferLeadership(
         to target: NodeID?, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.transferLeadership, timeout: timeout, now: now)
@@ -137,7 +137,7 @@ extension ClientCore {
     ///
     /// The request is retried until its timeout, also while a learner lags behind or another change is in progress. A
     /// repeated change has no effect.
-    public mutating func changeMembers(
+    package mutating func changeMembers(
         _ request: MembershipChangeRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.changeMembers, timeout: timeout, now: now)
@@ -147,7 +147,7 @@ extension ClientCore {
     }
 
     /// Reads the members of the cluster.
-    public mutating func getMembers(
+    package mutating func getMembers(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.members, timeout: timeout, now: now)
@@ -157,7 +157,7 @@ extension ClientCore {
 
     /// Asks the node at an address for its snapshot, or for a piece of it (``SnapshotDownload``). If the node cannot be
     /// reached, the request completes as *not done* at once.
-    public mutating func getSnapshot(
+    package mutating func getSnapshot(
         _ request: SnapshotRequest, at address: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let endpoint = try pinnedEndpoint(at: address)

@@ -1,5 +1,5 @@
 internal import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdWire
 
 /// Waiting for claims that the client does not renew.
@@ -17,7 +17,7 @@ extension ClientCore {
     /// - Parameters:
     ///   - claims: From 1 to ``ClientLimits/claimsPerRenewal`` claims.
     ///   - renewedAt: When their last renewal began. The timeout and the TTL count from there.
-    public mutating func followClaims(
+    package mutating func followClaims(
         _ claims: [ClaimID], renewedAt: MonotonicTime, timeout: Nanoseconds, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard (1...ClientLimits.claimsPerRenewal).contains(claims.count) else { throw .invalid(.malformed) }

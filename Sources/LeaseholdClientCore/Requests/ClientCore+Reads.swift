@@ -1,6 +1,6 @@
 import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// Requests that read leases.
 extension ClientCore {
@@ -9,7 +9,7 @@ extension ClientCore {
     ///   - claim: Only holders after this claim are returned.
     ///   - wantsCompletion: Includes the last success of the lease's work.
     ///   - wantsRecordVersion: Includes the version of the lease's record.
-    public mutating func get(
+    package mutating func get(
         name: String, stale: Bool = false, after claim: ClaimID = ClaimID(0), wantsCompletion: Bool = false,
         wantsRecordVersion: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
@@ -25,7 +25,7 @@ extension ClientCore {
     /// - Parameters:
     ///   - wantsPrincipals: Includes the principals of the holders, if this client is an administrator.
     ///   - wantsRecordVersions: Includes the versions of the leases' records.
-    public mutating func list(
+    package mutating func list(
         prefix: String, after: String = "", limit: Int = WireLimits.pageLeases, stale: Bool = false,
         wantsPrincipals: Bool = false, wantsRecordVersions: Bool = false, timeout: Nanoseconds? = nil,
         now: MonotonicTime
@@ -43,7 +43,7 @@ extension ClientCore {
     }
 
     /// Asks whether a token belongs to a current holder of the lease.
-    public mutating func check(
+    package mutating func check(
         _ token: FencingToken, of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submitRead(.token, .token, of: name, timeout: timeout, now: now)
@@ -52,7 +52,7 @@ extension ClientCore {
     }
 
     /// Reads the past tenures of a lease.
-    public mutating func getHistory(
+    package mutating func getHistory(
         of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submitRead(.history, .history, of: name, timeout: timeout, now: now)
@@ -61,7 +61,7 @@ extension ClientCore {
     }
 
     /// Reads the queue of a lease.
-    public mutating func getQueue(
+    package mutating func getQueue(
         of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submitRead(.queue, .queue, of: name, timeout: timeout, now: now)

@@ -1,12 +1,12 @@
-public import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// Requests about records.
 extension ClientCore {
     /// Writes or deletes a record. A managed lease that the write releases is lost at once, whatever the result is
     /// (trap 60). A claim that it acquires is not managed, and is not cancelled if the outcome is unknown.
-    public mutating func writeRecord(
+    package mutating func writeRecord(
         _ write: RecordWrite, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard (1...Limits.nameBytes).contains(write.name.utf8.count) else { throw .invalid(.nameInvalid) }
@@ -21,7 +21,7 @@ extension ClientCore {
     }
 
     /// Reads one record, or a page of them.
-    public mutating func getRecords(
+    package mutating func getRecords(
         _ request: RecordsRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard request.isPrefix || !request.name.isEmpty, request.name.utf8.count <= Limits.nameBytes,

@@ -1,6 +1,6 @@
-public import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// Requests about leases. Each completes with one ``ClientEffect/completed(_:_:)``.
 ///
@@ -15,7 +15,7 @@ extension ClientCore {
     /// - Parameter previous: A lost tenure of the same lease, which the cluster may still count as held: log time
     ///   stands still without a leader. If so, the client manages it again under the same token. Only for leases with
     ///   unlimited capacity. The work under an exclusive lease may not have stopped completely (trap 60).
-    public mutating func acquire(
+    package mutating func acquire(
         _ acquire: Acquire, isManaged: Bool, resuming previous: HeldLease? = nil, timeout: Nanoseconds? = nil,
         now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
@@ -45,7 +45,7 @@ extension ClientCore {
     /// whether it waits or holds.
     ///
     /// If the outcome is unknown, the client cancels the acquire (trap 66).
-    public mutating func createClaim(
+    package mutating func createClaim(
         _ acquire: Acquire, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let request = try self.acquire(acquire, isManaged: false, timeout: timeout, now: now)
@@ -54,7 +54,7 @@ extension ClientCore {
     }
 
     /// Returns why no cluster would grant an acquire; nil if one may. This needs no connection.
-    public static func refusal(of acquire: Acquire, within limits: AdvertisedLimits = AdvertisedLimits()) -> LeaseError?
+    package static func refusal(of acquire: Acquire, within limits: AdvertisedLimits = AdvertisedLimits()) -> LeaseError?
     {
         guard (1...Limits.nameBytes).contains(acquire.name.utf8.count) else { return .nameInvalid }
         guard (1...Limits.holderBytes).contains(acquire.holder.utf8.count) else { return .holderInvalid }
@@ -73,7 +73,7 @@ extension ClientCore {
     ///
     /// The request has no ID, because a repeated renewal does no harm. It is retried until its timeout. The principals
     /// in the items are replaced by the client's own.
-    public mutating func renew(
+    package mutating func renew(
         _ items: [Renewal], timeout: Nanoseconds? = nil, attemptTimeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard items.count <= ClientLimits.claimsPerRenewal else { throw .invalid(.malformed) }
@@ -90,7 +90,7 @@ extension ClientCore {
     /// 60).
     /// - Parameter hasSucceeded: The work under the lease has succeeded, which the cluster records if the acquire named
     ///   a period. Only for such claims: older clusters do not support it.
-    public mutating func release(
+    package mutating func release(
         _ claim: ClaimReference, hasSucceeded: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
@@ -109,7 +109,7 @@ extension ClientCore {
     }
 
     /// Releases a managed lease. Returns nil, and sends nothing, if it is already lost.
-    public mutating func release(
+    package mutating func release(
         _ lease: LeaseHandle, hasSucceeded: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle? {
         guard let held = leases.index(of: lease) else { return nil }
@@ -121,7 +121,7 @@ extension ClientCore {
     }
 
     /// Changes the value of a claim.
-    public mutating func update(
+    package mutating func update(
         _ update: Update, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard update.claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
@@ -135,7 +135,7 @@ extension ClientCore {
     ///
     /// If the acquire is still in flight, its grant is reported as ended, and released, even if the cancel fails (trap
     /// 66).
-    public mutating func cancel(
+    package mutating func cancel(
         _ cancel: Cancel, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard cancel.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
@@ -153,14 +153,14 @@ extension ClientCore {
 
     /// Stops waiting for a request. It completes as *not done* if no attempt can take effect any more, and otherwise as
     /// *unknown*. Nothing happens if the request has already completed.
-    public mutating func abandon(_ request: RequestHandle, now: MonotonicTime) {
+    package mutating func abandon(_ request: RequestHandle, now: MonotonicTime) {
         advance(to: now)
         guard let index = requests.index(of: request) else { return }
         completeUnanswered(index, .abandoned)
     }
 
     /// Rejects new acquires, and abandons those in flight. Called before the client ends.
-    public mutating func stopAcquiring(now: MonotonicTime) {
+    package mutating func stopAcquiring(now: MonotonicTime) {
         advance(to: now)
         isAcquiring = false
         for index in requests.indices where requests.isActive(index) && requests[index].kind == .acquire {
@@ -169,7 +169,7 @@ extension ClientCore {
     }
 
     /// Returns the ID of a request in the log, after it was sent.
-    public func requestID(of request: RequestHandle) -> RequestID? {
+    package func requestID(of request: RequestHandle) -> RequestID? {
         guard let index = requests.index(of: request), let sequence = requests[index].sequence else { return nil }
         return requests[index].callerID?.request ?? RequestID(instance: instance, sequence: sequence)
     }
@@ -178,7 +178,7 @@ extension ClientCore {
     ///
     /// An acquire with such an ID completes as soon as it has a claim, and is not cancelled if its outcome is unknown.
     /// If the cluster has no room to remember the command, it is not retried: the caller decides.
-    public mutating func setCallerID(_ id: CallerRequestID, of request: RequestHandle) {
+    package mutating func setCallerID(_ id: CallerRequestID, of request: RequestHandle) {
         guard let index = requests.index(of: request), requests[index].kind.hasRequestID,
             requests[index].sequence == nil
         else { return }
@@ -187,7 +187,7 @@ extension ClientCore {
     }
 
     /// The number of requests in flight, with queued acquires, and with acquires that are being cancelled.
-    public var requestsInFlight: Int { requests.callerRequestCount + requests.queuedCount }
+    package var requestsInFlight: Int { requests.callerRequestCount + requests.queuedCount }
 
     mutating func submit(
         _ kind: RequestKind, timeout: Nanoseconds?, now: MonotonicTime

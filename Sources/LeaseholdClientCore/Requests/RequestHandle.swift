@@ -1,14 +1,14 @@
-public import LeaseStateMachine
+package import LeaseStateMachine
 
 /// Identifies a request of a client, which completes with one ``ClientEffect/completed(_:_:)``.
-@frozen public struct RequestHandle: Hashable, Sendable {
+@frozen package struct RequestHandle: Hashable, Sendable {
     /// The slot in the table of requests. It is reused, so that tables indexed by slot stay small.
-    public let slot: UInt32
+    package let slot: UInt32
     let generation: UInt32
 }
 
 /// Why a request was not accepted. Nothing was sent, and no completion follows.
-public enum SubmissionError: Error, Hashable, Sendable {
+package enum SubmissionError: Error, Hashable, Sendable {
     /// The client has reached its limit on requests.
     case tooManyRequests
     /// The client has reached its limit on leases.

@@ -1,9 +1,9 @@
-public import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// The result of a request. One case never turns into another (trap 25).
-public enum RequestResult: Sendable, Equatable {
+package enum RequestResult: Sendable, Equatable {
     /// The cluster answered. A refusal by the state machine is an answer too.
     case done(RequestAnswer)
     /// Nothing was done, and nothing is in flight any more.
@@ -13,7 +13,7 @@ public enum RequestResult: Sendable, Equatable {
 }
 
 /// Why a request was not done.
-public enum NotDone: Sendable, Hashable {
+package enum NotDone: Sendable, Hashable {
     /// No suitable node was reached in time. The code is the last error that ended a connection, if a node reported
     /// one.
     case unreachable(ConnectionErrorCode?)
@@ -28,7 +28,7 @@ public enum NotDone: Sendable, Hashable {
 }
 
 /// The cluster's answer to a request.
-public enum RequestAnswer: Sendable, Equatable {
+package enum RequestAnswer: Sendable, Equatable {
     /// To an acquire: the new claim.
     case acquired(AcquiredClaim)
     /// To a renewal: the claims in the order of the request, as a range of ``ClientCore/renewedClaims``.
@@ -68,19 +68,19 @@ public enum RequestAnswer: Sendable, Equatable {
 }
 
 /// A claim that an acquire has created.
-public struct AcquiredClaim: Sendable, Hashable {
+package struct AcquiredClaim: Sendable, Hashable {
     /// Identifies the claim.
-    public var claim: ClaimID
+    package var claim: ClaimID
     /// The state of the claim when the cluster answered.
-    public var status: ClaimStatus
+    package var status: ClaimStatus
     /// When the answered attempt was sent.
-    public var sentAt: MonotonicTime
+    package var sentAt: MonotonicTime
     /// Until when the client holds the lease; ``sentAt`` if it does not.
-    public var heldUntil: MonotonicTime
+    package var heldUntil: MonotonicTime
     /// The managed lease, if the acquire asked for one and got it.
-    public var lease: LeaseHandle?
+    package var lease: LeaseHandle?
     /// The record of the lease at the grant, if the acquire asked for it and it exists.
-    public var record: StoredRecord? {
+    package var record: StoredRecord? {
         get { boxedRecord.first }
         set { boxedRecord = newValue.map { [$0] } ?? [] }
     }
@@ -88,7 +88,7 @@ public struct AcquiredClaim: Sendable, Hashable {
     private var boxedRecord: [StoredRecord] = []
 
     /// Creates a claim.
-    public init(
+    package init(
         claim: ClaimID, status: ClaimStatus, sentAt: MonotonicTime, heldUntil: MonotonicTime, lease: LeaseHandle? = nil
     ) {
         self.claim = claim
@@ -100,17 +100,17 @@ public struct AcquiredClaim: Sendable, Hashable {
 }
 
 /// The answer to the explicit renewal of a claim.
-public struct RenewedClaim: Sendable, Hashable {
+package struct RenewedClaim: Sendable, Hashable {
     /// The state of the claim when the cluster answered.
-    public var status: ClaimStatus
+    package var status: ClaimStatus
     /// Until when the caller holds the lease.
-    public var heldUntil: MonotonicTime
+    package var heldUntil: MonotonicTime
     /// The record of the lease, if the renewal has asked for it and it exists. The first one of an answer always has
     /// its content.
-    public var granted: GrantedRecord?
+    package var granted: GrantedRecord?
 
     /// Creates an answer.
-    public init(status: ClaimStatus, heldUntil: MonotonicTime) {
+    package init(status: ClaimStatus, heldUntil: MonotonicTime) {
         self.status = status
         self.heldUntil = heldUntil
     }

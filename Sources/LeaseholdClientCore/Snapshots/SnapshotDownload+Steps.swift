@@ -1,10 +1,10 @@
-public import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdWire
 
 /// The requests of a download, and how it handles the answers.
 extension SnapshotDownload {
     /// Sends the next request if it is due. Call this in every turn before ``ClientCore/endTurn(now:)``.
-    public mutating func step(_ core: inout ClientCore, now: MonotonicTime) {
+    package mutating func step(_ core: inout ClientCore, now: MonotonicTime) {
         adopt(core.clusterID)
         guard !isFinished, request == nil, now >= nextRequestAt else { return }
         do throws(SubmissionError) { request = try submitRequest(to: &core, now: now) } catch {
@@ -40,7 +40,7 @@ extension SnapshotDownload {
     }
 
     /// Handles the completion of a request. Requests of others are ignored.
-    public mutating func handleCompletion(
+    package mutating func handleCompletion(
         of handle: RequestHandle, _ result: RequestResult, _ core: borrowing ClientCore, now: MonotonicTime
     ) -> [Event] {
         guard handle == request else { return [] }
@@ -77,7 +77,7 @@ extension SnapshotDownload {
     }
 
     /// Reports that the downloaded snapshot is unreadable. The next server is asked for one.
-    public mutating func rejectSnapshot(_ core: borrowing ClientCore, now: MonotonicTime) -> [Event] {
+    package mutating func rejectSnapshot(_ core: borrowing ClientCore, now: MonotonicTime) -> [Event] {
         guard !hasFailed, let server else { return [] }
         (reference, offset, request) = (nil, 0, nil)
         removeServer()

@@ -1,5 +1,5 @@
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// Downloads a snapshot from a running cluster. It contains everything that was acknowledged before the download began.
 ///
@@ -23,9 +23,9 @@ public import LeaseholdWire
 ///     }
 /// }
 /// ```
-public struct SnapshotDownload: Sendable {
+package struct SnapshotDownload: Sendable {
     /// What the caller does with the downloaded bytes.
-    public enum Event: Sendable, Equatable {
+    package enum Event: Sendable, Equatable {
         /// The download of a snapshot begins. Discard all earlier bytes.
         case began(SnapshotReference, from: NodeID)
         /// The next bytes.
@@ -58,66 +58,66 @@ public struct SnapshotDownload: Sendable {
     var stage = Stage.index
     var hasFailed = false
     /// The request in flight.
-    public internal(set) var request: RequestHandle?
+    package internal(set) var request: RequestHandle?
     /// The next request is not sent before this.
     var nextRequestAt: MonotonicTime
     /// The cluster that the index, the servers and the bytes belong to.
     var cluster = ClusterID.uninitialized
     /// The snapshot must contain this entry.
-    public internal(set) var minimumIndex: LogIndex?
+    package internal(set) var minimumIndex: LogIndex?
     /// The nodes to ask, in order.
     var servers: [Server] = []
     var serverIndex = 0
     /// The snapshot that is being downloaded.
-    public internal(set) var reference: SnapshotReference?
+    package internal(set) var reference: SnapshotReference?
     /// How many of its bytes have arrived.
-    public internal(set) var offset = 0
+    package internal(set) var offset = 0
     var lastProgressAt: MonotonicTime
     /// Since when the current server has been creating a snapshot.
     var waitingSince: MonotonicTime?
     /// How often the download has begun with a new snapshot.
-    public internal(set) var restartCount = 0
+    package internal(set) var restartCount = 0
     var lastFailure: SnapshotDownloadError?
 
     /// Creates a download that has not sent a request yet.
-    public init(_ options: SnapshotDownloadOptions = SnapshotDownloadOptions(), now: MonotonicTime) {
+    package init(_ options: SnapshotDownloadOptions = SnapshotDownloadOptions(), now: MonotonicTime) {
         self.options = options
         nextRequestAt = now
         lastProgressAt = now
     }
 
     /// Whether the download is complete or has failed.
-    public var isFinished: Bool { stage == .over }
+    package var isFinished: Bool { stage == .over }
 
     /// The node that serves the snapshot, or is asked for it.
-    public var server: NodeID? { serverIndex < servers.count ? servers[serverIndex].node : nil }
+    package var server: NodeID? { serverIndex < servers.count ? servers[serverIndex].node : nil }
 
     /// When ``step(_:now:)`` is due; never while a request is in flight.
-    public var deadline: MonotonicTime { isFinished || request != nil ? .never : nextRequestAt }
+    package var deadline: MonotonicTime { isFinished || request != nil ? .never : nextRequestAt }
 }
 
 /// The options of a ``SnapshotDownload``.
-public struct SnapshotDownloadOptions: Sendable, Hashable {
+package struct SnapshotDownloadOptions: Sendable, Hashable {
     /// The only node that may serve the snapshot; nil for any node.
-    public var node: NodeID?
+    package var node: NodeID?
     /// The size of a piece. A node may send less.
-    public var pieceBytes: Int
+    package var pieceBytes: Int
     /// The timeout of each request.
-    public var timeout: Nanoseconds
+    package var timeout: Nanoseconds
     /// The download fails after this time without progress. A node that reports that it is creating the snapshot counts
     /// as progress. If only one node may serve, it must begin within the timeout of one request.
-    public var stallTimeout: Nanoseconds
+    package var stallTimeout: Nanoseconds
     /// How long a node may take to create a snapshot.
-    public var creationTimeout: Nanoseconds
+    package var creationTimeout: Nanoseconds
     /// How often the download may start again because the snapshot was replaced.
-    public var maxRestarts = 16
+    package var maxRestarts = 16
     /// The delay before a retry.
-    public var retryDelay = Nanoseconds.milliseconds(200)
+    package var retryDelay = Nanoseconds.milliseconds(200)
     /// How long a server that has become silent is retried before another one is asked.
-    public var serverRetryTime: Nanoseconds
+    package var serverRetryTime: Nanoseconds
 
     /// Creates options. The download stalls after three timeouts.
-    public init(
+    package init(
         node: NodeID? = nil, pieceBytes: Int = WireLimits.snapshotPieceBytes, timeout: Nanoseconds = .seconds(10),
         creationTimeout: Nanoseconds = .seconds(600)
     ) {
@@ -131,7 +131,7 @@ public struct SnapshotDownloadOptions: Sendable, Hashable {
 }
 
 /// Why a snapshot could not be downloaded.
-public enum SnapshotDownloadError: Hashable, Sendable, Error {
+package enum SnapshotDownloadError: Hashable, Sendable, Error {
     /// The last request was not done, and earlier ones were not either.
     case notDone(NotDone)
     /// The only node that may serve does not answer, while others do.

@@ -1,8 +1,8 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 
 /// Why a release did not confirm that the claim has ended.
-public enum ReleaseFailure: Hashable, Sendable {
+package enum ReleaseFailure: Hashable, Sendable {
     /// The release could not be submitted.
     case notSubmitted(SubmissionError)
     /// The release was not done.
@@ -15,7 +15,7 @@ public enum ReleaseFailure: Hashable, Sendable {
     case neverSent
 
     /// Interprets the result of a release. Nil if the claim has ended.
-    public init?(_ result: RequestResult) {
+    package init?(_ result: RequestResult) {
         switch result {
         case .notDone(let reason): self = .notDone(reason)
         case .unknown: self = .unknown
@@ -28,32 +28,32 @@ public enum ReleaseFailure: Hashable, Sendable {
 
 extension TenureRegistry {
     /// A release that was submitted.
-    public struct SentRelease {
+    package struct SentRelease {
         /// The core's request.
-        public let request: RequestHandle
+        package let request: RequestHandle
         /// The tenure that is released.
-        public let tenure: Tenure
+        package let tenure: Tenure
     }
 
     /// A failed release that no caller waits for.
-    public struct FailedRelease {
+    package struct FailedRelease {
         /// The tenure that was released.
-        public let tenure: Tenure
+        package let tenure: Tenure
         /// Why the release failed.
-        public let failure: ReleaseFailure
+        package let failure: ReleaseFailure
         /// Whether a caller waited for the release, and was then cancelled.
-        public let wasAwaited: Bool
+        package let wasAwaited: Bool
     }
 
     /// Releases a tenure for a caller that waits for the answer. Call ``TenureValidity/finish(_:isReleased:)`` before.
-    public mutating func release(
+    package mutating func release(
         _ tenure: Tenure, timeout: Nanoseconds?, _ core: inout ClientCore, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         try send(tenure, timeout: timeout, waiting: .caller, &core, now: now)
     }
 
     /// Records that the caller of a release was cancelled. The release continues.
-    public mutating func abandonWait(for request: RequestHandle) {
+    package mutating func abandonWait(for request: RequestHandle) {
         guard let slot = slot(of: request) else { return }
         releases[slot]?.waiting = .callerGone
     }
@@ -64,7 +64,7 @@ extension TenureRegistry {
     /// more leases than it can release at once.
     /// - Returns: The release, if it was submitted now.
     @discardableResult
-    public mutating func releaseUnawaited(
+    package mutating func releaseUnawaited(
         _ tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime
     ) -> SentRelease? {
         do throws(SubmissionError) {
@@ -83,7 +83,7 @@ extension TenureRegistry {
     /// Releases a lease that was lost here, because the cluster may still count it as held.
     ///
     /// Nobody waits for the answer, and a failure is not reported: the lease expires in any case.
-    public mutating func releaseLost(_ tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
+    package mutating func releaseLost(_ tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
         do throws(SubmissionError) {
             lateReleases.append(try Self.submitRelease(of: tenure, timeout: nil, &core, now: now))
         } catch { core.limitRenewal(of: tenure.lease, until: now, now: now) }
@@ -91,7 +91,7 @@ extension TenureRegistry {
 
     /// Whether the release of a tenure is queued or sent, and not answered yet.
     /// - Complexity: O(requests)
-    public func isReleasing(_ tenure: Tenure) -> Bool {
+    package func isReleasing(_ tenure: Tenure) -> Bool {
         releases.contains { release in release?.tenure.lease == tenure.lease }
             || queuedReleases.contains { queued in queued.lease == tenure.lease }
     }
@@ -136,7 +136,7 @@ extension TenureRegistry {
     }
 
     /// Handles the completion of a request. Requests that release no tenure are ignored.
-    public mutating func handleCompletion(of request: RequestHandle, _ result: RequestResult) {
+    package mutating func handleCompletion(of request: RequestHandle, _ result: RequestResult) {
         if let index = lateReleases.firstIndex(of: request) { lateReleases.remove(at: index) }
         guard let slot = slot(of: request), let release = releases[slot] else { return }
         releases[slot] = nil
@@ -156,7 +156,7 @@ extension TenureRegistry {
     }
 
     /// Returns the failed releases since the last call.
-    public mutating func takeFailures() -> [FailedRelease] {
+    package mutating func takeFailures() -> [FailedRelease] {
         guard !failures.isEmpty else { return [] }
         defer { failures = [] }
         return failures

@@ -1,10 +1,10 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The end of a client.
 extension TenureRegistry {
     /// Stops all acquires. Returns what happens to each tenure: the driver cancels its work, or finishes and releases
     /// it. Dropped leases are left to expire, because their work may still run.
-    public mutating func stop(
+    package mutating func stop(
         _ core: inout ClientCore, now: MonotonicTime
     ) -> [(tenure: Tenure, action: TenureValidity.StopAction)] {
         isStopping = true
@@ -20,7 +20,7 @@ extension TenureRegistry {
 
     /// Sends queued releases while the core has room for them.
     @discardableResult
-    public mutating func sendQueuedReleases(_ core: inout ClientCore, now: MonotonicTime) -> [SentRelease] {
+    package mutating func sendQueuedReleases(_ core: inout ClientCore, now: MonotonicTime) -> [SentRelease] {
         var sent: [SentRelease] = []
         // If the core has no room for a release, the call puts it back and returns nil, which ends the loop.
         while let tenure = queuedReleases.popLast(), let release = releaseUnawaited(tenure, &core, now: now) {
@@ -32,7 +32,7 @@ extension TenureRegistry {
     /// When the last lease ends that is held here, or whose release was not answered. A client that stops gains nothing by
     /// waiting longer.
     /// - Complexity: O(leases + requests)
-    public var lastDeadline: MonotonicTime {
+    package var lastDeadline: MonotonicTime {
         var last = MonotonicTime.zero
         func include(_ tenure: Tenure) {
             last = Swift.max(last, tenure.withValidity { validity, _ in validity.heldUntil })
@@ -44,7 +44,7 @@ extension TenureRegistry {
     }
 
     /// Whether the client has nothing left to send or to wait for.
-    public func isDone(_ core: borrowing ClientCore) -> Bool {
+    package func isDone(_ core: borrowing ClientCore) -> Bool {
         guard queuedReleases.isEmpty, core.requestsInFlight == 0 else { return false }
         var remainingCount = core.managedLeaseCount
         for lease in droppedLeases where core.lease(lease) != nil { remainingCount -= 1 }
@@ -53,7 +53,7 @@ extension TenureRegistry {
 
     /// Fails all releases that were not answered, after the core was shut down. Returns the tenures that are still
     /// held, which the driver finishes.
-    public mutating func shutDown() -> [Tenure] {
+    package mutating func shutDown() -> [Tenure] {
         for case .some(let release) in releases { recordFailure(of: release, .unknown) }
         for tenure in queuedReleases { recordFailure(of: tenure, .neverSent) }
         defer { (tenures, releases, queuedReleases) = ([], [], []) }

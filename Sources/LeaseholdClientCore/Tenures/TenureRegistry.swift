@@ -1,8 +1,8 @@
 import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A tenure as an object of the driver. The driver decides where its validity is stored, and which lock protects it.
-public protocol ManagedTenure {
+package protocol ManagedTenure {
     /// The core's handle.
     var lease: LeaseHandle { get }
     /// The lease as of its grant.
@@ -12,7 +12,7 @@ public protocol ManagedTenure {
 }
 
 /// The result of an acquire that asked for a managed lease.
-public enum AcquireOutcome: Sendable {
+package enum AcquireOutcome: Sendable {
     /// The lease was granted.
     case held(LeaseHandle, HeldLease)
     /// The claim has ended, or is about to. The core has released a grant that arrived too late (trap 66).
@@ -23,7 +23,7 @@ public enum AcquireOutcome: Sendable {
     case waiting
 
     /// Interprets an answer. Call this in the same turn, while the core still knows the lease.
-    public init(_ acquired: AcquiredClaim, in core: borrowing ClientCore) {
+    package init(_ acquired: AcquiredClaim, in core: borrowing ClientCore) {
         switch acquired.status {
         case .holding:
             if let lease = acquired.lease, let details = core.lease(lease) {
@@ -46,7 +46,7 @@ public enum AcquireOutcome: Sendable {
 /// ``handleChange(of:to:_:now:)``. Each tenure is released once. If the release fails, either the waiting caller learns
 /// of it, or ``failures`` does. To end the client, the driver calls ``stop(_:now:)``, then
 /// ``sendQueuedReleases(_:now:)`` in each turn until ``isDone(_:)``, and finally ``shutDown()``.
-public struct TenureRegistry<Tenure: ManagedTenure> {
+package struct TenureRegistry<Tenure: ManagedTenure> {
     /// A release in flight.
     struct Release {
         var request: RequestHandle
@@ -74,29 +74,29 @@ public struct TenureRegistry<Tenure: ManagedTenure> {
     /// Leases that were dropped before the stop. The client neither releases them nor waits for them.
     var droppedLeases: [LeaseHandle] = []
     /// Whether the client drains. The driver then calls ``sendQueuedReleases(_:now:)`` in each turn.
-    public var isDraining = false
+    package var isDraining = false
     /// Whether the client is stopping.
-    public internal(set) var isStopping = false
+    package internal(set) var isStopping = false
     /// Failed releases that no caller waits for. Others may have to wait until these leases expire.
-    public internal(set) var failures: [FailedRelease] = []
+    package internal(set) var failures: [FailedRelease] = []
 
     /// Creates an empty registry.
-    public init() {}
+    package init() {}
 
     /// Returns the tenure of a managed lease.
-    public subscript(lease: LeaseHandle) -> Tenure? {
+    package subscript(lease: LeaseHandle) -> Tenure? {
         let slot = Int(lease.slot)
         guard slot < tenures.count, let tenure = tenures[slot], tenure.lease == lease else { return nil }
         return tenure
     }
 
     /// All tenures whose loss was not reported yet.
-    public var all: [Tenure] { tenures.compactMap { $0 } }
+    package var all: [Tenure] { tenures.compactMap { $0 } }
 
     /// Adds the tenure of a granted lease.
     /// - Parameter isAbandoned: The caller no longer waits for the lease.
     /// - Returns: Whether the tenure can be used. If not, the driver finishes and releases it (trap 66).
-    public mutating func add(
+    package mutating func add(
         _ tenure: Tenure, isAbandoned: Bool, _ core: inout ClientCore, now: MonotonicTime
     ) -> Bool {
         let slot = Int(tenure.lease.slot)
@@ -108,7 +108,7 @@ public struct TenureRegistry<Tenure: ManagedTenure> {
     }
 
     /// Lets the lease be renewed for longer, because its work has checked it (trap 52).
-    public func extendRenewalLimit(of tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
+    package func extendRenewalLimit(of tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
         guard let limit = tenure.withValidity({ validity, _ in validity.renewalLimit }) else { return }
         core.limitRenewal(of: tenure.lease, until: limit, now: now)
     }
@@ -117,7 +117,7 @@ public struct TenureRegistry<Tenure: ManagedTenure> {
     ///
     /// The lease is not held from now on. If the transfer fails, it is held again when the core reports that. The
     /// driver must have handled all earlier effects of the core.
-    public func transfer(
+    package func transfer(
         _ tenure: Tenure, to successor: ClaimID, timeout: Nanoseconds?, _ core: inout ClientCore, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle? {
         let isHeld = tenure.withValidity { validity, now in
@@ -133,7 +133,7 @@ public struct TenureRegistry<Tenure: ManagedTenure> {
     }
 
     /// Applies a change of a managed lease to its tenure. Returns nil if there is none.
-    public mutating func handleChange(
+    package mutating func handleChange(
         of lease: LeaseHandle, to state: LeaseState, _ core: inout ClientCore, now: MonotonicTime
     ) -> (tenure: Tenure, transition: LeaseTransition)? {
         guard let tenure = self[lease] else { return nil }

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// What a change of a managed lease means for its tenure.
-public enum LeaseTransition: Hashable, Sendable {
+package enum LeaseTransition: Hashable, Sendable {
     /// The lease is held at least until this time.
     case renewed(until: MonotonicTime)
     /// A renewal failed. The lease is held until this time, and the client retries.
@@ -18,7 +18,7 @@ public enum LeaseTransition: Hashable, Sendable {
 
 extension TenureValidity {
     /// Applies a change of the managed lease. The owner of the tenure calls ``finish(_:isReleased:)`` after a loss.
-    public mutating func apply(_ state: LeaseState, now: MonotonicTime) -> LeaseTransition {
+    package mutating func apply(_ state: LeaseState, now: MonotonicTime) -> LeaseTransition {
         switch state {
         case .held(let until): extend(until: until, now: now) ? .renewed(until: until) : .expired
         case .atRisk(let until): .atRisk(until: until)

@@ -1,10 +1,10 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The work under a tenure: when it is cancelled, and what it learns when it has returned.
 extension TenureValidity {
     /// Records that work begins. Returns true if it must be cancelled at once: the tenure has ended or is about to
     /// (trap 59), or the client is stopping.
-    public mutating func beginWork(now: MonotonicTime) -> Bool {
+    package mutating func beginWork(now: MonotonicTime) -> Bool {
         isWorking = true
         if isStopping || pendingEndReason != nil { return true }
         if case .ended = status(now: now) { return !isReleased }
@@ -12,7 +12,7 @@ extension TenureValidity {
     }
 
     /// Records that the work has returned. Returns why the lease was lost before; nil if it was held or released.
-    public mutating func finishWork(now: MonotonicTime) -> LossReason? {
+    package mutating func finishWork(now: MonotonicTime) -> LossReason? {
         isWorking = false
         if isReleased { return nil }
         if case .ended(let reason) = status(now: now) { return reason }
@@ -20,7 +20,7 @@ extension TenureValidity {
     }
 
     /// What happens to a tenure when its client stops.
-    public enum StopAction: Hashable, Sendable {
+    package enum StopAction: Hashable, Sendable {
         /// Cancel the work. The lease is released when it has returned (trap 60).
         case cancelWork
         /// Do nothing. The caller that runs the work releases the lease.
@@ -30,7 +30,7 @@ extension TenureValidity {
     }
 
     /// Records that the client is stopping. Work that begins later is cancelled at once.
-    public mutating func stop() -> StopAction {
+    package mutating func stop() -> StopAction {
         isStopping = true
         if isWorking { return .cancelWork }
         return isScoped ? .leaveToOwner : .release

@@ -1,13 +1,13 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Whether a tenure is held, as seen by the work under it, without a question to the client.
 ///
 /// The client reports until when the lease is held, and why it ended. The work supplies the time. A tenure that was
 /// once seen as expired is never held again, whatever answer arrives later: the work may not have stopped completely
 /// (traps 59, 60). With a check interval, the lease is renewed only while the work checks it (trap 52).
-public struct TenureValidity: Hashable, Sendable {
+package struct TenureValidity: Hashable, Sendable {
     /// The status of a tenure.
-    public enum Status: Hashable, Sendable {
+    package enum Status: Hashable, Sendable {
         /// The lease is held at least until this time.
         case held(until: MonotonicTime)
         /// The lease is not held.
@@ -15,23 +15,23 @@ public struct TenureValidity: Hashable, Sendable {
     }
 
     /// Until when the lease is held, by the last report.
-    public private(set) var heldUntil: MonotonicTime
+    package private(set) var heldUntil: MonotonicTime
     /// Why the tenure ended, after the client has reported it.
-    public private(set) var endReason: LossReason?
+    package private(set) var endReason: LossReason?
     /// Why an administrator is ending the lease, if one is. The lease is held until then, and its work is cancelled.
-    public internal(set) var pendingEndReason: LossReason?
+    package internal(set) var pendingEndReason: LossReason?
     /// Whether the client released the lease itself. Its work has lost nothing then.
-    public private(set) var isReleased = false
+    package private(set) var isReleased = false
     /// How often the work must check the lease for it to be renewed; nil if it need not.
-    public let checkInterval: Nanoseconds?
+    package let checkInterval: Nanoseconds?
     /// Whether the lease is released by the caller that runs the work, after the work has returned (trap 60).
-    public let isScoped: Bool
+    package let isScoped: Bool
     /// Whether work is running that the client can cancel.
-    public internal(set) var isWorking = false
+    package internal(set) var isWorking = false
     /// Whether the work has succeeded, and the release records that. Only for an acquire with `oncePer`.
-    public var recordsSuccess = false
+    package var recordsSuccess = false
     /// Whether the program has no reference to the lease any more, and did not release it.
-    public var isDropped = false
+    package var isDropped = false
     /// Whether the client is stopping. New work is cancelled at once.
     var isStopping = false
     /// The claim that the lease is being transferred to. Meanwhile the lease is not held.
@@ -43,7 +43,7 @@ public struct TenureValidity: Hashable, Sendable {
     private var reportedAt: MonotonicTime
 
     /// Creates the state of a new tenure.
-    public init(
+    package init(
         heldUntil: MonotonicTime, checkInterval: Nanoseconds? = nil, isScoped: Bool = false, now: MonotonicTime
     ) {
         self.heldUntil = heldUntil
@@ -53,7 +53,7 @@ public struct TenureValidity: Hashable, Sendable {
     }
 
     /// Returns the status at this time.
-    public mutating func status(now: MonotonicTime) -> Status {
+    package mutating func status(now: MonotonicTime) -> Status {
         if let endReason { return .ended(endReason) }
         if let successor { return .ended(.transferred(to: successor)) }
         if !wasSeenExpired, now < heldUntil { return .held(until: heldUntil) }
@@ -63,7 +63,7 @@ public struct TenureValidity: Hashable, Sendable {
 
     /// Records that the work checks the lease. Returns the status, and whether the client must know: at most eight
     /// times in each interval.
-    public mutating func recordCheck(now: MonotonicTime) -> (Status, mustReport: Bool) {
+    package mutating func recordCheck(now: MonotonicTime) -> (Status, mustReport: Bool) {
         let status = status(now: now)
         guard let checkInterval else { return (status, false) }
         checkedAt = now
@@ -73,7 +73,7 @@ public struct TenureValidity: Hashable, Sendable {
     }
 
     /// Until when the lease may be renewed. Nil if there is no limit, or if the tenure has ended.
-    public var renewalLimit: MonotonicTime? {
+    package var renewalLimit: MonotonicTime? {
         wasSeenExpired || isDropped || endReason != nil ? nil : checkDeadline
     }
 
@@ -84,7 +84,7 @@ public struct TenureValidity: Hashable, Sendable {
     }
 
     /// Records that the cluster has confirmed the lease. Returns false if the tenure has already ended here.
-    public mutating func extend(until time: MonotonicTime, now: MonotonicTime) -> Bool {
+    package mutating func extend(until time: MonotonicTime, now: MonotonicTime) -> Bool {
         // The confirmation also means that a transfer has failed.
         successor = nil
         guard endReason == nil, case .held = status(now: now) else { return false }
@@ -94,7 +94,7 @@ public struct TenureValidity: Hashable, Sendable {
 
     /// Starts a transfer. The lease is not held until the cluster confirms it again. Returns false if the tenure has
     /// ended.
-    public mutating func beginTransfer(to successor: ClaimID, now: MonotonicTime) -> Bool {
+    package mutating func beginTransfer(to successor: ClaimID, now: MonotonicTime) -> Bool {
         guard case .held = status(now: now) else { return false }
         #if PLANTED_BUGS
         if planted(.transferredLeaseStillHeld) { return true }
@@ -104,7 +104,7 @@ public struct TenureValidity: Hashable, Sendable {
     }
 
     /// Ends the tenure. Only the first call has an effect, and returns true (trap 59).
-    public mutating func finish(_ reason: LossReason, isReleased: Bool = false) -> Bool {
+    package mutating func finish(_ reason: LossReason, isReleased: Bool = false) -> Bool {
         guard endReason == nil else { return false }
         endReason = reason
         if case .transferred = reason, successor != nil {
@@ -117,13 +117,13 @@ public struct TenureValidity: Hashable, Sendable {
 
     /// Ends the tenure because the client releases the lease. Returns false if it has ended before, or if its deadline
     /// has passed: then the client knows the reason of the loss. An administrator's pending end remains the reason.
-    public mutating func release(now: MonotonicTime) -> Bool {
+    package mutating func release(now: MonotonicTime) -> Bool {
         if successor == nil, case .ended = status(now: now) { return false }
         return finish(pendingEndReason ?? .released, isReleased: true)
     }
 
     /// Returns a more precise reason for a lease that expired because it was no longer renewed.
-    public func refinedReason(_ reason: LossReason, now: MonotonicTime) -> LossReason {
+    package func refinedReason(_ reason: LossReason, now: MonotonicTime) -> LossReason {
         if isDropped, reason == .shutDown { return .dropped }
         guard reason == .expiredLocally || reason == .expired else { return reason }
         if isDropped { return .dropped }

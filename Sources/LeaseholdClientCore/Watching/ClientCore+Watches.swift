@@ -1,13 +1,13 @@
 import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// Watches, which continue after disconnections, failovers and restarts.
 extension ClientCore {
     /// Watches leases until ``unwatch(_:now:)`` is called. Events arrive as ``ClientEffect/watchUpdated(_:_:)``.
     /// - Parameter position: All later events are reported. Without a position, the watch starts with the current
     ///   events.
-    public mutating func watch(
+    package mutating func watch(
         _ scope: WatchScope, after position: EventPosition? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> WatchHandle {
         guard !isShutDown else { throw .shutDown }
@@ -20,21 +20,21 @@ extension ClientCore {
     }
 
     /// Ends a watch. Events from this turn may still be among the effects.
-    public mutating func unwatch(_ watch: WatchHandle, now: MonotonicTime) {
+    package mutating func unwatch(_ watch: WatchHandle, now: MonotonicTime) {
         advance(to: now)
         watches.remove(watch, &connections, &context)
     }
 
     /// Returns up to where a watch has reported all events. Another client can continue from there.
-    public func position(of watch: WatchHandle) -> EventPosition? { watches.position(of: watch) }
+    package func position(of watch: WatchHandle) -> EventPosition? { watches.position(of: watch) }
 
     /// Returns the time, by this client's clock, up to which a watch is known to have reported everything.
     ///
     /// It advances only while a node serves this very watch, and has sent all its events. It is zero before.
-    public func confirmedAt(_ watch: WatchHandle) -> MonotonicTime { watches.confirmedAt(watch) }
+    package func confirmedAt(_ watch: WatchHandle) -> MonotonicTime { watches.confirmedAt(watch) }
 
     /// The node that serves the watches, while one does.
-    public var watchServer: NodeID? {
+    package var watchServer: NodeID? {
         guard let index = watches.servingEndpoint, connections.endpoints[index].openConnection != nil else {
             return nil
         }

@@ -1,38 +1,38 @@
 import LeaseStateMachine
-public import LeaseholdBase
-public import LeaseholdWire
+package import LeaseholdBase
+package import LeaseholdWire
 
 /// The holders of a lease: first as read, then updated by the events of a watch.
-public struct ObservedHolders: Hashable, Sendable {
+package struct ObservedHolders: Hashable, Sendable {
     /// A holder of the lease.
-    public struct Holder: Hashable, Sendable {
+    package struct Holder: Hashable, Sendable {
         /// Identifies the claim.
-        public var claim: ClaimID
+        package var claim: ClaimID
         /// The fencing token.
-        public var token: FencingToken
+        package var token: FencingToken
         /// The label that the holder has chosen.
-        public var label: String
+        package var label: String
         /// The data that the holder lets others read.
-        public var value: [UInt8]
+        package var value: [UInt8]
     }
 
     /// The limit on holders, as for a read. Further holders are omitted.
-    public static let maxHolders = 1_000
+    package static let maxHolders = 1_000
 
     /// The holders, the oldest claim first.
-    public private(set) var holders: [Holder]
+    package private(set) var holders: [Holder]
     /// The position of the last change, or of the read. A watch has to start here.
-    public private(set) var position: EventPosition
+    package private(set) var position: EventPosition
 
     /// Whether a listed holder has left while others were omitted. Only a new read finds those.
-    public private(set) var needsRead = false
+    package private(set) var needsRead = false
     private var hasOmittedHolders: Bool
 
     /// The only holder of an exclusive lease; nil if there is none.
-    public var holder: Holder? { holders.first }
+    package var holder: Holder? { holders.first }
 
     /// Starts with the result of a read.
-    public init(_ answer: LeaseResponse) {
+    package init(_ answer: LeaseResponse) {
         position = .end(of: answer.metadata.index)
         hasOmittedHolders = answer.lease.holderCount > answer.lease.holders.count
         holders = answer.lease.holders.map {
@@ -42,7 +42,7 @@ public struct ObservedHolders: Hashable, Sendable {
 
     /// Applies an event. Returns whether a holder or its value has changed. Events that the read has already seen are
     /// ignored.
-    public mutating func apply(_ event: WatchedEvent) -> Bool {
+    package mutating func apply(_ event: WatchedEvent) -> Bool {
         guard event.position > position else { return false }
         let index = holders.firstIndex { $0.claim == event.claim }
         switch (event.kind, index) {

@@ -1,16 +1,16 @@
-public import LeaseStateMachine
+package import LeaseStateMachine
 import LeaseholdBase
-public import LeaseholdWire
+package import LeaseholdWire
 
 /// Identifies a watch of one client.
-@frozen public struct WatchHandle: Hashable, Sendable {
+@frozen package struct WatchHandle: Hashable, Sendable {
     /// The slot in the table of watches. It is reused, so that tables indexed by slot stay small.
-    public let slot: UInt32
+    package let slot: UInt32
     let generation: UInt32
 }
 
 /// What a watch reports. After each start, no event is missing and none is repeated.
-public enum WatchUpdate: Hashable, Sendable {
+package enum WatchUpdate: Hashable, Sendable {
     /// All events after this position follow. To learn the current state, read it now: the answer includes at least
     /// everything up to this position.
     ///

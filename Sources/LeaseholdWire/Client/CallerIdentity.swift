@@ -1,18 +1,18 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// What an HTTP caller has shown to a gateway. The body of ``RequestOperation/checkCaller``.
 ///
 ///     | authentication method u8 | hash 32, or principal …
 ///
 /// The gateway asks over its own connection. So a wrong token costs the nodes no TLS handshake.
-public enum CallerIdentity: Hashable, Sendable {
+package enum CallerIdentity: Hashable, Sendable {
     /// A bearer token with this hash.
     case bearerToken(BearerTokenHash)
     /// A certificate of this principal. Only nodes and administrators may ask about a principal.
     case certificate(Principal)
 
     /// Appends the body of the request.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         switch self {
         case .bearerToken(let hash):
             bytes.append(AuthenticationMethod.bearerToken.rawValue)
@@ -24,7 +24,7 @@ public enum CallerIdentity: Hashable, Sendable {
     }
 
     /// Decodes the body of a request.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let method = AuthenticationMethod(rawValue: try reader.byte())
         let rest = try reader.slice(reader.remaining)
@@ -39,7 +39,7 @@ public enum CallerIdentity: Hashable, Sendable {
 }
 
 /// Whether a caller may use the cluster. The body of ``ResponseKind/callerStatus``, in one byte.
-public enum CallerStatus: UInt8, Hashable, Sendable {
+package enum CallerStatus: UInt8, Hashable, Sendable {
     /// The bearer token is wrong or revoked, or the principal is blocked.
     case refused = 0
     /// The caller may read only the status and the metrics.
@@ -48,7 +48,7 @@ public enum CallerStatus: UInt8, Hashable, Sendable {
     case accepted = 2
 
     /// Decodes the body of a response.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         guard let status = Self(rawValue: try reader.byte()) else { throw .unsupported }
         self = status

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// How a client authenticates.
-public enum AuthenticationMethod: UInt8, Hashable, Sendable {
+package enum AuthenticationMethod: UInt8, Hashable, Sendable {
     /// No credentials. The client's certificate decides, if it has one.
     case none = 0
     /// The credentials are a bearer token. It takes precedence over a certificate.
@@ -12,7 +12,7 @@ public enum AuthenticationMethod: UInt8, Hashable, Sendable {
 }
 
 /// What identifies a client instead of the certificate of its connection.
-public enum ClientCredential: Hashable, Sendable {
+package enum ClientCredential: Hashable, Sendable {
     /// The secret of a bearer token.
     case bearerToken([UInt8])
     /// A principal that this node of the cluster has verified.
@@ -20,22 +20,22 @@ public enum ClientCredential: Hashable, Sendable {
 }
 
 /// A client's first frame. With credentials, the client sends nothing more until it has received the ``ServerHello``.
-public struct ClientHello: Hashable, Sendable {
+package struct ClientHello: Hashable, Sendable {
     /// The protocol versions that the client supports.
-    public var protocols: ProtocolRange
+    package var protocols: ProtocolRange
     /// The features that the client supports.
-    public var features: FeatureSet
+    package var features: FeatureSet
     /// The cluster that the client expects. Uninitialized to accept any.
-    public var cluster: ClusterID
+    package var cluster: ClusterID
     /// Identifies this run of the client.
-    public var instance: ClientInstance
+    package var instance: ClientInstance
     /// The authentication method. Nil if this build does not know it (``ConnectionErrorCode/authentication``).
-    public var authentication: AuthenticationMethod?
+    package var authentication: AuthenticationMethod?
     /// A secret for the authentication, at most ``WireLimits/credentialBytes``.
-    public var credentials: [UInt8]
+    package var credentials: [UInt8]
 
     /// Memberwise initializer.
-    public init(
+    package init(
         protocols: ProtocolRange = .current, features: FeatureSet = .current, cluster: ClusterID = .uninitialized,
         instance: ClientInstance, authentication: AuthenticationMethod = .none, credentials: [UInt8] = []
     ) {
@@ -48,7 +48,7 @@ public struct ClientHello: Hashable, Sendable {
     }
 
     /// The hello of a client that identifies itself with a credential, if it has one.
-    public init(cluster: ClusterID = .uninitialized, instance: ClientInstance, credential: ClientCredential?) {
+    package init(cluster: ClusterID = .uninitialized, instance: ClientInstance, credential: ClientCredential?) {
         self.init(cluster: cluster, instance: instance)
         switch credential {
         case .bearerToken(let secret): (authentication, credentials) = (.bearerToken, secret)
@@ -58,7 +58,7 @@ public struct ClientHello: Hashable, Sendable {
     }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.clientHello, in: &bytes)
         protocols.encode(into: &bytes)
         bytes.append(uint64: features.rawValue)
@@ -73,7 +73,7 @@ public struct ClientHello: Hashable, Sendable {
     }
 
     /// Decodes a frame's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         protocols = try ProtocolRange(decoding: &reader)
         features = FeatureSet(rawValue: try reader.uint64())

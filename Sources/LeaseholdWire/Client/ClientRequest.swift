@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The operation that a client requests.
-@frozen public enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
+@frozen package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     /// Proposes a command. The body is what the log will contain.
     case command = 1
     /// Reads a lease: ``GetRequest``.
@@ -46,7 +46,7 @@ public import LeaseholdBase
     /// Whether a follower may forward the operation to the leader.
     ///
     /// Each node serves snapshots from its own disk. Status, watches and notices are about the node that receives the request.
-    public var isForwardable: Bool {
+    package var isForwardable: Bool {
         switch self {
         case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
             .bearerTokens, .readIndex, .checkCaller, .records:
@@ -59,19 +59,19 @@ public import LeaseholdBase
 /// The header of every request.
 ///
 ///     | correlation u64 | timeout ms u32 | operation u8 | body …
-@frozen public struct ClientRequestHeader: Hashable, Sendable {
+@frozen package struct ClientRequestHeader: Hashable, Sendable {
     /// The encoded size in bytes.
-    public static let byteCount = 13
+    package static let byteCount = 13
 
     /// Identifies this attempt. The response has the same correlation ID. A client instance never reuses one (trap 21).
-    public var correlation: CorrelationID
+    package var correlation: CorrelationID
     /// How much longer the client waits. Whole milliseconds, rounded up.
-    public var timeout: Nanoseconds
+    package var timeout: Nanoseconds
     /// The requested operation.
-    public var operation: RequestOperation
+    package var operation: RequestOperation
 
     /// Memberwise initializer.
-    @inlinable public init(correlation: CorrelationID, timeout: Nanoseconds, operation: RequestOperation) {
+    @inlinable package init(correlation: CorrelationID, timeout: Nanoseconds, operation: RequestOperation) {
         self.correlation = correlation
         self.timeout = timeout
         self.operation = operation
@@ -80,7 +80,7 @@ public import LeaseholdBase
     /// Starts a frame with a request and returns its offset. Append the operation's body, then call
     /// ``FrameWriter/finish(at:in:)``.
     /// - Parameter isForwardable: Whether a follower may forward the request to the leader.
-    public func begin(in bytes: inout [UInt8], isForwardable: Bool = false) -> Int {
+    package func begin(in bytes: inout [UInt8], isForwardable: Bool = false) -> Int {
         let start = FrameWriter.begin(isForwardable ? .forwardableRequest : .request, in: &bytes)
         bytes.append(uint64: correlation.rawValue)
         bytes.append(milliseconds: timeout)
@@ -90,7 +90,7 @@ public import LeaseholdBase
 
     /// Appends a request as a complete frame.
     /// - Returns: False if the frame would be longer than 1 MiB. Nothing is appended then.
-    public func encodeFrame(body: RawSpan, into bytes: inout [UInt8]) -> Bool {
+    package func encodeFrame(body: RawSpan, into bytes: inout [UInt8]) -> Bool {
         let start = begin(in: &bytes)
         bytes.append(bytes: body)
         return FrameWriter.finish(at: start, in: &bytes)
@@ -98,20 +98,20 @@ public import LeaseholdBase
 }
 
 /// A received request. It borrows the connection's buffer.
-public struct ClientRequestView: ~Escapable {
+package struct ClientRequestView: ~Escapable {
     /// The correlation ID for the response.
-    public let correlation: CorrelationID
+    package let correlation: CorrelationID
     /// How much longer the client waits.
-    public let timeout: Nanoseconds
+    package let timeout: Nanoseconds
     /// The operation. Nil if this build does not know it. The node then refuses the request and keeps the connection.
-    public let operation: RequestOperation?
+    package let operation: RequestOperation?
     /// The operation's body. For a command, the bytes that the log will contain.
-    public let body: RawSpan
+    package let body: RawSpan
 
     /// Decodes a frame's body. After an error, close the connection: there is no correlation ID to respond to.
     /// - Complexity: O(1). Does not allocate.
     @_lifetime(copy frameBody)
-    public init(decoding frameBody: RawSpan) throws(ByteDecodingError) {
+    package init(decoding frameBody: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(frameBody)
         let correlation = CorrelationID(try reader.uint64())
         let remaining = try reader.milliseconds()
@@ -125,22 +125,22 @@ public struct ClientRequestView: ~Escapable {
 }
 
 /// Requests a lease.
-public struct GetRequest: ~Escapable {
+package struct GetRequest: ~Escapable {
     /// Whether any node may answer from its applied state.
-    public let stale: Bool
+    package let stale: Bool
     /// The lease's name, not validated. At most 65,535 bytes.
-    public let name: RawSpan
+    package let name: RawSpan
     /// Only holders after this claim. Zero for all. A response contains at most a thousand.
-    public let after: ClaimID
+    package let after: ClaimID
     /// Whether the response should contain the last success of the lease's work (``LeaseResponse/completion``). Older
     /// clients cannot decode it.
-    public let wantsCompletion: Bool
+    package let wantsCompletion: Bool
     /// Whether the response should contain the version of the lease's record. Older clients cannot decode it.
-    public let wantsRecordVersion: Bool
+    package let wantsRecordVersion: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let stale = try reader.flag()
         let name = try reader.slice(Int(try reader.uint16()))
@@ -155,7 +155,7 @@ public struct GetRequest: ~Escapable {
 
     /// Appends the request's body. A name longer than 65,535 bytes is truncated, and the node refuses it because of its
     /// length.
-    public static func encode(
+    package static func encode(
         name: String, stale: Bool, after claim: ClaimID = ClaimID(0), wantsCompletion: Bool = false,
         wantsRecordVersion: Bool = false, into bytes: inout [UInt8]
     ) {
@@ -174,9 +174,9 @@ public struct GetRequest: ~Escapable {
 }
 
 /// Requests a part of the list of bearer tokens.
-public enum BearerTokensRequest {
+package enum BearerTokensRequest {
     /// Decodes a request's body. Returns the ID after which the list begins.
-    public static func decode(_ body: RawSpan) throws(ByteDecodingError) -> BearerTokenID {
+    package static func decode(_ body: RawSpan) throws(ByteDecodingError) -> BearerTokenID {
         var reader = ByteReader(body)
         let id = BearerTokenID(try reader.uint64())
         try reader.skipOptionalFields()
@@ -185,30 +185,30 @@ public enum BearerTokensRequest {
     }
 
     /// Appends the request's body.
-    public static func encode(after id: BearerTokenID, into bytes: inout [UInt8]) {
+    package static func encode(after id: BearerTokenID, into bytes: inout [UInt8]) {
         bytes.append(uint64: id.rawValue)
         bytes.appendNoOptionalFields()
     }
 }
 
 /// Requests a page of leases, in the byte order of their names.
-public struct ListRequest: ~Escapable {
+package struct ListRequest: ~Escapable {
     /// Whether any node may answer from its applied state.
-    public let stale: Bool
+    package let stale: Bool
     /// The prefix of the names. Empty for all.
-    public let prefix: RawSpan
+    package let prefix: RawSpan
     /// Only names after this one. Empty for all.
-    public let after: RawSpan
+    package let after: RawSpan
     /// The maximum number of leases, at most ``WireLimits/pageLeases``. Zero in the request means the maximum.
-    public let limit: Int
+    package let limit: Int
     /// Whether the response should contain the principals of the holders. Only administrators get them.
-    public let wantsPrincipals: Bool
+    package let wantsPrincipals: Bool
     /// Whether the response should contain the versions of the leases' records. Older clients cannot decode them.
-    public let wantsRecordVersions: Bool
+    package let wantsRecordVersions: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let stale = try reader.flag()
         let prefix = try reader.slice(Int(try reader.uint16()))
@@ -225,7 +225,7 @@ public struct ListRequest: ~Escapable {
     }
 
     /// Appends the request's body.
-    public static func encode(
+    package static func encode(
         prefix: String, after: String, limit: Int, stale: Bool, wantsPrincipals: Bool = false,
         wantsRecordVersions: Bool = false, into bytes: inout [UInt8]
     ) {

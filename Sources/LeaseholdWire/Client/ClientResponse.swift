@@ -1,8 +1,8 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 
 /// The contents of a response.
-@frozen public enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
+@frozen package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
     /// The command's outcome, as the state machine encoded it. The command was applied. Each `GrantedRecord` follows.
     case outcome = 1
     /// A ``LeaseResponse``.
@@ -55,21 +55,21 @@ public import LeaseholdBase
 /// The header of every response.
 ///
 ///     | correlation u64 | log time u64 | renewal interval ms u32 | kind u8 | body …
-@frozen public struct ResponseHeader: Hashable, Sendable {
+@frozen package struct ResponseHeader: Hashable, Sendable {
     /// The encoded size in bytes.
-    public static let byteCount = 21
+    package static let byteCount = 21
 
     /// The correlation ID of the request.
-    public var correlation: CorrelationID
+    package var correlation: CorrelationID
     /// The log time of the last entry that the node has applied.
-    public var logTime: LogTime
+    package var logTime: LogTime
     /// The node asks for renewals no more often than this. Zero if there is no limit. Whole milliseconds.
-    public var minRenewalInterval: Nanoseconds
+    package var minRenewalInterval: Nanoseconds
     /// The contents of the response.
-    public var kind: ResponseKind
+    package var kind: ResponseKind
 
     /// Memberwise initializer.
-    @inlinable public init(
+    @inlinable package init(
         correlation: CorrelationID, logTime: LogTime, minRenewalInterval: Nanoseconds = .zero, kind: ResponseKind
     ) {
         self.correlation = correlation
@@ -80,7 +80,7 @@ public import LeaseholdBase
 
     /// Starts a frame with a response and returns its offset. Append the body, then call
     /// ``FrameWriter/finish(at:in:)``.
-    public func begin(in bytes: inout [UInt8]) -> Int {
+    package func begin(in bytes: inout [UInt8]) -> Int {
         let start = FrameWriter.begin(.response, in: &bytes)
         bytes.append(uint64: correlation.rawValue)
         bytes.append(uint64: logTime.rawValue)
@@ -92,7 +92,7 @@ public import LeaseholdBase
     /// Appends a response as a complete frame.
     /// - Returns: False if the frame would be longer than 1 MiB. Nothing is appended then.
     @discardableResult
-    public func encodeFrame(body: RawSpan, into bytes: inout [UInt8]) -> Bool {
+    package func encodeFrame(body: RawSpan, into bytes: inout [UInt8]) -> Bool {
         let start = begin(in: &bytes)
         bytes.append(bytes: body)
         return FrameWriter.finish(at: start, in: &bytes)
@@ -100,16 +100,16 @@ public import LeaseholdBase
 }
 
 /// A received response. It borrows the connection's buffer.
-public struct ClientResponseView: ~Escapable {
+package struct ClientResponseView: ~Escapable {
     /// The header.
-    public let header: ResponseHeader
+    package let header: ResponseHeader
     /// The body, with the layout of its kind.
-    public let body: RawSpan
+    package let body: RawSpan
 
     /// Decodes a frame's body.
     /// - Complexity: O(1). Does not allocate.
     @_lifetime(copy frameBody)
-    public init(decoding frameBody: RawSpan) throws(ByteDecodingError) {
+    package init(decoding frameBody: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(frameBody)
         let correlation = CorrelationID(try reader.uint64())
         let logTime = LogTime(try reader.uint64())
@@ -122,23 +122,23 @@ public struct ClientResponseView: ~Escapable {
 }
 
 /// Tells a client that a node refused an attempt.
-public struct Refusal: Hashable, Sendable {
+package struct Refusal: Hashable, Sendable {
     /// The reason. ``RefusalCode/internalError`` if this build does not know it.
-    public var code: RefusalCode
+    package var code: RefusalCode
     /// When to retry. Zero if the node does not say. Whole milliseconds.
-    public var retryAfter: Nanoseconds
+    package var retryAfter: Nanoseconds
     /// An explanation. May be empty.
-    public var message: String
+    package var message: String
 
     /// Memberwise initializer.
-    public init(_ code: RefusalCode, retryAfter: Nanoseconds = .zero, message: String = "") {
+    package init(_ code: RefusalCode, retryAfter: Nanoseconds = .zero, message: String = "") {
         self.code = code
         self.retryAfter = retryAfter
         self.message = message
     }
 
     /// Appends the response as a complete frame. Sets the header's kind.
-    public func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
+    package func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
         var header = header
         header.kind = .refused
         let start = header.begin(in: &bytes)
@@ -150,7 +150,7 @@ public struct Refusal: Hashable, Sendable {
     }
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         code = RefusalCode(rawValue: try reader.uint16()) ?? .internalError
         retryAfter = try reader.milliseconds()
@@ -162,7 +162,7 @@ public struct Refusal: Hashable, Sendable {
 
 extension LeaderHint {
     /// Appends a `notLeader` response as a complete frame. Sets the header's kind.
-    public func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
+    package func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
         encodeFrame(header, as: .notLeader, into: &bytes)
     }
 
@@ -176,12 +176,12 @@ extension LeaderHint {
     }
 
     /// Appends an `attemptOutcomeUnknown` response as a complete frame. Sets the header's kind.
-    public func encodeAttemptOutcomeUnknownFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
+    package func encodeAttemptOutcomeUnknownFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
         encodeFrame(header, as: .attemptOutcomeUnknown, into: &bytes)
     }
 
     /// Decodes the body of a `notLeader`, `transferred` or `attemptOutcomeUnknown` response.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         self = try LeaderHint(decoding: &reader)
         try reader.skipOptionalFields()
@@ -191,7 +191,7 @@ extension LeaderHint {
 
 extension ResponseHeader {
     /// Appends an `invalidRequest` response as a complete frame. Sets the header's kind.
-    public func encodeFrame(invalidRequest error: LeaseError, into bytes: inout [UInt8]) {
+    package func encodeFrame(invalidRequest error: LeaseError, into bytes: inout [UInt8]) {
         var header = self
         header.kind = .invalidRequest
         let start = header.begin(in: &bytes)

@@ -1,27 +1,27 @@
 internal import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Asks any node whether claims of the client's principal still wait, and for a notice when one no longer does.
 ///
 ///     | count u16 | claim u64 … | optional …
 ///
 /// It changes nothing, and proves nothing: only a renewal shows that a claim holds its lease.
-public struct FollowClaimsRequest: Hashable, Sendable {
+package struct FollowClaimsRequest: Hashable, Sendable {
     /// From 1 to 1,000 claims.
-    public var claims: [ClaimID]
+    package var claims: [ClaimID]
 
     /// Creates a request.
-    public init(claims: [ClaimID]) { self.claims = claims }
+    package init(claims: [ClaimID]) { self.claims = claims }
 
     /// Appends the request's body.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint16: UInt16(clamping: claims.count))
         for claim in claims { bytes.append(uint64: claim.rawValue) }
         bytes.appendNoOptionalFields()
     }
 
     /// Decodes a request's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let count = Int(try reader.uint16())
         guard (1...Limits.claimsPerRenewal).contains(count) else { throw .invalid }
@@ -35,14 +35,14 @@ public struct FollowClaimsRequest: Hashable, Sendable {
 /// The response to a ``FollowClaimsRequest``.
 ///
 ///     | shortest TTL u64, zero if a claim has left its queue | optional …
-public enum FollowedClaims: Hashable, Sendable {
+package enum FollowedClaims: Hashable, Sendable {
     /// All claims wait. The node responds again when that changes.
     case waiting(shortestTTL: Nanoseconds)
     /// A claim holds its lease, or has ended.
     case changed
 
     /// Appends the response as a complete frame.
-    public func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
+    package func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
         let start = header.begin(in: &bytes)
         switch self {
         case .waiting(let ttl): bytes.append(nanoseconds: ttl)
@@ -53,7 +53,7 @@ public enum FollowedClaims: Hashable, Sendable {
     }
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let ttl = try reader.nanoseconds()
         try reader.skipOptionalFields()

@@ -1,23 +1,23 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The current leader, as far as one node knows.
-public struct LeaderHint: Hashable, Sendable {
+package struct LeaderHint: Hashable, Sendable {
     /// The leader's ID. Nil if no leader is known.
-    public var node: NodeID?
+    package var node: NodeID?
     /// Where clients reach the leader. Empty if no leader is known.
-    public var clientAddress: String
+    package var clientAddress: String
     /// The leader's term. Of two hints, the one with the greater term is newer.
-    public var term: Term
+    package var term: Term
 
     /// Memberwise initializer.
-    public init(node: NodeID?, clientAddress: String, term: Term = .zero) {
+    package init(node: NodeID?, clientAddress: String, term: Term = .zero) {
         self.node = node
         self.clientAddress = clientAddress
         self.term = term
     }
 
     /// No leader is known.
-    public static let none = LeaderHint(node: nil, clientAddress: "")
+    package static let none = LeaderHint(node: nil, clientAddress: "")
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: node?.rawValue ?? 0)
@@ -34,15 +34,15 @@ public struct LeaderHint: Hashable, Sendable {
 }
 
 /// Tells all clients of a node that the leader has changed.
-public struct LeaderNotice: Hashable, Sendable {
+package struct LeaderNotice: Hashable, Sendable {
     /// The new leader, or none.
-    public var leader: LeaderHint
+    package var leader: LeaderHint
 
     /// Creates a notice.
-    public init(leader: LeaderHint) { self.leader = leader }
+    package init(leader: LeaderHint) { self.leader = leader }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.leaderNotice, in: &bytes)
         leader.encode(into: &bytes)
         bytes.appendNoOptionalFields()
@@ -50,7 +50,7 @@ public struct LeaderNotice: Hashable, Sendable {
     }
 
     /// Decodes a frame's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         leader = try LeaderHint(decoding: &reader)
         try reader.skipOptionalFields()
@@ -59,22 +59,22 @@ public struct LeaderNotice: Hashable, Sendable {
 }
 
 /// Checks the connection to a node, and asks for the leader.
-@frozen public struct Ping: Hashable, Sendable {
+@frozen package struct Ping: Hashable, Sendable {
     /// Connects the pong with the ping. Never reused on a connection.
-    public var correlation: CorrelationID
+    package var correlation: CorrelationID
 
     /// Creates a ping.
-    @inlinable public init(correlation: CorrelationID) { self.correlation = correlation }
+    @inlinable package init(correlation: CorrelationID) { self.correlation = correlation }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.ping, in: &bytes)
         bytes.append(uint64: correlation.rawValue)
         FrameWriter.finish(at: start, in: &bytes)
     }
 
     /// Decodes a frame's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         correlation = CorrelationID(try reader.uint64())
         try reader.expectEnd()
@@ -82,23 +82,23 @@ public struct LeaderNotice: Hashable, Sendable {
 }
 
 /// The response to a ping.
-public struct Pong: Hashable, Sendable {
+package struct Pong: Hashable, Sendable {
     /// The correlation ID of the ping.
-    public var correlation: CorrelationID
+    package var correlation: CorrelationID
     /// The log time of the last entry that the node has applied.
-    public var logTime: LogTime
+    package var logTime: LogTime
     /// The current leader.
-    public var leader: LeaderHint
+    package var leader: LeaderHint
 
     /// Memberwise initializer.
-    public init(correlation: CorrelationID, logTime: LogTime, leader: LeaderHint) {
+    package init(correlation: CorrelationID, logTime: LogTime, leader: LeaderHint) {
         self.correlation = correlation
         self.logTime = logTime
         self.leader = leader
     }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.pong, in: &bytes)
         bytes.append(uint64: correlation.rawValue)
         bytes.append(uint64: logTime.rawValue)
@@ -108,7 +108,7 @@ public struct Pong: Hashable, Sendable {
     }
 
     /// Decodes a frame's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         correlation = CorrelationID(try reader.uint64())
         logTime = LogTime(try reader.uint64())

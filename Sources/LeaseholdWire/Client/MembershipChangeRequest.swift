@@ -1,19 +1,19 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 /// Asks the leader to change the membership. The response is a ``MemberList``, once the change is final.
 ///
 /// Retries are safe. If the change is already complete, the response is the same.
-public struct MembershipChangeRequest: Hashable, Sendable {
+package struct MembershipChangeRequest: Hashable, Sendable {
     /// The requested change.
-    public var change: MembershipChange
+    package var change: MembershipChange
     /// Whether to make the change even if the responsive voters would not be a quorum after it.
-    public var isForced: Bool
+    package var isForced: Bool
     /// The command level that the program of a new member supports.
-    public var supportedLevel: UInt64
+    package var supportedLevel: UInt64
 
     /// Memberwise initializer.
-    public init(_ change: MembershipChange, isForced: Bool = false, supportedLevel: UInt64 = 1) {
+    package init(_ change: MembershipChange, isForced: Bool = false, supportedLevel: UInt64 = 1) {
         self.change = change
         self.isForced = isForced
         self.supportedLevel = supportedLevel
@@ -26,7 +26,7 @@ public struct MembershipChangeRequest: Hashable, Sendable {
     }
 
     /// Appends the request's body.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(flag: isForced)
         switch change {
         case .addLearner(let member):
@@ -49,7 +49,7 @@ public struct MembershipChangeRequest: Hashable, Sendable {
     }
 
     /// Decodes a request's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         isForced = try reader.flag()
         guard let kind = Kind(rawValue: try reader.byte()) else { throw .unsupported }
@@ -90,39 +90,39 @@ public struct MembershipChangeRequest: Hashable, Sendable {
 }
 
 /// The members of the cluster.
-public struct MemberList: Hashable, Sendable {
+package struct MemberList: Hashable, Sendable {
     /// A member and its role.
-    public struct Item: Hashable, Sendable {
+    package struct Item: Hashable, Sendable {
         /// The member.
-        public var member: Member
+        package var member: Member
         /// Whether the member's vote counts, possibly only until the current change is complete.
-        public var isVoter: Bool
+        package var isVoter: Bool
 
         /// The member's ID.
-        public var node: NodeID { member.id }
+        package var node: NodeID { member.id }
         /// Where clients reach the member.
-        public var clientAddress: String { member.clientAddress }
+        package var clientAddress: String { member.clientAddress }
 
         /// Memberwise initializer.
-        public init(member: Member, isVoter: Bool) {
+        package init(member: Member, isVoter: Bool) {
             self.member = member
             self.isVoter = isVoter
         }
     }
 
     /// The cluster's ID.
-    public var cluster: ClusterID
+    package var cluster: ClusterID
     /// All members, ordered by ID. At most ``WireLimits/statusMembers``.
-    public var members: [Item]
+    package var members: [Item]
 
     /// Creates a list from a membership.
-    public init(_ membership: Membership) {
+    package init(_ membership: Membership) {
         cluster = membership.clusterID
         members = membership.members.map { Item(member: $0, isVoter: membership.isVoter($0.id)) }
     }
 
     /// Appends the response as a complete frame. Sets the header's kind.
-    public func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
+    package func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
         var header = header
         header.kind = .members
         let start = header.begin(in: &bytes)
@@ -141,7 +141,7 @@ public struct MemberList: Hashable, Sendable {
     }
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         cluster = try reader.cluster()
         let count = Int(try reader.uint16())

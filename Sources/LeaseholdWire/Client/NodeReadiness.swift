@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Whether a node should get traffic, and if not, why.
-public enum NodeReadiness: UInt8, Hashable, Sendable {
+package enum NodeReadiness: UInt8, Hashable, Sendable {
     /// The node is a voter that has caught up, and has completed a round trip with the leader within ``timeout``. A
     /// leader needs a round trip with a majority.
     case ready = 1
@@ -15,5 +15,5 @@ public enum NodeReadiness: UInt8, Hashable, Sendable {
     case stopping = 5
 
     /// For how long a round trip counts, from its beginning.
-    public static let timeout: Nanoseconds = .seconds(2)
+    package static let timeout: Nanoseconds = .seconds(2)
 }

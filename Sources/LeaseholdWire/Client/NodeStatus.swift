@@ -1,8 +1,8 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 /// A node's role in its cluster.
-public enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {
+package enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {
     /// Replicates the log and serves requests.
     case leader = 1
     /// Receives the log from the leader.
@@ -13,7 +13,7 @@ public enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {
     case learner = 4
 
     /// The name for output and scripts.
-    public var name: String {
+    package var name: String {
         switch self {
         case .leader: "leader"
         case .follower: "follower"
@@ -24,32 +24,32 @@ public enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {
 }
 
 /// A node's timing configuration.
-public struct NodeTiming: Hashable, Sendable {
+package struct NodeTiming: Hashable, Sendable {
     /// The heartbeat interval, in whole milliseconds.
-    public var heartbeat: Nanoseconds
+    package var heartbeat: Nanoseconds
     /// The minimum election timeout, in whole milliseconds.
-    public var electionTimeout: Nanoseconds
+    package var electionTimeout: Nanoseconds
 
     /// Memberwise initializer.
-    public init(heartbeat: Nanoseconds, electionTimeout: Nanoseconds) {
+    package init(heartbeat: Nanoseconds, electionTimeout: Nanoseconds) {
         self.heartbeat = heartbeat
         self.electionTimeout = electionTimeout
     }
 }
 
 /// A member of the cluster, as another node knows it.
-public struct MemberStatus: Hashable, Sendable {
+package struct MemberStatus: Hashable, Sendable {
     /// The member's ID.
-    public var node: NodeID
+    package var node: NodeID
     /// Whether the member votes.
-    public var isVoter: Bool
+    package var isVoter: Bool
     /// Where other nodes reach the member.
-    public var peerAddress: String
+    package var peerAddress: String
     /// Where clients reach the member.
-    public var clientAddress: String
+    package var clientAddress: String
 
     /// Memberwise initializer.
-    public init(node: NodeID, isVoter: Bool, peerAddress: String, clientAddress: String) {
+    package init(node: NodeID, isVoter: Bool, peerAddress: String, clientAddress: String) {
         self.node = node
         self.isVoter = isVoter
         self.peerAddress = peerAddress
@@ -58,55 +58,55 @@ public struct MemberStatus: Hashable, Sendable {
 }
 
 /// A node's status and the members that it knows. Clients query each of them.
-public struct NodeStatus: Hashable, Sendable {
+package struct NodeStatus: Hashable, Sendable {
     /// The cluster's ID, or uninitialized.
-    public var cluster: ClusterID
+    package var cluster: ClusterID
     /// The node.
-    public var identity: NodeIdentity
+    package var identity: NodeIdentity
     /// The node's role.
-    public var role: NodeRole
+    package var role: NodeRole
     /// The node's term.
-    public var term: Term
+    package var term: Term
     /// The leader, as far as the node knows.
-    public var leader: NodeID?
+    package var leader: NodeID?
     /// The index of the last entry in the node's log.
-    public var last: LogIndex
+    package var last: LogIndex
     /// The last index that the node knows to be committed.
-    public var commit: LogIndex
+    package var commit: LogIndex
     /// The last index that the node has applied.
-    public var applied: LogIndex
+    package var applied: LogIndex
     /// The node's process ID.
-    public var process: UInt64
+    package var process: UInt64
     /// Where clients reach the node.
-    public var clientAddress: String
+    package var clientAddress: String
     /// Where other nodes reach the node.
-    public var peerAddress: String
+    package var peerAddress: String
     /// The upper half of the digest of the state at `applied`.
-    public var digestHigh: UInt64
+    package var digestHigh: UInt64
     /// The lower half of the digest.
-    public var digestLow: UInt64
+    package var digestLow: UInt64
     /// How the node's clock compares with the others.
-    public var clock: ClockStatus
+    package var clock: ClockStatus
     /// The command levels that the node supports and the cluster uses.
-    public var levels: CommandLevels
+    package var levels: CommandLevels
     /// For how long the node's state may have been out of date, in whole milliseconds. Small on a leader with a quorum,
     /// and on a follower that keeps up. Nil from older versions.
-    public var staleness: Nanoseconds?
+    package var staleness: Nanoseconds?
     /// How much longer the cluster grants no leases after it was restored from a backup. Zero outside of a quarantine.
-    public var quarantine: Nanoseconds
+    package var quarantine: Nanoseconds
     /// The node's timing. Nil from older versions.
-    public var timing: NodeTiming?
+    package var timing: NodeTiming?
     /// How the node protects its connections. Nil from older versions.
-    public var protection: ProtectionStatus?
+    package var protection: ProtectionStatus?
     /// Whether the space for the node's journal is nearly used up. Nil from older versions.
-    public var isDiskLow: Bool?
+    package var isDiskLow: Bool?
     /// Whether the node should get traffic. Nil from older versions, and for a reason that this build does not know.
-    public var readiness: NodeReadiness?
+    package var readiness: NodeReadiness?
     /// All members, ordered by ID. At most ``WireLimits/statusMembers`` are sent.
-    public var members: [MemberStatus]
+    package var members: [MemberStatus]
 
     /// Memberwise initializer.
-    public init(
+    package init(
         cluster: ClusterID, identity: NodeIdentity, role: NodeRole, term: Term, leader: NodeID?, last: LogIndex,
         commit: LogIndex, applied: LogIndex, process: UInt64, clientAddress: String, peerAddress: String,
         digestHigh: UInt64, digestLow: UInt64, clock: ClockStatus = .unknown, levels: CommandLevels = .first,
@@ -140,19 +140,19 @@ public struct NodeStatus: Hashable, Sendable {
 
     /// The maximum staleness of a node that is up to date. It allows for several missed heartbeats, and is shorter than
     /// most TTLs.
-    public static let maxStaleness: Nanoseconds = .seconds(3)
+    package static let maxStaleness: Nanoseconds = .seconds(3)
 
     /// Whether the node knows a leader and has a recent state. Then the cluster has a quorum.
-    public var isUpToDate: Bool { leader != nil && (staleness ?? .zero) <= Self.maxStaleness }
+    package var isUpToDate: Bool { leader != nil && (staleness ?? .zero) <= Self.maxStaleness }
 
     /// The size of all optional fields in bytes, without texts.
     package static let optionalFieldBytes = 1 + CommandLevels.byteCount + 4 + 8 + 8 + ProtectionStatus.byteCount + 2
 
     /// The digest as 32 hexadecimal digits.
-    public var digest: String { hexadecimal(digestHigh) + hexadecimal(digestLow) }
+    package var digest: String { hexadecimal(digestHigh) + hexadecimal(digestLow) }
 
     /// Appends the body of a status response.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(cluster: cluster)
         identity.encode(into: &bytes)
         bytes.append(role.rawValue)
@@ -191,7 +191,7 @@ public struct NodeStatus: Hashable, Sendable {
     }
 
     /// Decodes the body of a status response.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         cluster = try reader.cluster()
         identity = try NodeIdentity(decoding: &reader)

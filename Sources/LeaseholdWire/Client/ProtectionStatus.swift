@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// How a node protects its connections.
-public enum ConnectionProtection: UInt8, Hashable, Sendable, CaseIterable {
+package enum ConnectionProtection: UInt8, Hashable, Sendable, CaseIterable {
     /// It does not use TLS, and only its own machine can connect.
     case local = 1
     /// It does not use TLS, and other machines can connect.
@@ -12,7 +12,7 @@ public enum ConnectionProtection: UInt8, Hashable, Sendable, CaseIterable {
     case tls = 4
 
     /// The name for output and scripts.
-    public var name: String {
+    package var name: String {
         switch self {
         case .local: "local"
         case .unprotected: "unprotected"
@@ -23,20 +23,20 @@ public enum ConnectionProtection: UInt8, Hashable, Sendable, CaseIterable {
 }
 
 /// The protection of a node's connections, as part of its status.
-public struct ProtectionStatus: Hashable, Sendable {
+package struct ProtectionStatus: Hashable, Sendable {
     /// The kind of protection. Nil if this build does not know it.
-    public var kind: ConnectionProtection?
+    package var kind: ConnectionProtection?
     /// How long all certificates of the node are still valid. Nil without one.
-    public var certificateRemaining: Nanoseconds?
+    package var certificateRemaining: Nanoseconds?
     /// How many clients and nodes are connected without TLS.
-    public var plaintextConnections: UInt32
+    package var plaintextConnections: UInt32
     /// Whether a certificate of the node is near the end of its lifetime.
-    public var certificateExpiresSoon: Bool
+    package var certificateExpiresSoon: Bool
     /// Why the node does not use the files that are now in a certificate folder. At most 512 bytes are sent.
-    public var certificateRejection: String?
+    package var certificateRejection: String?
 
     /// Memberwise initializer.
-    public init(
+    package init(
         kind: ConnectionProtection?, certificateRemaining: Nanoseconds?, plaintextConnections: UInt32,
         certificateExpiresSoon: Bool = false, certificateRejection: String? = nil
     ) {

@@ -1,23 +1,23 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 
 /// The state that a read was served from. Starts the body of every read response.
 ///
 ///     | index u64 | staleness u64 | the state machine's bytes …
-@frozen public struct ReadMetadata: Hashable, Sendable {
+@frozen package struct ReadMetadata: Hashable, Sendable {
     /// The last entry that was applied to the state.
-    public var index: LogIndex
+    package var index: LogIndex
     /// For how long the state may have been out of date. Zero for a linearizable read.
-    public var staleness: Nanoseconds
+    package var staleness: Nanoseconds
 
     /// Memberwise initializer.
-    @inlinable public init(index: LogIndex, staleness: Nanoseconds = .zero) {
+    @inlinable package init(index: LogIndex, staleness: Nanoseconds = .zero) {
         self.index = index
         self.staleness = staleness
     }
 
     /// Appends the metadata. The state machine's bytes follow.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: index.rawValue)
         bytes.append(nanoseconds: staleness)
     }
@@ -28,21 +28,21 @@ public import LeaseholdBase
     }
 
     /// Decodes the body of a ``ResponseKind/readIndex`` response.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         try self.init(decoding: &reader)
     }
 }
 
 /// The response to a ``BearerTokensRequest``.
-public struct BearerTokensResponse: Hashable, Sendable {
+package struct BearerTokensResponse: Hashable, Sendable {
     /// The state that was read.
-    public var metadata: ReadMetadata
+    package var metadata: ReadMetadata
     /// The tokens.
-    public var page: BearerTokenPage
+    package var page: BearerTokenPage
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         page = try BearerTokenPage(decoding: &reader)
@@ -51,23 +51,23 @@ public struct BearerTokensResponse: Hashable, Sendable {
 }
 
 /// The response to a ``GetRequest``.
-public struct LeaseResponse: Hashable, Sendable {
+package struct LeaseResponse: Hashable, Sendable {
     /// The state that was read.
-    public var metadata: ReadMetadata
+    package var metadata: ReadMetadata
     /// The lease.
-    public var lease: LeaseView
+    package var lease: LeaseView
     /// The last success of the lease's work, if it was requested and still counts.
-    public var completion: RecentCompletion?
+    package var completion: RecentCompletion?
 
     /// Memberwise initializer.
-    public init(metadata: ReadMetadata, lease: LeaseView, completion: RecentCompletion? = nil) {
+    package init(metadata: ReadMetadata, lease: LeaseView, completion: RecentCompletion? = nil) {
         self.metadata = metadata
         self.lease = lease
         self.completion = completion
     }
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         lease = try LeaseView(decoding: &reader)
@@ -77,23 +77,23 @@ public struct LeaseResponse: Hashable, Sendable {
 }
 
 /// The response to a ``ListRequest``.
-public struct LeasePageResponse: Hashable, Sendable {
+package struct LeasePageResponse: Hashable, Sendable {
     /// The state that was read.
-    public var metadata: ReadMetadata
+    package var metadata: ReadMetadata
     /// The leases.
-    public var page: LeaseViewPage
+    package var page: LeaseViewPage
     /// The principal of each holder in the page, lease by lease. Empty unless an administrator has requested them.
-    public var principals: [String]
+    package var principals: [String]
 
     /// Memberwise initializer.
-    public init(metadata: ReadMetadata, page: LeaseViewPage, principals: [String] = []) {
+    package init(metadata: ReadMetadata, page: LeaseViewPage, principals: [String] = []) {
         self.metadata = metadata
         self.page = page
         self.principals = principals
     }
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         page = try LeaseViewPage(decoding: &reader)
@@ -108,16 +108,16 @@ public struct LeasePageResponse: Hashable, Sendable {
 /// The replicated settings and the quotas.
 ///
 ///     | count u16 | that many: key u16, value u64 | count u16 | that many quotas: limit u32, claims u64, prefix … |
-public struct SettingsResponse: Hashable, Sendable {
+package struct SettingsResponse: Hashable, Sendable {
     /// The settings that this build knows. Those missing from the response have their initial values.
-    public var settings: Settings
+    package var settings: Settings
     /// The settings that this build does not know.
-    public var unknownSettings: [SettingChange]
+    package var unknownSettings: [SettingChange]
     /// The quotas and their usage, in the byte order of their prefixes.
-    public var quotas: [QuotaUsage]
+    package var quotas: [QuotaUsage]
 
     /// Appends the response's body.
-    public static func encode(_ settings: Settings, quotas: [QuotaUsage], into bytes: inout [UInt8]) {
+    package static func encode(_ settings: Settings, quotas: [QuotaUsage], into bytes: inout [UInt8]) {
         bytes.append(uint16: UInt16(SettingKey.allCases.count))
         for key in SettingKey.allCases {
             bytes.append(uint16: key.rawValue)
@@ -129,7 +129,7 @@ public struct SettingsResponse: Hashable, Sendable {
     }
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         settings = .initial
         unknownSettings = []

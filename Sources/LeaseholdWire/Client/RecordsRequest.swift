@@ -1,31 +1,31 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 
 /// Requests the record of one lease, or a page of records.
 ///
 ///     | stale | is prefix | with content | count u16 | name or prefix | count u16 | after | limit u32 | optional …
-public struct RecordsRequest: Hashable, Sendable {
+package struct RecordsRequest: Hashable, Sendable {
     /// The name, or the prefix of the names. Not validated.
-    public var name: String
+    package var name: String
     /// Whether the name is a prefix.
-    public var isPrefix = false
+    package var isPrefix = false
     /// Only names after this one. Empty for all.
-    public var after = ""
+    package var after = ""
     /// The maximum number of records. A node returns at most ``WireLimits/pageLeases``.
-    public var limit = WireLimits.pageLeases
+    package var limit = WireLimits.pageLeases
     /// Whether the records have their content. Otherwise they have only its size.
-    public var wantsContent = true
+    package var wantsContent = true
     /// Whether any node may answer from its applied state.
-    public var isStale = false
+    package var isStale = false
 
     /// Requests the record and the holder of one lease.
-    public init(name: String) { self.name = name }
+    package init(name: String) { self.name = name }
 
     /// Requests a page of records, in the byte order of their names.
-    public init(prefix: String, after: String = "") { (name, isPrefix, self.after) = (prefix, true, after) }
+    package init(prefix: String, after: String = "") { (name, isPrefix, self.after) = (prefix, true, after) }
 
     /// Appends the request's body.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         for flag in [isStale, isPrefix, wantsContent] { bytes.append(flag: flag) }
         bytes.append(longText: name, upTo: 65_535)
         bytes.append(longText: after, upTo: 65_535)
@@ -34,7 +34,7 @@ public struct RecordsRequest: Hashable, Sendable {
     }
 
     /// Decodes a request's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         (isStale, isPrefix, wantsContent) = (try reader.flag(), try reader.flag(), try reader.flag())
         name = try reader.longText(upTo: Limits.nameBytes)
@@ -46,20 +46,20 @@ public struct RecordsRequest: Hashable, Sendable {
 }
 
 /// The response to a ``RecordsRequest``.
-public struct RecordsResponse: Hashable, Sendable {
+package struct RecordsResponse: Hashable, Sendable {
     /// The state that was read.
-    public var metadata: ReadMetadata
+    package var metadata: ReadMetadata
     /// The records.
-    public var page: RecordPage
+    package var page: RecordPage
 
     /// Memberwise initializer.
-    public init(metadata: ReadMetadata, page: RecordPage) {
+    package init(metadata: ReadMetadata, page: RecordPage) {
         self.metadata = metadata
         self.page = page
     }
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         page = try RecordPage(decoding: &reader)

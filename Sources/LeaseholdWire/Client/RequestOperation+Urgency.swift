@@ -9,7 +9,7 @@ extension RequestOperation {
     /// with which a gateway waits for a grant or looks for a leader, and those with which an administrator ends a flood.
     /// - Parameter body: The encoded request.
     /// - Complexity: O(1) for commands other than writes of records, otherwise O(body).
-    public func isUrgent(_ body: RawSpan) -> Bool {
+    package func isUrgent(_ body: RawSpan) -> Bool {
         switch self {
         case .command: return Self.isUrgent(command: body)
         case .get, .records: return Self.isForeignRenewalUrgent && isReadBeforeRenewal(body)

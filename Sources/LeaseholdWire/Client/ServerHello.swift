@@ -1,22 +1,22 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The limits of the cluster, as announced in the handshake. The state machine enforces the current ones.
-@frozen public struct AdvertisedLimits: Hashable, Sendable {
+@frozen package struct AdvertisedLimits: Hashable, Sendable {
     /// The maximum length of a lease name, in bytes.
-    public var nameBytes: UInt16
+    package var nameBytes: UInt16
     /// The maximum length of a holder label, in bytes.
-    public var holderBytes: UInt16
+    package var holderBytes: UInt16
     /// The maximum size of a value, in bytes.
-    public var valueBytes: UInt32
+    package var valueBytes: UInt32
     /// The maximum number of claims in one renewal.
-    public var renewalClaims: UInt16
+    package var renewalClaims: UInt16
     /// The minimum TTL.
-    public var shortestTTL: Nanoseconds
+    package var shortestTTL: Nanoseconds
     /// The maximum TTL.
-    public var longestTTL: Nanoseconds
+    package var longestTTL: Nanoseconds
 
     /// Creates the limits. The defaults are those of a new cluster.
-    public init(
+    package init(
         nameBytes: UInt16 = 255, holderBytes: UInt16 = 255, valueBytes: UInt32 = 4_096, renewalClaims: UInt16 = 1_000,
         shortestTTL: Nanoseconds = .milliseconds(500), longestTTL: Nanoseconds = .seconds(86_400)
     ) {
@@ -30,21 +30,21 @@ public import LeaseholdBase
 }
 
 /// How long a client may rely on a lease, given clock drift and a safety margin.
-@frozen public struct ValidityRule: Hashable, Sendable {
+@frozen package struct ValidityRule: Hashable, Sendable {
     /// The maximum drift ρ of each clock, in parts per million. 10,000 is 1 %.
-    public var driftPartsPerMillion: UInt32
+    package var driftPartsPerMillion: UInt32
     /// The safety margin, subtracted from the result.
-    public var margin: Nanoseconds
+    package var margin: Nanoseconds
 
     /// Creates a rule. The defaults are 1 % and 10 ms.
-    @inlinable public init(driftPartsPerMillion: UInt32 = 10_000, margin: Nanoseconds = .milliseconds(10)) {
+    @inlinable package init(driftPartsPerMillion: UInt32 = 10_000, margin: Nanoseconds = .milliseconds(10)) {
         self.driftPartsPerMillion = driftPartsPerMillion
         self.margin = margin
     }
 
     /// Combines the greater drift and the greater margin of two rules. A client may be stricter than its cluster, but
     /// not laxer.
-    public func strictest(with other: ValidityRule) -> ValidityRule {
+    package func strictest(with other: ValidityRule) -> ValidityRule {
         ValidityRule(
             driftPartsPerMillion: Swift.max(driftPartsPerMillion, other.driftPartsPerMillion),
             margin: Swift.max(margin, other.margin))
@@ -55,7 +55,7 @@ public import LeaseholdBase
     /// `sentAt` must be read before the first byte of the request is sent, not when the response arrives (trap 67). The
     /// cluster counts `validFor` from an entry that it created after that. Its clock may be too fast by ρ, and the
     /// client's too slow by ρ.
-    public func deadline(sentAt: MonotonicTime, validFor: Nanoseconds) -> MonotonicTime {
+    package func deadline(sentAt: MonotonicTime, validFor: Nanoseconds) -> MonotonicTime {
         guard validFor > .zero else { return sentAt }
         #if PLANTED_BUGS
         if planted(.validityIgnoresDrift) { return Swift.max(sentAt + validFor - Swift.max(margin, .zero), sentAt) }
@@ -71,29 +71,29 @@ public import LeaseholdBase
 }
 
 /// A node's response to a ``ClientHello``.
-public struct ServerHello: Hashable, Sendable {
+package struct ServerHello: Hashable, Sendable {
     /// The protocol version for this connection.
-    public var protocolVersion: UInt16
+    package var protocolVersion: UInt16
     /// The features that the node supports.
-    public var features: FeatureSet
+    package var features: FeatureSet
     /// The cluster's ID.
-    public var cluster: ClusterID
+    package var cluster: ClusterID
     /// The node's ID.
-    public var node: NodeID
+    package var node: NodeID
     /// How long the client may rely on a lease.
-    public var validityRule: ValidityRule
+    package var validityRule: ValidityRule
     /// The cluster's limits.
-    public var limits: AdvertisedLimits
+    package var limits: AdvertisedLimits
     /// The log time of the last entry that the node has applied. Clients send it in their requests.
-    public var logTime: LogTime
+    package var logTime: LogTime
     /// The current leader.
-    public var leader: LeaderHint
+    package var leader: LeaderHint
     /// The client's principal, as the node has verified it. Empty without an identity. The client names it in its
     /// commands.
-    public var principal: String
+    package var principal: String
 
     /// Memberwise initializer.
-    public init(
+    package init(
         protocolVersion: UInt16 = ProtocolRange.current.newest, features: FeatureSet = .current, cluster: ClusterID,
         node: NodeID, validityRule: ValidityRule = ValidityRule(), limits: AdvertisedLimits = AdvertisedLimits(),
         logTime: LogTime, leader: LeaderHint, principal: String = ""
@@ -110,7 +110,7 @@ public struct ServerHello: Hashable, Sendable {
     }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.serverHello, in: &bytes)
         bytes.append(uint16: protocolVersion)
         bytes.append(uint64: features.rawValue)
@@ -135,7 +135,7 @@ public struct ServerHello: Hashable, Sendable {
     }
 
     /// Decodes a frame's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         protocolVersion = try reader.uint16()
         features = FeatureSet(rawValue: try reader.uint64())

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 internal import Raft
 
 /// Downloads a snapshot from a node's disk. The client first requests its reference, and then each piece of the file.
@@ -9,14 +9,14 @@ internal import Raft
 ///
 /// The response is a ``SnapshotResponse``, or a refusal with ``RefusalCode/snapshotInProgress`` or
 /// ``RefusalCode/snapshotGone``.
-@frozen public enum SnapshotRequest: Hashable, Sendable {
+@frozen package enum SnapshotRequest: Hashable, Sendable {
     /// Requests the newest snapshot. If its index is too low, the node creates a new one. Retries are safe.
     case begin(atLeast: LogIndex)
     /// Requests up to `count` bytes of the snapshot from an offset on.
     case piece(SnapshotReference, offset: Int, count: Int)
 
     /// Appends the request's body.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         switch self {
         case .begin(let index):
             bytes.append(SnapshotStep.begin.rawValue)
@@ -31,7 +31,7 @@ internal import Raft
     }
 
     /// Decodes a request's body. Throws ``ByteDecodingError/unsupported`` for a step that this build does not know.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         switch try SnapshotStep(decoding: &reader) {
         case .begin: self = .begin(atLeast: LogIndex(try reader.uint64()))
@@ -50,14 +50,14 @@ internal import Raft
 ///
 ///     begun   | 1 u8 | index u64 | term u64 | bytes u64 | checksum u32 |
 ///     piece   | 2 u8 | index u64 | term u64 | bytes u64 | checksum u32 | offset u64 | bytes to the end of the frame
-public enum SnapshotResponse: Hashable, Sendable {
+package enum SnapshotResponse: Hashable, Sendable {
     /// The newest snapshot.
     case begun(SnapshotReference)
     /// Bytes of the snapshot.
     indirect case piece(SnapshotPiece)
 
     /// Appends a response with a reference as a complete frame. Sets the header's kind.
-    public static func encodeFrame(
+    package static func encodeFrame(
         begun reference: SnapshotReference, _ header: ResponseHeader, into bytes: inout [UInt8]
     ) {
         let start = begin(.begin, reference, header, in: &bytes)
@@ -67,7 +67,7 @@ public enum SnapshotResponse: Hashable, Sendable {
 
     /// Appends a response with a piece as a complete frame. Sets the header's kind. The piece has between 1 and
     /// ``WireLimits/snapshotPieceBytes`` bytes.
-    public static func encodeFrame(
+    package static func encodeFrame(
         piece: RawSpan, at offset: Int, of reference: SnapshotReference, _ header: ResponseHeader,
         into bytes: inout [UInt8]
     ) {
@@ -92,7 +92,7 @@ public enum SnapshotResponse: Hashable, Sendable {
     }
 
     /// Decodes a response's body. Rejects a piece outside the file.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let step = try SnapshotStep(decoding: &reader)
         let reference = try SnapshotReference(decoding: &reader)
@@ -115,16 +115,16 @@ public enum SnapshotResponse: Hashable, Sendable {
 }
 
 /// Bytes of a snapshot.
-public struct SnapshotPiece: Hashable, Sendable {
+package struct SnapshotPiece: Hashable, Sendable {
     /// The snapshot.
-    public var reference: SnapshotReference
+    package var reference: SnapshotReference
     /// The offset of the bytes in the file.
-    public var offset: Int
+    package var offset: Int
     /// The bytes. At least one.
-    public var bytes: [UInt8]
+    package var bytes: [UInt8]
 
     /// Memberwise initializer.
-    public init(reference: SnapshotReference, offset: Int, bytes: [UInt8]) {
+    package init(reference: SnapshotReference, offset: Int, bytes: [UInt8]) {
         self.reference = reference
         self.offset = offset
         self.bytes = bytes

@@ -1,19 +1,19 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 
 /// Asks whether a fencing token belongs to a current holder of the lease. For resources that cannot remember the
 /// highest token themselves.
 ///
 ///     | token u64 | name length u16 | name | optional fields …
-public struct TokenRequest: ~Escapable {
+package struct TokenRequest: ~Escapable {
     /// The token to check.
-    public let token: FencingToken
+    package let token: FencingToken
     /// The lease's name, not validated.
-    public let name: RawSpan
+    package let name: RawSpan
 
     /// Decodes a request's body.
     @_lifetime(copy body)
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let token = FencingToken(try reader.uint64())
         let name = try reader.slice(Int(try reader.uint16()))
@@ -24,7 +24,7 @@ public struct TokenRequest: ~Escapable {
     }
 
     /// Appends the request's body.
-    public static func encode(name: String, token: FencingToken, into bytes: inout [UInt8]) {
+    package static func encode(name: String, token: FencingToken, into bytes: inout [UInt8]) {
         bytes.append(uint64: token.rawValue)
         bytes.append(longText: name, upTo: 65_535)
         bytes.appendNoOptionalFields()
@@ -32,20 +32,20 @@ public struct TokenRequest: ~Escapable {
 }
 
 /// The response to a ``TokenRequest``.
-public struct TokenResponse: Hashable, Sendable {
+package struct TokenResponse: Hashable, Sendable {
     /// The state that was read.
-    public var metadata: ReadMetadata
+    package var metadata: ReadMetadata
     /// Whether the token is valid.
-    public var validity: TokenValidity
+    package var validity: TokenValidity
 
     /// Memberwise initializer.
-    public init(metadata: ReadMetadata, validity: TokenValidity) {
+    package init(metadata: ReadMetadata, validity: TokenValidity) {
         self.metadata = metadata
         self.validity = validity
     }
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         validity = try TokenValidity(decoding: &reader)
@@ -56,15 +56,15 @@ public struct TokenResponse: Hashable, Sendable {
 /// Requests the past tenures of a lease.
 ///
 ///     | name length u16 | name | optional fields …
-public struct HistoryRequest: ~Escapable {
+package struct HistoryRequest: ~Escapable {
     /// The lease's name, not validated.
-    public let name: RawSpan
+    package let name: RawSpan
     /// Whether the response should contain the principals of the holders. Older clients cannot decode them.
-    public let wantsPrincipals: Bool
+    package let wantsPrincipals: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let name = try reader.slice(Int(try reader.uint16()))
         var optional = ByteReader(try reader.optionalFields())
@@ -74,27 +74,27 @@ public struct HistoryRequest: ~Escapable {
     }
 
     /// Appends the request's body.
-    public static func encode(name: String, wantsPrincipals: Bool = false, into bytes: inout [UInt8]) {
+    package static func encode(name: String, wantsPrincipals: Bool = false, into bytes: inout [UInt8]) {
         bytes.append(longText: name, upTo: 65_535)
         bytes.appendOptionalFields { if wantsPrincipals { $0.append(flag: true) } }
     }
 }
 
 /// The response to a ``HistoryRequest``.
-public struct HistoryResponse: Hashable, Sendable {
+package struct HistoryResponse: Hashable, Sendable {
     /// The state that was read.
-    public var metadata: ReadMetadata
+    package var metadata: ReadMetadata
     /// The last tenures, newest first.
-    public var tenures: [TenureView]
+    package var tenures: [TenureView]
 
     /// Memberwise initializer.
-    public init(metadata: ReadMetadata, tenures: [TenureView]) {
+    package init(metadata: ReadMetadata, tenures: [TenureView]) {
         self.metadata = metadata
         self.tenures = tenures
     }
 
     /// Decodes a response's body: the metadata, a 4-byte count, the tenures and, if requested, their principals.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         tenures = []
@@ -109,20 +109,20 @@ public struct HistoryResponse: Hashable, Sendable {
 }
 
 /// The claims that wait for a lease.
-public struct QueueResponse: Hashable, Sendable {
+package struct QueueResponse: Hashable, Sendable {
     /// The state that was read.
-    public var metadata: ReadMetadata
+    package var metadata: ReadMetadata
     /// The first thousand claims, in the order in which they will be granted.
-    public var waiters: [QueueView.Waiter]
+    package var waiters: [QueueView.Waiter]
 
     /// Memberwise initializer.
-    public init(metadata: ReadMetadata, waiters: [QueueView.Waiter]) {
+    package init(metadata: ReadMetadata, waiters: [QueueView.Waiter]) {
         self.metadata = metadata
         self.waiters = waiters
     }
 
     /// Decodes a response's body: the metadata and an encoded `QueueView`.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         waiters = try QueueView(decoding: &reader).waiters

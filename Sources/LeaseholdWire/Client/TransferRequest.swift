@@ -1,21 +1,21 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Asks the leader to transfer leadership. The response comes when another node leads, or when the transfer has failed.
-@frozen public struct TransferRequest: Hashable, Sendable {
+@frozen package struct TransferRequest: Hashable, Sendable {
     /// The voter that should lead. Nil for the one with the most complete log.
-    public var target: NodeID?
+    package var target: NodeID?
 
     /// Creates a request.
-    @inlinable public init(target: NodeID?) { self.target = target }
+    @inlinable package init(target: NodeID?) { self.target = target }
 
     /// Appends the request's body.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: target?.rawValue ?? 0)
         bytes.appendNoOptionalFields()
     }
 
     /// Decodes a request's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let id = try reader.uint64()
         target = id == 0 ? nil : NodeID(id)
@@ -26,7 +26,7 @@ public import LeaseholdBase
 
 extension LeaderHint {
     /// Appends the response to a completed transfer as a complete frame. Sets the header's kind.
-    public func encodeTransferredFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
+    package func encodeTransferredFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
         encodeFrame(header, as: .transferred, into: &bytes)
     }
 }

@@ -1,23 +1,23 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The last frame on a connection that is closed because of an error.
-public struct ConnectionErrorMessage: Hashable, Sendable {
+package struct ConnectionErrorMessage: Hashable, Sendable {
     /// The reason. Nil if this build does not know it.
-    public var code: ConnectionErrorCode?
+    package var code: ConnectionErrorCode?
     /// The protocol versions that the sender supports, in case they are the reason.
-    public var protocols: ProtocolRange
+    package var protocols: ProtocolRange
     /// An explanation of at most ``WireLimits/messageBytes`` bytes.
-    public var message: String
+    package var message: String
 
     /// Memberwise initializer.
-    public init(code: ConnectionErrorCode, message: String, protocols: ProtocolRange = .current) {
+    package init(code: ConnectionErrorCode, message: String, protocols: ProtocolRange = .current) {
         self.code = code
         self.protocols = protocols
         self.message = message
     }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.connectionError, in: &bytes)
         bytes.append(uint16: code?.rawValue ?? 0)
         protocols.encode(into: &bytes)
@@ -27,7 +27,7 @@ public struct ConnectionErrorMessage: Hashable, Sendable {
     }
 
     /// Decodes a frame's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         code = ConnectionErrorCode(rawValue: try reader.uint16())
         protocols = try ProtocolRange(decoding: &reader)

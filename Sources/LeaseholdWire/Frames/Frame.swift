@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The contents of a frame. The numbers never change. Those below 32 are for connections between nodes.
-public enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
+package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     /// From either side, before it closes the connection: ``ConnectionErrorMessage``.
     case connectionError = 1
     /// The first frame from the node that opened the connection: ``PeerHello``.
@@ -55,28 +55,28 @@ public enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
 /// All fields are little-endian. The length is that of the whole frame. The checksum is CRC-32C over the length and
 /// everything after the checksum. So a damaged length is detected too, after at most 1 MiB of data (trap 44). The group
 /// is reserved for clusters with several logs. This build supports group 0.
-@frozen public struct FrameHeader: Hashable, Sendable {
+@frozen package struct FrameHeader: Hashable, Sendable {
     /// The size of the header in bytes.
-    public static let byteCount = 16
+    package static let byteCount = 16
     /// The format that this build supports.
-    public static let format: UInt8 = 1
+    package static let format: UInt8 = 1
 
     /// The contents of the frame.
-    public var kind: FrameKind
+    package var kind: FrameKind
     /// The log that the frame is about.
-    public var group: UInt32
+    package var group: UInt32
 
     /// Memberwise initializer.
-    @inlinable public init(kind: FrameKind, group: UInt32 = 0) {
+    @inlinable package init(kind: FrameKind, group: UInt32 = 0) {
         self.kind = kind
         self.group = group
     }
 }
 
 /// Writes frames into a buffer.
-public enum FrameWriter {
+package enum FrameWriter {
     /// Starts a frame and returns its offset. Append the body, then call ``finish(at:in:)``.
-    @inlinable public static func begin(_ kind: FrameKind, group: UInt32 = 0, in bytes: inout [UInt8]) -> Int {
+    @inlinable package static func begin(_ kind: FrameKind, group: UInt32 = 0, in bytes: inout [UInt8]) -> Int {
         let start = bytes.count
         bytes.append(uint64: 0)
         bytes.append(uint64: UInt64(FrameHeader.format) | UInt64(kind.rawValue) << 8 | UInt64(group) << 32)
@@ -87,7 +87,7 @@ public enum FrameWriter {
     /// - Returns: False if the frame is longer than 1 MiB. The buffer is then as it was before the frame.
     /// - Complexity: O(frame). Does not allocate.
     @discardableResult
-    public static func finish(at start: Int, in bytes: inout [UInt8]) -> Bool {
+    package static func finish(at start: Int, in bytes: inout [UInt8]) -> Bool {
         let length = bytes.count - start
         precondition(start >= 0 && length >= FrameHeader.byteCount, "a frame must have been started at this offset")
         guard length <= WireLimits.frameBytes else {

@@ -1,7 +1,7 @@
 import LeaseholdBase
 
 /// The result of parsing received bytes.
-@frozen public enum ParsedFrame: Hashable, Sendable {
+@frozen package enum ParsedFrame: Hashable, Sendable {
     /// The first frame is incomplete. At least `total` bytes are needed.
     case incomplete(total: Int)
     /// A complete frame with a valid checksum. The next frame starts at `consumed`.
@@ -11,10 +11,10 @@ import LeaseholdBase
 }
 
 /// Finds frames in received bytes. The parser has no state: if a frame is incomplete, call it again with more bytes.
-public enum FrameParser {
+package enum FrameParser {
     /// Parses the first frame. It is invalid as soon as it announces more than `maxBytes`.
     /// - Complexity: O(1) while the frame is incomplete, otherwise O(frame). Does not allocate.
-    public static func next(in received: RawSpan, maxBytes: Int = WireLimits.frameBytes) -> ParsedFrame {
+    package static func next(in received: RawSpan, maxBytes: Int = WireLimits.frameBytes) -> ParsedFrame {
         let available = received.byteCount
         guard available >= 4 else { return .incomplete(total: FrameHeader.byteCount) }
         let length = Int(load32(received, at: 0))

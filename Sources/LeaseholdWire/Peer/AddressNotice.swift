@@ -1,20 +1,20 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 /// Tells a node the new addresses of members, as long as they are not in the membership.
 ///
 ///     | count u8 | per member: id u64, incarnation u64, peer address text, client address text | optional fields |
 ///
 /// Sent only to nodes with ``FeatureSet/addressNotices``.
-public struct AddressNotice: Hashable, Sendable {
+package struct AddressNotice: Hashable, Sendable {
     /// The members with their new addresses. At most ``WireLimits/statusMembers``.
-    public var members: [Member]
+    package var members: [Member]
 
     /// Creates a notice.
-    public init(members: [Member]) { self.members = members }
+    package init(members: [Member]) { self.members = members }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.addressNotice, in: &bytes)
         let sent = members.prefix(WireLimits.statusMembers)
         bytes.append(UInt8(sent.count))
@@ -29,7 +29,7 @@ public struct AddressNotice: Hashable, Sendable {
     }
 
     /// Decodes a frame's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let count = Int(try reader.byte())
         guard count <= WireLimits.statusMembers else { throw .invalid }

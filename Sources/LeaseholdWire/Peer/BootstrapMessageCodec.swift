@@ -1,20 +1,20 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 /// A received bootstrap message.
-public struct ReceivedBootstrapMessage: Hashable, Sendable {
+package struct ReceivedBootstrapMessage: Hashable, Sendable {
     /// The sender and the intended receiver.
-    public var envelope: PeerEnvelope
+    package var envelope: PeerEnvelope
     /// The message.
-    public var message: BootstrapMessage
+    package var message: BootstrapMessage
 }
 
 /// Encodes and decodes bootstrap messages, the bodies of ``FrameKind/bootstrap`` frames.
 ///
 ///     | envelope 32 | kind u8 | by kind: 1 incarnation u64, heard u64, count u16, ids u64… · 2 payload … · 3 reason u8 |
-public enum BootstrapMessageCodec {
+package enum BootstrapMessageCodec {
     /// Appends the message as a complete frame.
-    public static func encodeFrame(_ message: BootstrapMessage, _ envelope: PeerEnvelope, into bytes: inout [UInt8]) {
+    package static func encodeFrame(_ message: BootstrapMessage, _ envelope: PeerEnvelope, into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.bootstrap, in: &bytes)
         envelope.encode(into: &bytes)
         switch message {
@@ -36,7 +36,7 @@ public enum BootstrapMessageCodec {
     }
 
     /// Decodes a frame's body. Does not validate the payload of a bootstrap entry.
-    public static func decode(_ body: RawSpan) throws(ByteDecodingError) -> ReceivedBootstrapMessage {
+    package static func decode(_ body: RawSpan) throws(ByteDecodingError) -> ReceivedBootstrapMessage {
         var reader = ByteReader(body)
         let envelope = try PeerEnvelope(decoding: &reader)
         let message: BootstrapMessage

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A client's request that a follower forwards to the leader, on its own connection to it.
 ///
@@ -6,26 +6,26 @@ public import LeaseholdBase
 ///
 /// The leader sends the response that a client would get, with this correlation ID. A request is forwarded only once.
 /// If the receiver does not lead, it answers ``ResponseKind/notLeader``.
-public struct ForwardedRequest: ~Escapable {
+package struct ForwardedRequest: ~Escapable {
     /// Identifies this attempt on the connection. A follower's process never reuses a correlation ID (trap 21).
-    public let correlation: CorrelationID
+    package let correlation: CorrelationID
     /// How much longer the client waits.
-    public let timeout: Nanoseconds
+    package let timeout: Nanoseconds
     /// The operation. Nil if this build does not know it.
-    public let operation: RequestOperation?
+    package let operation: RequestOperation?
     /// The client's identity, as authenticated by the follower. Empty without TLS.
-    public let principal: RawSpan
+    package let principal: RawSpan
     /// The bearer token with which the client has authenticated, or zero. The leader checks that it still exists.
-    public let bearerToken: BearerTokenID
+    package let bearerToken: BearerTokenID
     /// The node that acts for the client and has named its principal, or zero. The leader checks that it is a member.
-    public let actingNode: NodeID
+    package let actingNode: NodeID
     /// The body of the request, as the client sent it.
-    public let body: RawSpan
+    package let body: RawSpan
 
     /// Decodes a frame's body.
     /// - Complexity: O(1). Does not allocate.
     @_lifetime(copy frameBody)
-    public init(decoding frameBody: RawSpan) throws(ByteDecodingError) {
+    package init(decoding frameBody: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(frameBody)
         let correlation = CorrelationID(try reader.uint64())
         let remaining = try reader.milliseconds()
@@ -47,7 +47,7 @@ public struct ForwardedRequest: ~Escapable {
     /// Appends a request as a complete frame.
     /// - Parameter principal: The client's principal, as this node has verified it, at most 255 bytes.
     /// - Returns: False if the frame would be longer than 1 MiB. Nothing is appended then.
-    public static func encodeFrame(
+    package static func encodeFrame(
         _ operation: RequestOperation, body: RawSpan, as principal: RawSpan,
         bearerToken: BearerTokenID = BearerTokenID(0), actingNode: NodeID = NodeID(0), correlation: CorrelationID,
         timeout: Nanoseconds, into bytes: inout [UInt8]

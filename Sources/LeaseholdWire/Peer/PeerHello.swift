@@ -1,48 +1,48 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Identifies a node and its data directory (trap 36).
-@frozen public struct NodeIdentity: Hashable, Sendable {
+@frozen package struct NodeIdentity: Hashable, Sendable {
     /// The node's ID.
-    public var node: NodeID
+    package var node: NodeID
     /// The data directory's incarnation. Unknown if the sender has not learned it yet.
-    public var incarnation: Incarnation
+    package var incarnation: Incarnation
 
     /// Creates an identity.
-    @inlinable public init(node: NodeID, incarnation: Incarnation) {
+    @inlinable package init(node: NodeID, incarnation: Incarnation) {
         self.node = node
         self.incarnation = incarnation
     }
 }
 
 /// The handshake between two nodes: the first frame in each direction.
-public struct PeerHello: Hashable, Sendable {
+package struct PeerHello: Hashable, Sendable {
     /// The protocol versions that the sender supports. In a response, the chosen version only.
-    public var protocols: ProtocolRange
+    package var protocols: ProtocolRange
     /// The features that the sender supports.
-    public var features: FeatureSet
+    package var features: FeatureSet
     /// The sender's cluster, or uninitialized.
-    public var cluster: ClusterID
+    package var cluster: ClusterID
     /// The sender.
-    public var sender: NodeIdentity
+    package var sender: NodeIdentity
     /// The intended receiver. Its incarnation is unknown until the sender has learned it.
-    public var receiver: NodeIdentity
+    package var receiver: NodeIdentity
     /// The number of the last batch that the sender's journal has synced.
     ///
     /// If the receiver has seen a greater number from the same incarnation, the sender's disk has lost writes. The
     /// receiver then answers ``ConnectionErrorCode/diskRolledBack``.
-    public var newestSyncedBatch: UInt64
+    package var newestSyncedBatch: UInt64
     /// Where other nodes reach the sender.
-    public var peerAddress: String
+    package var peerAddress: String
     /// Where clients reach the sender.
-    public var clientAddress: String
+    package var clientAddress: String
     /// The command levels that the sender's program supports and that its cluster uses.
-    public var levels: CommandLevels
+    package var levels: CommandLevels
     /// The address that the sender connected to. It proves to the receiver that other nodes reach it there. Empty in a
     /// response, and from older versions.
-    public var dialedAddress: String
+    package var dialedAddress: String
 
     /// Memberwise initializer.
-    public init(
+    package init(
         protocols: ProtocolRange = .current, features: FeatureSet = .current, cluster: ClusterID,
         sender: NodeIdentity, receiver: NodeIdentity, newestSyncedBatch: UInt64, peerAddress: String,
         clientAddress: String, levels: CommandLevels = .first, dialedAddress: String = ""
@@ -63,7 +63,7 @@ public struct PeerHello: Hashable, Sendable {
     package static let optionalFieldBytes = CommandLevels.byteCount + 1
 
     /// Appends the handshake as a complete frame.
-    public func encodeFrame(isResponse: Bool, into bytes: inout [UInt8]) {
+    package func encodeFrame(isResponse: Bool, into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(isResponse ? .peerHelloResponse : .peerHello, in: &bytes)
         protocols.encode(into: &bytes)
         bytes.append(uint64: features.rawValue)
@@ -81,7 +81,7 @@ public struct PeerHello: Hashable, Sendable {
     }
 
     /// Decodes the body of a handshake or of its response.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         protocols = try ProtocolRange(decoding: &reader)
         features = FeatureSet(rawValue: try reader.uint64())
@@ -115,16 +115,16 @@ extension NodeIdentity {
 ///
 /// It contains both incarnations. A message from or for an earlier data directory of a node is detected and dropped
 /// (trap 36).
-@frozen public struct PeerEnvelope: Hashable, Sendable {
+@frozen package struct PeerEnvelope: Hashable, Sendable {
     /// The encoded size in bytes.
-    public static let byteCount = 32
+    package static let byteCount = 32
     /// The sender.
-    public var sender: NodeIdentity
+    package var sender: NodeIdentity
     /// The intended receiver.
-    public var receiver: NodeIdentity
+    package var receiver: NodeIdentity
 
     /// Creates an envelope.
-    @inlinable public init(sender: NodeIdentity, receiver: NodeIdentity) {
+    @inlinable package init(sender: NodeIdentity, receiver: NodeIdentity) {
         self.sender = sender
         self.receiver = receiver
     }

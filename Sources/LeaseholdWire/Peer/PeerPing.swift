@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Checks the connection to another node, which answers with the same message.
 ///
@@ -6,19 +6,19 @@ public import LeaseholdBase
 ///                       | in a request, optional: 1 u8 |
 ///
 /// The response contains a status report if the sender supports ``FeatureSet/pingReports``.
-@frozen public struct PeerPing: Hashable, Sendable {
+@frozen package struct PeerPing: Hashable, Sendable {
     /// The status of a node when it answers a ping.
-    @frozen public struct Report: Hashable, Sendable {
+    @frozen package struct Report: Hashable, Sendable {
         /// A reading of the node's monotonic clock.
-        public var clock: MonotonicTime
+        package var clock: MonotonicTime
         /// The last entry that the node has applied, or knows as committed and is about to apply.
-        public var applied: LogIndex
+        package var applied: LogIndex
         /// Whether the node has no disk space for new leases. Nil if the receiver does not support
         /// ``FeatureSet/diskReports``.
-        public var isDiskLow: Bool?
+        package var isDiskLow: Bool?
 
         /// Memberwise initializer.
-        @inlinable public init(clock: MonotonicTime, applied: LogIndex, isDiskLow: Bool? = nil) {
+        @inlinable package init(clock: MonotonicTime, applied: LogIndex, isDiskLow: Bool? = nil) {
             self.clock = clock
             self.applied = applied
             self.isDiskLow = isDiskLow
@@ -26,24 +26,24 @@ public import LeaseholdBase
     }
 
     /// The correlation of a report that answers no ping. A node sends one as soon as its disk becomes low.
-    public static var unsolicited: CorrelationID { CorrelationID(.max) }
+    package static var unsolicited: CorrelationID { CorrelationID(.max) }
 
     /// Connects the response with the ping. A process never reuses a correlation ID.
-    public var correlation: CorrelationID
+    package var correlation: CorrelationID
     /// The status report. Only in responses.
-    public var report: Report?
+    package var report: Report?
     /// Asks a node with a low disk to check for free space now, because leases were refused. Only in requests.
-    public var requestsDiskSpace: Bool
+    package var requestsDiskSpace: Bool
 
     /// Memberwise initializer.
-    @inlinable public init(correlation: CorrelationID, report: Report? = nil, requestsDiskSpace: Bool = false) {
+    @inlinable package init(correlation: CorrelationID, report: Report? = nil, requestsDiskSpace: Bool = false) {
         self.correlation = correlation
         self.report = report
         self.requestsDiskSpace = requestsDiskSpace
     }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.ping, in: &bytes)
         bytes.append(uint64: correlation.rawValue)
         if let report {
@@ -57,7 +57,7 @@ public import LeaseholdBase
     }
 
     /// Decodes a frame's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         correlation = CorrelationID(try reader.uint64())
         requestsDiskSpace = reader.remaining == 1

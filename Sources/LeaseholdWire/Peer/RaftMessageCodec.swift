@@ -1,12 +1,12 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 /// A received Raft message. The decoder puts the entries into a separate batch.
-public struct ReceivedRaftMessage: Hashable, Sendable {
+package struct ReceivedRaftMessage: Hashable, Sendable {
     /// The sender and the intended receiver.
-    public var envelope: PeerEnvelope
+    package var envelope: PeerEnvelope
     /// The message.
-    public var message: RaftMessage
+    package var message: RaftMessage
 }
 
 /// Encodes and decodes Raft messages, the bodies of ``FrameKind/raftMessage`` and ``FrameKind/raftAppendEntries``
@@ -16,7 +16,7 @@ public struct ReceivedRaftMessage: Hashable, Sendable {
 ///
 /// The entries of an append follow `previousIndex` without gaps. Their terms neither decrease nor exceed the message's
 /// term. The decoder rejects anything else.
-public enum RaftMessageCodec {
+package enum RaftMessageCodec {
     private enum Kind: UInt8 {
         case preVote = 1
         case preVoteAnswer = 2
@@ -30,13 +30,13 @@ public enum RaftMessageCodec {
     }
 
     /// The size of an append frame without its entries, in bytes.
-    public static let appendOverheadBytes = FrameHeader.byteCount + PeerEnvelope.byteCount + 9 + 36
+    package static let appendOverheadBytes = FrameHeader.byteCount + PeerEnvelope.byteCount + 9 + 36
 
     /// Starts a frame with a message and returns its offset.
     ///
     /// For an append, add exactly as many entries as the message states, in their encoded form. For every kind, then
     /// call ``FrameWriter/finish(at:in:)``.
-    public static func begin(_ message: RaftMessage, _ envelope: PeerEnvelope, in bytes: inout [UInt8]) -> Int {
+    package static func begin(_ message: RaftMessage, _ envelope: PeerEnvelope, in bytes: inout [UInt8]) -> Int {
         let start: Int
         if case .appendEntries = message.body {
             start = FrameWriter.begin(.raftAppendEntries, in: &bytes)
@@ -50,7 +50,7 @@ public enum RaftMessageCodec {
     }
 
     /// Appends a message without entries as a complete frame.
-    public static func encodeFrame(_ message: RaftMessage, _ envelope: PeerEnvelope, into bytes: inout [UInt8]) {
+    package static func encodeFrame(_ message: RaftMessage, _ envelope: PeerEnvelope, into bytes: inout [UInt8]) {
         if case .appendEntries(_, _, _, _, let count) = message.body {
             precondition(count == 0, "a message with entries needs begin and finish")
         }
@@ -103,7 +103,7 @@ public enum RaftMessageCodec {
 
     /// Decodes a frame's body of either kind. Replaces the contents of the batch with the entries.
     /// - Complexity: O(bytes). Does not allocate once the batch has grown to its working size.
-    public static func decode(
+    package static func decode(
         _ body: RawSpan, into batch: inout EntryBatch
     ) throws(ByteDecodingError) -> ReceivedRaftMessage {
         batch.removeAll()

@@ -1,20 +1,20 @@
-public import LeaseholdBase
-public import Raft
+package import LeaseholdBase
+package import Raft
 
 /// Identifies a snapshot file. Files with the same reference have the same bytes on every node.
-public struct SnapshotReference: Hashable, Sendable {
+package struct SnapshotReference: Hashable, Sendable {
     /// The last entry whose effect the snapshot contains.
-    public var position: LogPosition
+    package var position: LogPosition
     /// The size of the file in bytes.
-    public var byteCount: Int
+    package var byteCount: Int
     /// The checksum of the file.
-    public var checksum: UInt32
+    package var checksum: UInt32
 
     /// The index of the last entry whose effect the snapshot contains.
-    public var index: LogIndex { position.index }
+    package var index: LogIndex { position.index }
 
     /// Creates a reference.
-    public init(position: LogPosition, byteCount: Int, checksum: UInt32) {
+    package init(position: LogPosition, byteCount: Int, checksum: UInt32) {
         self.position = position
         self.byteCount = byteCount
         self.checksum = checksum
@@ -22,7 +22,7 @@ public struct SnapshotReference: Hashable, Sendable {
 }
 
 /// How a node answers a piece of a snapshot.
-public enum SnapshotReply: Hashable, Sendable {
+package enum SnapshotReply: Hashable, Sendable {
     /// The node has the file up to this offset and needs the next bytes. If these are the bytes just sent, it has no
     /// room for them yet.
     case next(offset: Int)
@@ -37,9 +37,9 @@ public enum SnapshotReply: Hashable, Sendable {
 }
 
 /// A received message about a snapshot.
-public struct ReceivedSnapshotMessage: Hashable, Sendable {
+package struct ReceivedSnapshotMessage: Hashable, Sendable {
     /// The contents of the message.
-    public enum Content: Hashable, Sendable {
+    package enum Content: Hashable, Sendable {
         /// Bytes of the file from an offset on, as a range of the frame's body. May be empty.
         case piece(offset: Int, bytes: Range<Int>)
         /// The answer to a piece.
@@ -47,13 +47,13 @@ public struct ReceivedSnapshotMessage: Hashable, Sendable {
     }
 
     /// The sender and the intended receiver.
-    public var envelope: PeerEnvelope
+    package var envelope: PeerEnvelope
     /// The sender's term.
-    public var term: Term
+    package var term: Term
     /// The snapshot.
-    public var reference: SnapshotReference
+    package var reference: SnapshotReference
     /// The contents.
-    public var content: Content
+    package var content: Content
 }
 
 /// Encodes and decodes messages about snapshots, the bodies of ``FrameKind/snapshot`` frames.
@@ -62,7 +62,7 @@ public struct ReceivedSnapshotMessage: Hashable, Sendable {
 ///
 /// One piece is in flight at a time, and each is answered. To resume a transfer, the sender sends any piece, and the
 /// reply tells which one is next.
-public enum SnapshotMessageCodec {
+package enum SnapshotMessageCodec {
     private enum Kind: UInt8 {
         case piece = 1
         case next = 2
@@ -73,7 +73,7 @@ public enum SnapshotMessageCodec {
     }
 
     /// Appends a piece as a complete frame. It has at most ``WireLimits/snapshotPieceBytes`` bytes.
-    public static func encodeFrame(
+    package static func encodeFrame(
         piece: RawSpan, at offset: Int, of reference: SnapshotReference, term: Term, _ envelope: PeerEnvelope,
         into bytes: inout [UInt8]
     ) {
@@ -84,7 +84,7 @@ public enum SnapshotMessageCodec {
     }
 
     /// Appends the answer to a piece as a complete frame.
-    public static func encodeFrame(
+    package static func encodeFrame(
         _ reply: SnapshotReply, to reference: SnapshotReference, term: Term, _ envelope: PeerEnvelope,
         into bytes: inout [UInt8]
     ) {
@@ -115,7 +115,7 @@ public enum SnapshotMessageCodec {
     }
 
     /// Decodes a frame's body. Rejects a piece outside the file.
-    public static func decode(_ body: RawSpan) throws(ByteDecodingError) -> ReceivedSnapshotMessage {
+    package static func decode(_ body: RawSpan) throws(ByteDecodingError) -> ReceivedSnapshotMessage {
         var reader = ByteReader(body)
         let envelope = try PeerEnvelope(decoding: &reader)
         let term = Term(try reader.uint64())

@@ -3,22 +3,22 @@ import LeaseholdBase
 /// The versions of the state machine's commands that a node supports, and that its cluster uses.
 ///
 /// A program that does not state its levels has level 1.
-@frozen public struct CommandLevels: Hashable, Sendable {
+@frozen package struct CommandLevels: Hashable, Sendable {
     /// The encoded size in bytes.
     static let byteCount = 16
     /// The greatest level that the node's program supports.
-    public var supported: UInt64
+    package var supported: UInt64
     /// The level that the cluster uses, as of the entries that the node has applied.
-    public var active: UInt64
+    package var active: UInt64
 
     /// Memberwise initializer.
-    @inlinable public init(supported: UInt64, active: UInt64) {
+    @inlinable package init(supported: UInt64, active: UInt64) {
         self.supported = supported
         self.active = active
     }
 
     /// The levels of a program that does not state any.
-    public static let first = CommandLevels(supported: 1, active: 1)
+    package static let first = CommandLevels(supported: 1, active: 1)
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: supported)

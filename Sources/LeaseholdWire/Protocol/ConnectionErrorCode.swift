@@ -1,7 +1,7 @@
 /// Why one side closes a connection. Numbers and names are part of the protocol and never change.
 ///
 /// Sent in a ``ConnectionErrorMessage`` just before the connection is closed.
-public enum ConnectionErrorCode: UInt16, Hashable, Sendable, CaseIterable {
+package enum ConnectionErrorCode: UInt16, Hashable, Sendable, CaseIterable {
     /// A frame's length is less than that of its header, or more than 1 MiB.
     case frameLength = 1
     /// A frame's checksum does not match its bytes.
@@ -47,7 +47,7 @@ public enum ConnectionErrorCode: UInt16, Hashable, Sendable, CaseIterable {
     case notReady = 21
 
     /// The stable name for output and scripts.
-    public var name: String {
+    package var name: String {
         switch self {
         case .frameLength: "frame_length"
         case .checksum: "checksum"

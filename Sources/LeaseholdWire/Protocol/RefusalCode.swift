@@ -3,7 +3,7 @@
 /// Numbers and names never change. A refusal applies to one attempt only: an earlier attempt of the same request may
 /// still succeed elsewhere (trap 25). If the contents of the request are invalid, the node sends a `LeaseError`
 /// instead.
-public enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
+package enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
     /// The node has too many requests. Retry later.
     case overloaded = 1
     /// The journal has almost used up its disk space. Renewals and releases still work.
@@ -47,7 +47,7 @@ public enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
     case unauthenticated = 20
 
     /// Whether the same request may succeed later, or at another node.
-    public var isTransient: Bool {
+    package var isTransient: Bool {
         switch self {
         case .overloaded, .diskLow, .notReady, .shuttingDown, .deadlinePassed, .internalError, .notCaughtUp,
             .changeInProgress, .snapshotInProgress:
@@ -59,7 +59,7 @@ public enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
     }
 
     /// The stable name for output and scripts.
-    public var name: String {
+    package var name: String {
         switch self {
         case .overloaded: "overloaded"
         case .diskLow: "disk_low"

@@ -1,37 +1,37 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// All limits of the protocol. The code next to a limit is sent to a side that exceeds it.
-public enum WireLimits {
+package enum WireLimits {
     /// The maximum size of a frame with its header: 1 MiB (``ConnectionErrorCode/frameLength``).
-    public static let frameBytes = 1 << 20
+    package static let frameBytes = 1 << 20
     /// The maximum size of a frame until the hello of its sender is accepted: 8 KiB.
-    public static let firstFrameBytes = 8 << 10
+    package static let firstFrameBytes = 8 << 10
     /// The maximum size of a frame's body in bytes.
-    public static let bodyBytes = frameBytes - FrameHeader.byteCount
+    package static let bodyBytes = frameBytes - FrameHeader.byteCount
     /// The maximum size of all entries in one append, in bytes.
-    public static let appendBytes = bodyBytes - 256
+    package static let appendBytes = bodyBytes - 256
     /// The maximum size of a piece of a snapshot in bytes (``ConnectionErrorCode/malformed``).
-    public static let snapshotPieceBytes = 256 << 10
+    package static let snapshotPieceBytes = 256 << 10
     /// The maximum length of an address in bytes: `host:port`, `[v6]:port` or `unix:path`
     /// (``ConnectionErrorCode/malformed``).
-    public static let addressBytes = 255
+    package static let addressBytes = 255
     /// The maximum length of an error message in bytes. Senders truncate longer ones
     /// (``ConnectionErrorCode/malformed``).
-    public static let messageBytes = 1_024
+    package static let messageBytes = 1_024
     /// The maximum size of the credentials in a handshake, in bytes (``ConnectionErrorCode/malformed``).
-    public static let credentialBytes = 4_096
+    package static let credentialBytes = 4_096
     /// The maximum number of members in a status (``ConnectionErrorCode/malformed``).
-    public static let statusMembers = 64
+    package static let statusMembers = 64
     /// The maximum number of leases in a page. A greater limit in a request is reduced to this one.
-    public static let pageLeases = 1_000
+    package static let pageLeases = 1_000
     /// The maximum number of settings in a response (``ConnectionErrorCode/malformed``).
-    public static let settings = 1_024
+    package static let settings = 1_024
     /// The maximum number of node IDs in a bootstrap message (``ConnectionErrorCode/malformed``).
-    public static let listedNodes = 64
+    package static let listedNodes = 64
     /// The maximum number of client connections per node (``ConnectionErrorCode/tooManyConnections``).
-    public static let connections = 10_000
+    package static let connections = 10_000
     /// The maximum duration of a handshake (``ConnectionErrorCode/handshakeTimeout``).
-    public static let handshakeTimeout = Nanoseconds.seconds(5)
+    package static let handshakeTimeout = Nanoseconds.seconds(5)
     /// The maximum time between the first and the last byte of a frame (``ConnectionErrorCode/frameTimeout``).
-    public static let frameTimeout = Nanoseconds.seconds(10)
+    package static let frameTimeout = Nanoseconds.seconds(10)
 }

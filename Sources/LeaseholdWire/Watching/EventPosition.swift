@@ -1,36 +1,36 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The position of an event in a watch. It includes all events before it.
 ///
 /// The events of a log entry are numbered from 0. The text form is `INDEX.ORDINAL`, or `INDEX` for the position after
 /// all events of an entry. So the index of a read is a position, too.
-@frozen public struct EventPosition: Hashable, Comparable, BitwiseCopyable, Sendable {
+@frozen package struct EventPosition: Hashable, Comparable, BitwiseCopyable, Sendable {
     /// The index of the entry.
-    public var index: LogIndex
+    package var index: LogIndex
     /// The number of the event within the entry.
-    public var ordinal: UInt32
+    package var ordinal: UInt32
 
     /// Creates the position of an event.
-    @inlinable public init(index: LogIndex, ordinal: UInt32) {
+    @inlinable package init(index: LogIndex, ordinal: UInt32) {
         self.index = index
         self.ordinal = ordinal
     }
 
     /// The position after all events of an entry.
-    @inlinable public static func end(of index: LogIndex) -> EventPosition {
+    @inlinable package static func end(of index: LogIndex) -> EventPosition {
         EventPosition(index: index, ordinal: .max)
     }
 
     /// The position before all events.
-    public static let zero = EventPosition(index: .zero, ordinal: 0)
+    package static let zero = EventPosition(index: .zero, ordinal: 0)
 
     /// Whether the left position is earlier.
-    @inlinable public static func < (left: EventPosition, right: EventPosition) -> Bool {
+    @inlinable package static func < (left: EventPosition, right: EventPosition) -> Bool {
         left.index == right.index ? left.ordinal < right.ordinal : left.index < right.index
     }
 
     /// Parses the text form.
-    public init?(_ text: String) {
+    package init?(_ text: String) {
         let parts = text.split(at: ".", omittingEmptySubsequences: false)
         guard parts.count <= 2, let first = parts.first, let index = UInt64(first) else { return nil }
         self = .end(of: LogIndex(index))
@@ -55,5 +55,5 @@ public import LeaseholdBase
 
 extension EventPosition: CustomStringConvertible {
     /// The text form.
-    public var description: String { ordinal == .max ? "\(index)" : "\(index).\(ordinal)" }
+    package var description: String { ordinal == .max ? "\(index)" : "\(index).\(ordinal)" }
 }

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A message that a node sends to a client without a request, the body of a ``FrameKind/push`` frame.
 ///
@@ -9,7 +9,7 @@ public import LeaseholdBase
 ///
 /// A frame of events contains all events of its topic between two positions. A client that has seen everything up to
 /// `from` or later misses nothing, and skips the events that it has already seen. Any other client ignores the frame.
-public enum ServerPush: ~Escapable {
+package enum ServerPush: ~Escapable {
     /// Events of the leases in a topic.
     case events(WatchedEvents)
     /// All watches on the connection have received everything up to a position. Sent once a second.
@@ -22,7 +22,7 @@ public enum ServerPush: ~Escapable {
     /// Decodes a frame's body. Throws ``ByteDecodingError/unsupported`` for a kind that this build does not know. The
     /// client can ignore such a frame.
     @_lifetime(copy body)
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         guard let kind = PushKind(rawValue: try reader.byte()) else { throw .unsupported }
         switch kind {
@@ -56,15 +56,15 @@ private enum PushKind: UInt8 {
 }
 
 /// Received events of a topic. They borrow the connection's buffer.
-public struct WatchedEvents: ~Escapable {
+package struct WatchedEvents: ~Escapable {
     /// Identifies the watched leases (``WatchStartedResponse/topic``).
-    public let topic: UInt64
+    package let topic: UInt64
     /// The frame contains all events after this position.
-    public let from: EventPosition
+    package let from: EventPosition
     /// The frame contains all events up to this position.
-    public let through: EventPosition
+    package let through: EventPosition
     /// The encoded events: see ``WatchedEvent``.
-    public let bytes: RawSpan
+    package let bytes: RawSpan
 
     @_lifetime(copy bytes)
     init(topic: UInt64, from: EventPosition, through: EventPosition, bytes: RawSpan) {
@@ -75,10 +75,10 @@ public struct WatchedEvents: ~Escapable {
     }
 
     /// The size of the frame before the events, in bytes.
-    public static let headerBytes = FrameHeader.byteCount + 1 + 8 + 2 * EventPosition.byteCount
+    package static let headerBytes = FrameHeader.byteCount + 1 + 8 + 2 * EventPosition.byteCount
 
     /// Starts a frame of events and returns its offset. Append the events, then call ``finishFrame(at:through:in:)``.
-    public static func beginFrame(topic: UInt64, after: EventPosition, in bytes: inout [UInt8]) -> Int {
+    package static func beginFrame(topic: UInt64, after: EventPosition, in bytes: inout [UInt8]) -> Int {
         let start = FrameWriter.begin(.push, in: &bytes)
         bytes.append(PushKind.events.rawValue)
         bytes.append(uint64: topic)
@@ -88,14 +88,14 @@ public struct WatchedEvents: ~Escapable {
     }
 
     /// Completes the frame of events at an offset.
-    public static func finishFrame(at start: Int, through: EventPosition, in bytes: inout [UInt8]) {
+    package static func finishFrame(at start: Int, through: EventPosition, in bytes: inout [UInt8]) {
         bytes.overwrite(uint64: through.index.rawValue, at: start + headerBytes - EventPosition.byteCount)
         bytes.overwrite(uint32: through.ordinal, at: start + headerBytes - 4)
         FrameWriter.finish(at: start, in: &bytes)
     }
 
     /// Calls a closure with each event after a position, in order.
-    public func forEach(after position: EventPosition, _ body: (WatchedEvent) -> Void) throws(ByteDecodingError) {
+    package func forEach(after position: EventPosition, _ body: (WatchedEvent) -> Void) throws(ByteDecodingError) {
         var reader = ByteReader(bytes)
         while reader.remaining > 0 {
             let event = try WatchedEvent.nextEvent(in: &reader)
@@ -106,23 +106,23 @@ public struct WatchedEvents: ~Escapable {
 }
 
 /// How far a node's watches have progressed.
-@frozen public struct WatchProgress: Hashable, Sendable {
+@frozen package struct WatchProgress: Hashable, Sendable {
     /// All watches on the connection have received the events up to here.
-    public var through: EventPosition
+    package var through: EventPosition
     /// The last entry that the node has applied.
-    public var applied: LogIndex
+    package var applied: LogIndex
     /// For how long the node's state may have been out of date.
-    public var staleness: Nanoseconds
+    package var staleness: Nanoseconds
 
     /// Memberwise initializer.
-    @inlinable public init(through: EventPosition, applied: LogIndex, staleness: Nanoseconds) {
+    @inlinable package init(through: EventPosition, applied: LogIndex, staleness: Nanoseconds) {
         self.through = through
         self.applied = applied
         self.staleness = staleness
     }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.push, in: &bytes)
         bytes.append(PushKind.mark.rawValue)
         through.encode(into: &bytes)
@@ -135,7 +135,7 @@ public struct WatchedEvents: ~Escapable {
 
 extension ServerPush {
     /// Appends the end of a watch as a complete frame.
-    public static func encodeFrame(
+    package static func encodeFrame(
         compacted watch: CorrelationID, floor: EventPosition, into bytes: inout [UInt8]
     ) {
         let start = FrameWriter.begin(.push, in: &bytes)
@@ -147,7 +147,7 @@ extension ServerPush {
     }
 
     /// Appends the hint that a claim was granted as a complete frame.
-    public static func encodeFrame(granted claim: ClaimID, into bytes: inout [UInt8]) {
+    package static func encodeFrame(granted claim: ClaimID, into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.push, in: &bytes)
         bytes.append(PushKind.granted.rawValue)
         bytes.append(uint64: claim.rawValue)
@@ -159,22 +159,22 @@ extension ServerPush {
 /// Tells a node how many pushed bytes a client has processed, so that the node detects slow readers.
 ///
 ///     | size of all event frames and ends of watches on this connection so far u64 |
-@frozen public struct PushAcknowledgement: Hashable, Sendable {
+@frozen package struct PushAcknowledgement: Hashable, Sendable {
     /// The total size of the processed frames in bytes, including their headers.
-    public var bytes: UInt64
+    package var bytes: UInt64
 
     /// Creates an acknowledgement.
-    @inlinable public init(bytes: UInt64) { self.bytes = bytes }
+    @inlinable package init(bytes: UInt64) { self.bytes = bytes }
 
     /// Appends the message as a complete frame.
-    public func encodeFrame(into bytes: inout [UInt8]) {
+    package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.pushAcknowledgement, in: &bytes)
         bytes.append(uint64: self.bytes)
         FrameWriter.finish(at: start, in: &bytes)
     }
 
     /// Decodes a frame's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         bytes = try reader.uint64()
         try reader.expectEnd()

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The leases whose claims or records a watch covers.
-@frozen public enum WatchScope: Hashable, Sendable {
+@frozen package enum WatchScope: Hashable, Sendable {
     /// The lease with this name.
     case name(String)
     /// All leases whose names start with this prefix. Empty for all leases.
@@ -12,7 +12,7 @@ public import LeaseholdBase
     case records(prefix: String)
 
     /// Creates the scope that has these properties.
-    public init(_ text: String, isPrefix: Bool, isOfRecords: Bool) {
+    package init(_ text: String, isPrefix: Bool, isOfRecords: Bool) {
         switch (isOfRecords, isPrefix) {
         case (false, false): self = .name(text)
         case (false, true): self = .prefix(text)
@@ -22,14 +22,14 @@ public import LeaseholdBase
     }
 
     /// The name or prefix.
-    public var text: String {
+    package var text: String {
         switch self {
         case .name(let text), .prefix(let text), .record(let text), .records(let text): text
         }
     }
 
     /// Whether the text is a prefix.
-    public var isPrefix: Bool {
+    package var isPrefix: Bool {
         switch self {
         case .name, .record: false
         case .prefix, .records: true
@@ -37,7 +37,7 @@ public import LeaseholdBase
     }
 
     /// Whether the watch receives the events of records instead of those of claims.
-    public var isOfRecords: Bool {
+    package var isOfRecords: Bool {
         switch self {
         case .name, .prefix: false
         case .record, .records: true
@@ -53,19 +53,19 @@ public import LeaseholdBase
 ///
 /// The response is a ``WatchStartedResponse``. Events follow in ``ServerPush`` frames. The correlation ID of the
 /// request identifies the watch, which ends with the connection.
-public struct WatchRequest: ~Escapable {
+package struct WatchRequest: ~Escapable {
     /// Whether the text is a prefix.
-    public let isPrefix: Bool
+    package let isPrefix: Bool
     /// Whether the watch is of records.
-    public let isOfRecords: Bool
+    package let isOfRecords: Bool
     /// The name or prefix, not validated.
-    public let text: RawSpan
+    package let text: RawSpan
     /// The client needs all events after this position. Nil to start with new events.
-    public let position: EventPosition?
+    package let position: EventPosition?
 
     /// Decodes a request's body.
     @_lifetime(copy body)
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let kind = try reader.byte()
         guard (1...4).contains(kind) else { throw .unsupported }
@@ -80,7 +80,7 @@ public struct WatchRequest: ~Escapable {
     }
 
     /// Appends the request's body.
-    public static func encode(_ scope: WatchScope, after position: EventPosition?, into bytes: inout [UInt8]) {
+    package static func encode(_ scope: WatchScope, after position: EventPosition?, into bytes: inout [UInt8]) {
         switch scope {
         case .name: bytes.append(1)
         case .prefix: bytes.append(2)
@@ -97,21 +97,21 @@ public struct WatchRequest: ~Escapable {
 /// Cancels a watch on the same connection. There is no response. Has no effect if the watch does not exist.
 ///
 ///     | correlation ID of the watch's request u64 | optional …
-@frozen public struct CancelWatchRequest: Hashable, Sendable {
+@frozen package struct CancelWatchRequest: Hashable, Sendable {
     /// The correlation ID of the watch's request.
-    public var watch: CorrelationID
+    package var watch: CorrelationID
 
     /// Creates a request.
-    @inlinable public init(watch: CorrelationID) { self.watch = watch }
+    @inlinable package init(watch: CorrelationID) { self.watch = watch }
 
     /// Appends the request's body.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: watch.rawValue)
         bytes.appendNoOptionalFields()
     }
 
     /// Decodes a request's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         watch = CorrelationID(try reader.uint64())
         try reader.skipOptionalFields()
@@ -122,21 +122,21 @@ public struct WatchRequest: ~Escapable {
 /// The response to a ``WatchRequest``.
 ///
 ///     | topic u64 | index u64 | ordinal u32 | optional …
-@frozen public struct WatchStartedResponse: Hashable, Sendable {
+@frozen package struct WatchStartedResponse: Hashable, Sendable {
     /// The node's number for the watched leases, which its ``ServerPush`` frames contain. All watches of the same name
     /// or prefix share a topic, so that the node encodes each frame once.
-    public var topic: UInt64
+    package var topic: UInt64
     /// The watch will receive all events after this position.
-    public var position: EventPosition
+    package var position: EventPosition
 
     /// Memberwise initializer.
-    @inlinable public init(topic: UInt64, position: EventPosition) {
+    @inlinable package init(topic: UInt64, position: EventPosition) {
         self.topic = topic
         self.position = position
     }
 
     /// Appends the response as a complete frame. Sets the header's kind.
-    public func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
+    package func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
         var header = header
         header.kind = .watchStarted
         let start = header.begin(in: &bytes)
@@ -147,7 +147,7 @@ public struct WatchRequest: ~Escapable {
     }
 
     /// Decodes a response's body.
-    public init(decoding body: RawSpan) throws(ByteDecodingError) {
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         topic = try reader.uint64()
         position = try EventPosition(decoding: &reader)

@@ -1,5 +1,5 @@
-public import LeaseStateMachine
-public import LeaseholdBase
+package import LeaseStateMachine
+package import LeaseholdBase
 
 /// An event of a lease, as watchers receive it.
 ///
@@ -9,30 +9,30 @@ public import LeaseholdBase
 ///
 /// The size is that of the whole event. The kinds are 1 queued, 2 granted, 3 updated and 4 ended. Only ended events
 /// have a reason. The value of 5 created, 6 written and 7 deleted is a record.
-public struct WatchedEvent: Hashable, Sendable {
+package struct WatchedEvent: Hashable, Sendable {
     /// What happened.
-    public var kind: AppliedEvent.Kind
+    package var kind: AppliedEvent.Kind
     /// The event's position in the watch. A watch that continues after it misses nothing.
-    public var position: EventPosition
+    package var position: EventPosition
     /// The leader's wall clock at the time of the event. Informational only.
-    public var wallTime: WallTime
+    package var wallTime: WallTime
     /// The name of the lease.
-    public var name: String
+    package var name: String
     /// The claim.
-    public var claim: ClaimID
+    package var claim: ClaimID
     /// The claim's fencing token. Zero if the claim never held the lease.
-    public var token: FencingToken
+    package var token: FencingToken
     /// The claim's label.
-    public var holder: String
+    package var holder: String
     /// The claim's value. Only for granted and updated claims.
-    public var value: [UInt8]
+    package var value: [UInt8]
     /// Which administrator ended the claim and why, or the claim's successor.
-    public var note: EndNote?
+    package var note: EndNote?
     /// The record as the entry has left it. Only for events of records.
-    public var record: StoredRecord?
+    package var record: StoredRecord?
 
     /// Memberwise initializer.
-    public init(
+    package init(
         kind: AppliedEvent.Kind, position: EventPosition, wallTime: WallTime = .zero, name: String, claim: ClaimID,
         token: FencingToken, holder: String, value: [UInt8] = [], note: EndNote? = nil
     ) {
@@ -53,18 +53,18 @@ public struct WatchedEvent: Hashable, Sendable {
     private static let minBytes = nameOffset + 6
 
     /// The maximum size of the event of a claim, in bytes.
-    public static let maxBytes =
+    package static let maxBytes =
         minBytes + Limits.nameBytes + Limits.holderBytes + Limits.valueBytes + Limits.storedNoteBytes
 
     /// An upper bound for the size of an event that the state machine returned, in bytes.
-    public static func maxBytes(of event: AppliedEvent, in output: borrowing ApplyOutput) -> Int {
+    package static func maxBytes(of event: AppliedEvent, in output: borrowing ApplyOutput) -> Int {
         guard case .record = event.kind else { return maxBytes }
         return minBytes + output.nameBytes(of: event).byteCount + output.valueBytes(of: event).byteCount
     }
 
     /// Appends an event that the state machine returned for an entry.
     /// - Complexity: O(bytes). Does not allocate once the buffer has grown to its working size.
-    public static func encode(
+    package static func encode(
         _ event: AppliedEvent, of output: borrowing ApplyOutput, at position: EventPosition, wallTime: WallTime,
         into bytes: inout [UInt8]
     ) {
@@ -92,7 +92,7 @@ public struct WatchedEvent: Hashable, Sendable {
     /// Reads the bytes of the next event, and checks the minimum size.
     @_lifetime(reader: copy reader)
     @_lifetime(copy reader)
-    public static func nextEvent(in reader: inout ByteReader) throws(ByteDecodingError) -> RawSpan {
+    package static func nextEvent(in reader: inout ByteReader) throws(ByteDecodingError) -> RawSpan {
         let rest = reader.bytes.extracting(reader.offset..<reader.bytes.byteCount)
         guard rest.byteCount >= minBytes else { throw .truncated }
         let size = Int(rest[0]) | Int(rest[1]) << 8
@@ -101,23 +101,23 @@ public struct WatchedEvent: Hashable, Sendable {
     }
 
     /// The position of an encoded event.
-    public static func position(of event: RawSpan) -> EventPosition {
+    package static func position(of event: RawSpan) -> EventPosition {
         EventPosition(
             index: LogIndex(event.word(at: 4)), ordinal: UInt32(truncatingIfNeeded: event.word(at: 12)))
     }
 
     /// Whether an encoded event is that of a record.
-    public static func isOfRecord(_ event: RawSpan) -> Bool { event[2] > 4 }
+    package static func isOfRecord(_ event: RawSpan) -> Bool { event[2] > 4 }
 
     /// The name in an encoded event. The event must have been encoded by this build.
     @_lifetime(copy event)
-    public static func name(of event: RawSpan) -> RawSpan {
+    package static func name(of event: RawSpan) -> RawSpan {
         event.extracting(nameOffset + 1..<nameOffset + 1 + Int(event[nameOffset]))
     }
 
     /// The first eight bytes of the new value as a number. Nil unless the encoded event is an update. For benchmarks,
     /// which decode nothing else.
-    public static func updatedNumber(in event: RawSpan) -> UInt64? {
+    package static func updatedNumber(in event: RawSpan) -> UInt64? {
         let holder = nameOffset + 1 + Int(event[nameOffset])
         guard event[2] == 3, holder < event.byteCount else { return nil }
         let value = holder + 1 + Int(event[holder]) + 2
@@ -125,7 +125,7 @@ public struct WatchedEvent: Hashable, Sendable {
     }
 
     /// Decodes an event.
-    public init(decoding event: RawSpan) throws(ByteDecodingError) {
+    package init(decoding event: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(event)
         guard Int(try reader.uint16()) == event.byteCount else { throw .invalid }
         let (number, reason) = (try reader.byte(), try reader.byte())

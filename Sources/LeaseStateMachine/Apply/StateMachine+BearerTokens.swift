@@ -16,5 +16,5 @@ extension StateMachine {
     }
 
     /// Removes all bearer tokens, for the restore of a backup.
-    public mutating func removeBearerTokens() { bearerTokens.removeAll() }
+    package mutating func removeBearerTokens() { bearerTokens.removeAll() }
 }

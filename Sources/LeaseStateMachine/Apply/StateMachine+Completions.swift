@@ -72,7 +72,7 @@ extension StateMachine {
     }
 
     /// The last recorded success of a lease's work, or nil if it no longer satisfies any acquire.
-    public func completion(ofLeaseNamed name: RawSpan) -> RecentCompletion? {
+    package func completion(ofLeaseNamed name: RawSpan) -> RecentCompletion? {
         guard let completion = completionStore.completion(named: name) else { return nil }
         let remaining = completionStore.completions[completion].expiresAt - logTime
         return remaining > .zero ? RecentCompletion(completionStore.view(completion), remaining: remaining) : nil

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Exactly-once semantics: detects retries and outdated requests before a command is executed.
 extension StateMachine {
@@ -150,7 +150,7 @@ extension StateMachine {
     }
 
     /// The state of a claim as of the last applied entry.
-    public func status(of claim: ClaimID) -> ClaimStatus {
+    package func status(of claim: ClaimID) -> ClaimStatus {
         if let slot = claimStore.claim(claim) {
             if isRestored(claim) { return .ended(.restored) }
             guard claimStore.isExpired(slot, at: logTime) else { return status(ofLive: slot) }

@@ -4,7 +4,7 @@ internal import LeaseholdBase
 extension StateMachine {
     /// Returns a description of each violated invariant. Recomputes all digests, indexes, lists and heaps.
     /// - Complexity: O(n log n) in the size of the state.
-    public func violations() -> [String] {
+    package func violations() -> [String] {
         claimStore.violations() + requestStore.violations() + endedClaimStore.violations() + historyStore.violations()
             + limitViolations()
             + quotaViolations() + completionStore.violations() + bearerTokens.violations() + recordViolations()

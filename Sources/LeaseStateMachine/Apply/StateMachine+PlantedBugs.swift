@@ -1,11 +1,11 @@
 #if PLANTED_BUGS
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Inputs that a deterministic state machine must not use, kept for planted bugs: the node, its clock, wall-clock time,
 /// the term, and a counter that restarts with the process.
-public struct PlantedBugState: Sendable {
+package struct PlantedBugState: Sendable {
     /// The clock of this node, if an entry is applied while the node is running.
-    public var steady: MonotonicTime?
+    package var steady: MonotonicTime?
     var wall = WallTime.zero
     var term = Term.zero
     var grants: UInt64 = 0
@@ -13,7 +13,7 @@ public struct PlantedBugState: Sendable {
     private var firstReading: (localTime: UInt64, logTime: LogTime)?
 
     /// Resets the process-local state after recovery.
-    public mutating func begin(at node: NodeID) {
+    package mutating func begin(at node: NodeID) {
         grants = 0
         claimLimit = node.rawValue
     }
@@ -36,7 +36,7 @@ public struct PlantedBugState: Sendable {
 
 extension StateMachine {
     /// Records the term of an entry that is being applied.
-    public mutating func recordTerm(_ term: Term, logTime: LogTime) {
+    package mutating func recordTerm(_ term: Term, logTime: LogTime) {
         guard term > plantedBugState.term else { return }
         plantedBugState.term = term
         guard planted(.leaderRestartsTTLs) else { return }
@@ -69,7 +69,7 @@ extension StateMachine {
     }
 
     /// The stored outcome of an acquire as of the last applied entry.
-    public func recordedOutcome(of payload: RawSpan) -> Outcome? {
+    package func recordedOutcome(of payload: RawSpan) -> Outcome? {
         do {
             let command = try CommandView(payload)
             let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()

@@ -7,7 +7,7 @@ extension StateMachine {
     ///
     /// Everybody may release, cancel and complete. A renewal is checked claim by claim, because the loss of one right
     /// must not end other leases.
-    public func authorizationError(for command: borrowing CommandView) -> LeaseError? {
+    package func authorizationError(for command: borrowing CommandView) -> LeaseError? {
         let principal = command.principal
         // The cluster's own commands have no principal.
         if principal.byteCount == 0, command.request.instance.isReserved { return nil }
@@ -32,13 +32,13 @@ extension StateMachine {
     }
 
     /// Returns the error if a principal lacks a right, or nil. `name` is a lease name or a prefix of lease names.
-    public func authorizationError(for principal: RawSpan, _ right: Right, name: RawSpan) -> LeaseError? {
+    package func authorizationError(for principal: RawSpan, _ right: Right, name: RawSpan) -> LeaseError? {
         if rights.allows(principal, right, name) { return nil }
         return .denied(principal: Text.string(principal), right, name: Text.string(name))
     }
 
     /// Like ``authorizationError(for:_:name:)`` for a read. The error also names what the principal may read.
-    public func readError(for principal: RawSpan, name: RawSpan) -> LeaseError? {
+    package func readError(for principal: RawSpan, name: RawSpan) -> LeaseError? {
         if rights.allows(principal, .read, name) { return nil }
         return .denied(
             principal: Text.string(principal), .read, name: Text.string(name),
@@ -66,7 +66,7 @@ extension StateMachine {
 
     /// How many claims a principal may name in a renewal. A principal without the right to hold any lease can still
     /// name its own claims, and a few that have ended.
-    public func maxRenewedClaims(of principal: RawSpan) -> Int {
+    package func maxRenewedClaims(of principal: RawSpan) -> Int {
         mayStoreRequests(of: principal) ? .max : claimStore.principalUsage.usage(of: principal).count + 16
     }
 

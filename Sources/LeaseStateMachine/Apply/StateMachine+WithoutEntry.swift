@@ -3,14 +3,14 @@ internal import LeaseholdBase
 /// Answers for principals that can change nothing. Their commands need no entry, so they cannot fill the log.
 extension StateMachine {
     /// Whether a principal may hold no lease and has no claim.
-    public func isPowerless(_ principal: RawSpan) -> Bool {
+    package func isPowerless(_ principal: RawSpan) -> Bool {
         !rights.allowsAnyLease(principal, .hold) && claimStore.principalUsage.usage(of: principal).count == 0
     }
 
     /// Appends the encoded outcome of a valid command whose principal ``isPowerless(_:)``.
     ///
     /// The outcome is true only if this state is current, and no earlier command of the principal is still unapplied.
-    public func encodeOutcomeWithoutEntry(of command: borrowing CommandView, into bytes: inout [UInt8]) {
+    package func encodeOutcomeWithoutEntry(of command: borrowing CommandView, into bytes: inout [UInt8]) {
         guard command.kind == .renew else { return outcomeWithoutEntry(of: command).encode(into: &bytes) }
         var statuses: [ClaimStatus] = []
         var reader = ByteReader(command.items)

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Estimates of the ``Work`` of entries before they are proposed.
 ///
@@ -6,14 +6,14 @@ public import LeaseholdBase
 /// only shortens the queue of unapplied entries.
 extension StateMachine {
     /// The work of the last applied entry.
-    public var workOfLastEntry: Int { claimStore.work + requestStore.work }
+    package var workOfLastEntry: Int { claimStore.work + requestStore.work }
 
     /// Estimates the work of a command, without its bytes and without the expirations of other leases.
     /// - Parameters:
     ///   - time: The log time of its entry.
     ///   - pending: What the entries before it may add.
     /// - Complexity: O(1), or O(claims) for a renewal while any session has locked a key.
-    public func estimatedWork(of command: borrowing CommandView, at time: LogTime, pending: PendingGrowth) -> Int {
+    package func estimatedWork(of command: borrowing CommandView, at time: LogTime, pending: PendingGrowth) -> Int {
         #if PLANTED_BUGS
         if planted(.workNotEstimated) { return Work.entry + command.itemCount * Work.renewal }
         #endif
@@ -34,7 +34,7 @@ extension StateMachine {
 
     /// Estimates the work of removing the stored requests that a command acknowledges.
     /// - Parameter previous: The lowest unanswered request in the last unapplied command of its client, if known.
-    public func estimatedWork(
+    package func estimatedWork(
         ofAcknowledgementIn command: borrowing CommandView, after previous: RequestSequence?, pending: PendingGrowth
     ) -> Int {
         // Usually each command acknowledges one request.
@@ -50,7 +50,7 @@ extension StateMachine {
     /// - Parameter limit: Counting stops at this amount of work.
     /// - Returns: The total up to about `limit`, and the part of one entry.
     /// - Complexity: O(due claims), bounded by `limit`.
-    public func estimatedDueWork(at time: LogTime, limit: Int) -> (total: Int, perEntry: Int) {
+    package func estimatedDueWork(at time: LogTime, limit: Int) -> (total: Int, perEntry: Int) {
         var (total, count) = (0, 0)
         claimStore.dueHeap.visit(through: time.rawValue) { slot in
             if claimStore.dueTime(of: slot) <= time {

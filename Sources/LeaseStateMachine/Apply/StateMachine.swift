@@ -1,17 +1,17 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The position and time of a log entry.
-@frozen public struct EntryStamp: Hashable, Sendable {
+@frozen package struct EntryStamp: Hashable, Sendable {
     /// The index of the entry. It is also the ID of the claim that the entry creates, and the token of the claim that
     /// it grants.
-    public var index: LogIndex
+    package var index: LogIndex
     /// The leader's log clock when it appended the entry. All decisions about time use this value (trap 53).
-    public var logTime: LogTime
+    package var logTime: LogTime
     /// Wall-clock time, for information only.
-    public var wallTime: WallTime
+    package var wallTime: WallTime
 
     /// Creates a value from its fields.
-    @inlinable public init(index: LogIndex, logTime: LogTime, wallTime: WallTime) {
+    @inlinable package init(index: LogIndex, logTime: LogTime, wallTime: WallTime) {
         self.index = index
         self.logTime = logTime
         self.wallTime = wallTime
@@ -26,23 +26,23 @@ public import LeaseholdBase
 ///     var machine = StateMachine()
 ///     var output = ApplyOutput()
 ///     try machine.apply(payload, at: stamp, into: &output)
-public struct StateMachine: Sendable {
+package struct StateMachine: Sendable {
     private let addressOnlyMarker = AddressOnlyMarker()
     /// The replicated settings.
-    public internal(set) var settings: Settings
+    package internal(set) var settings: Settings
     /// The index of the last applied entry.
-    public internal(set) var appliedIndex: LogIndex = .zero
+    package internal(set) var appliedIndex: LogIndex = .zero
     /// The log time of the last applied entry. A claim has expired if its deadline is not later.
-    public internal(set) var logTime: LogTime = .zero
+    package internal(set) var logTime: LogTime = .zero
     /// The wall-clock time of the last applied entry, for people and for restores.
-    public internal(set) var wallTime: WallTime = .zero
+    package internal(set) var wallTime: WallTime = .zero
     /// Claims up to this ID are from a cluster whose backup was restored.
     var restoredThrough: ClaimID {
         get { claimStore.restoredThrough }
         set { claimStore.restoredThrough = newValue }
     }
     /// The end of the quarantine after a restore. Nothing is granted earlier.
-    public internal(set) var quarantineUntil: LogTime = .zero
+    package internal(set) var quarantineUntil: LogTime = .zero
     /// Requests of clients that had last seen an earlier log time are refused, because their outcomes may already have
     /// been removed. Never decreases, even if the retention grows.
     var retentionFloor: LogTime = .zero
@@ -63,14 +63,14 @@ public struct StateMachine: Sendable {
     var completionStore: CompletionStore
     var recordStore: RecordStore
     /// Who may do what.
-    public internal(set) var rights = ClusterRights()
+    package internal(set) var rights = ClusterRights()
     /// The bearer tokens, which identify clients without a certificate.
-    public internal(set) var bearerTokens = BearerTokenStore()
+    package internal(set) var bearerTokens = BearerTokenStore()
     /// The snapshot in progress.
     var snapshotProgress: SnapshotProgress?
     #if PLANTED_BUGS
     /// Inputs for planted bugs.
-    public var plantedBugState = PlantedBugState()
+    package var plantedBugState = PlantedBugState()
     #endif
     /// Whether anything was due at the beginning of this entry. If not, which is usual, no lease has to be checked for
     /// expirations.
@@ -94,7 +94,7 @@ public struct StateMachine: Sendable {
     var waitersRevoked: UInt64 = 0
     /// The highest command level that this node supports. It is not part of the state, and only decides whether an
     /// entry can be applied.
-    public var knownLevel = Settings.knownLevel
+    package var knownLevel = Settings.knownLevel
     /// A buffer for encoding outcomes.
     private var scratch: [UInt8] = []
 
@@ -104,7 +104,7 @@ public struct StateMachine: Sendable {
     /// Creates an empty state machine.
     ///
     /// - Parameter hashSeed: The seed of the lookup tables. It does not affect any result.
-    public init(settings: Settings = .initial, hashSeed: UInt64 = 0) {
+    package init(settings: Settings = .initial, hashSeed: UInt64 = 0) {
         self.settings = settings
         claimStore = ClaimStore(hash: SeededHash(seed: hashSeed))
         requestStore = RequestStore(hash: SeededHash(seed: hashSeed ^ 1))
@@ -121,7 +121,7 @@ public struct StateMachine: Sendable {
     /// reaches this time.
     ///
     /// May be too early after renewals, but never too late.
-    public var nextDue: LogTime? {
+    package var nextDue: LogTime? {
         let claim = claimStore.dueHeap.first?.key
         guard let record = recordStore.expirations.first?.key else { return claim.map { LogTime($0) } }
         return LogTime(min(record, claim ?? record))
@@ -129,31 +129,31 @@ public struct StateMachine: Sendable {
 
     /// Whether any deadline is pending, so that the leader must append entries regularly. Otherwise a leader change
     /// could delay expirations indefinitely.
-    public var hasPendingDeadlines: Bool { claimStore.dueHeap.count > 0 || logTime < quarantineUntil }
+    package var hasPendingDeadlines: Bool { claimStore.dueHeap.count > 0 || logTime < quarantineUntil }
     /// Whether any recorded success is stored. Without regular entries, a leader change could extend its period, and
     /// the next run might be skipped. Entries a few seconds apart are enough.
-    public var hasCompletions: Bool { completionStore.count > 0 }
+    package var hasCompletions: Bool { completionStore.count > 0 }
     /// Whether any record has a TTL. It needs regular entries for the same reason.
-    public var hasExpiringRecords: Bool { recordStore.expirations.count > 0 }
+    package var hasExpiringRecords: Bool { recordStore.expirations.count > 0 }
 
     /// The number of leases. Includes leases that only have running lock-delays.
-    public var leaseCount: Int { claimStore.leases.count }
+    package var leaseCount: Int { claimStore.leases.count }
     /// The number of waiting and holding claims, including those whose expiration is not recorded yet.
-    public var claimCount: Int { claimStore.claimByID.count }
+    package var claimCount: Int { claimStore.claimByID.count }
     /// The number of waiting claims.
-    public var waiterCount: Int { claimStore.waiterCount }
+    package var waiterCount: Int { claimStore.waiterCount }
     /// The number of stored client instances.
-    public var instanceCount: Int { requestStore.instances.count }
+    package var instanceCount: Int { requestStore.instances.count }
     /// The number of stored requests.
-    public var requestCount: Int { requestStore.requests.count }
+    package var requestCount: Int { requestStore.requests.count }
     /// The number of stored ended claims.
-    public var endedClaimCount: Int { endedClaimStore.count }
+    package var endedClaimCount: Int { endedClaimStore.count }
     /// The number of stored past tenures.
-    public var tenureCount: Int { historyStore.tenures.count }
+    package var tenureCount: Int { historyStore.tenures.count }
 
     /// The digest of the state. Equal on all nodes that have applied the same entries.
     /// - Complexity: O(1).
-    public var digest: Digest {
+    package var digest: Digest {
         var position = StateHash(.position)
         position.add(appliedIndex.rawValue)
         position.add(logTime.rawValue)
@@ -187,7 +187,7 @@ public struct StateMachine: Sendable {
     /// Applies an entry with a command.
     ///
     /// Throws if this build does not support the command. The node must then stop, and must not apply further entries.
-    public mutating func apply(
+    package mutating func apply(
         _ payload: RawSpan, at stamp: EntryStamp, into output: inout ApplyOutput
     ) throws(UnsupportedCommandError) {
         beginEntry(at: stamp, &output)
@@ -207,7 +207,7 @@ public struct StateMachine: Sendable {
 
     /// Applies an entry without a command, such as the first entry of a term, a pulse or a membership change. Only time
     /// advances.
-    public mutating func applyEmpty(at stamp: EntryStamp, into output: inout ApplyOutput) {
+    package mutating func applyEmpty(at stamp: EntryStamp, into output: inout ApplyOutput) {
         beginEntry(at: stamp, &output)
         finishEntry(into: &output)
     }

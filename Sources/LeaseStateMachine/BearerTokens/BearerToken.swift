@@ -1,21 +1,21 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A bearer token: a secret that identifies a client, like a certificate. The state contains only its hash.
-public struct BearerToken: Hashable, Sendable {
+package struct BearerToken: Hashable, Sendable {
     /// Identifies the token.
-    public var id: BearerTokenID
+    package var id: BearerTokenID
     /// The client that the token identifies: always `client/…`, so that a stolen token cannot create others or change
     /// rights.
-    public var principal: String
+    package var principal: String
     /// What the token is for: up to 255 bytes of printable text.
-    public var note: String
+    package var note: String
     /// The administrator who created the token. Empty in a cluster without identities.
-    public var creator: String
+    package var creator: String
     /// When the token was created, for information only.
-    public var createdAt: WallTime
+    package var createdAt: WallTime
 
     /// Creates a value from its fields.
-    public init(id: BearerTokenID, principal: String, note: String, creator: String, createdAt: WallTime) {
+    package init(id: BearerTokenID, principal: String, note: String, creator: String, createdAt: WallTime) {
         self.id = id
         self.principal = principal
         self.note = note
@@ -25,7 +25,7 @@ public struct BearerToken: Hashable, Sendable {
 }
 
 /// A change of the bearer tokens of a cluster.
-public enum BearerTokenChange: Hashable, Sendable {
+package enum BearerTokenChange: Hashable, Sendable {
     /// Creates a token for a client. The caller keeps the secret. Another token with the same hash and principal is
     /// returned instead, so that the command can be repeated.
     case create(BearerTokenHash, principal: String, note: String)
@@ -34,7 +34,7 @@ public enum BearerTokenChange: Hashable, Sendable {
 }
 
 /// The result of creating or revoking a bearer token.
-public enum BearerTokenOutcome: Hashable, Sendable {
+package enum BearerTokenOutcome: Hashable, Sendable {
     /// There is a token with this hash.
     case created(BearerTokenID)
     /// The token was revoked. Nodes that have applied this entry no longer accept it.
@@ -102,20 +102,20 @@ extension BearerToken {
 }
 
 /// A part of the list of all bearer tokens, in the order of their IDs.
-public struct BearerTokenPage: Hashable, Sendable {
+package struct BearerTokenPage: Hashable, Sendable {
     /// The tokens.
-    public var tokens: [BearerToken]
+    package var tokens: [BearerToken]
     /// Whether more tokens follow.
-    public var hasMore: Bool
+    package var hasMore: Bool
 
     /// Creates a value from its fields.
-    public init(tokens: [BearerToken], hasMore: Bool) {
+    package init(tokens: [BearerToken], hasMore: Bool) {
         self.tokens = tokens
         self.hasMore = hasMore
     }
 
     /// Appends the encoded page: whether more follow 1, count 2, tokens.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(hasMore ? 1 : 0)
         bytes.append(uint16: UInt16(clamping: tokens.count))
         for token in tokens.prefix(Int(UInt16.max)) { token.encode(into: &bytes) }
@@ -123,7 +123,7 @@ public struct BearerTokenPage: Hashable, Sendable {
 
     /// Decodes a page.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         hasMore = try reader.byte() > 0
         tokens = []
         for _ in 0..<(try reader.uint16()) { tokens.append(try BearerToken(decoding: &reader)) }

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The bearer tokens of a cluster, with the hashes of their secrets.
-public struct BearerTokenStore: Sendable {
+package struct BearerTokenStore: Sendable {
     struct Entry: Sendable {
         var token: BearerToken
         var hash: BearerTokenHash
@@ -20,17 +20,17 @@ public struct BearerTokenStore: Sendable {
     private(set) var digest: UInt128 = 0
 
     /// The number of tokens.
-    public var count: Int { entries.count }
+    package var count: Int { entries.count }
 
     // MARK: Lookup
 
     /// The token with an ID. Nil if it was revoked, or never existed.
     /// - Complexity: O(log n).
-    public subscript(id: BearerTokenID) -> BearerToken? { position(of: id).map { entries[$0].token } }
+    package subscript(id: BearerTokenID) -> BearerToken? { position(of: id).map { entries[$0].token } }
 
     /// Returns the token whose secret has this hash.
     /// - Complexity: O(log n).
-    public func token(withHash hash: BearerTokenHash) -> BearerToken? {
+    package func token(withHash hash: BearerTokenHash) -> BearerToken? {
         for key in keys[firstKey(from: hash.prefix)...] {
             guard key.prefix == hash.prefix else { return nil }
             if let position = position(of: key.id), entries[position].hash == hash { return entries[position].token }
@@ -39,7 +39,7 @@ public struct BearerTokenStore: Sendable {
     }
 
     /// Returns the tokens after an ID, up to about this many encoded bytes.
-    public func page(after id: BearerTokenID, maxBytes: Int) -> BearerTokenPage {
+    package func page(after id: BearerTokenID, maxBytes: Int) -> BearerTokenPage {
         var page = BearerTokenPage(tokens: [], hasMore: false)
         var bytes = 0
         for entry in entries[firstPosition(from: id.next)...] {

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A disruption budget: how many members of a service may be down at once. An acquire with a budget is granted only if
 /// one more member may go down. The lease is thus the permission to take a member down, for example for an upgrade. A
@@ -22,9 +22,9 @@ public import LeaseholdBase
 ///
 /// A service without members permits no disruption. Granted permissions stay granted when members fail later; only
 /// further grants wait. The first waiter is granted once the service has recovered, and nobody overtakes it.
-public struct BudgetRule: Hashable, Sendable {
+package struct BudgetRule: Hashable, Sendable {
     /// A number of members, at least one.
-    public enum Amount: Hashable, Sendable {
+    package enum Amount: Hashable, Sendable {
         /// An absolute number.
         case count(UInt32)
         /// A percentage of the expected members.
@@ -33,7 +33,7 @@ public struct BudgetRule: Hashable, Sendable {
 
     /// The condition that must hold after one more member goes down. A budget has one condition: with two, the weaker
     /// one would never have an effect.
-    public enum Limit: Hashable, Sendable {
+    package enum Limit: Hashable, Sendable {
         /// At most this many members are unavailable; up to 100 %.
         case maxUnavailable(Amount)
         /// At least this many members are available; up to 99 %, because no member could ever go down at 100 %.
@@ -41,23 +41,23 @@ public struct BudgetRule: Hashable, Sendable {
     }
 
     /// The lease whose holders are the members of the service. It differs from the lease being acquired.
-    public var service: String
+    package var service: String
     /// The condition.
-    public var limit: Limit
+    package var limit: Limit
     /// The claim of the member that is about to go down. It must hold the service's lease when the command is applied.
     /// Without it the budget is stricter than necessary: after the member has left, the count still allows for another
     /// one to leave.
-    public var member: ClaimID?
+    package var member: ClaimID?
 
     /// Creates a value from its fields.
-    public init(of service: String, _ limit: Limit, member: ClaimID? = nil) {
+    package init(of service: String, _ limit: Limit, member: ClaimID? = nil) {
         self.service = service
         self.limit = limit
         self.member = member
     }
 
     /// Returns the error if a lease of this name can never be acquired under this budget, or nil.
-    public func validationError(forLease name: String) -> LeaseError? {
+    package func validationError(forLease name: String) -> LeaseError? {
         // A lease that depends on its own members could never be granted.
         guard PackedBudgetRule(self).isValid, service != name else { return .budgetInvalid }
         return (1...Limits.nameBytes).contains(service.utf8.count) ? nil : .nameInvalid

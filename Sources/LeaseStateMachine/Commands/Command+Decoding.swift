@@ -1,9 +1,9 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 extension Command {
     /// Decodes a command into a value of its own, for inspection and tests. Invalid UTF-8 becomes replacement
     /// characters.
-    public init(decoding bytes: RawSpan) throws(ByteDecodingError) {
+    package init(decoding bytes: RawSpan) throws(ByteDecodingError) {
         let view = try CommandView(bytes)
         let header = RequestHeader(
             request: view.request, lowestUnanswered: view.lowestUnanswered, newestSeen: view.newestSeen,

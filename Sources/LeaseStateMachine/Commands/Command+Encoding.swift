@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The encoding of a command, the same in a client's frame and in a log entry. Integers are little-endian; a number
 /// after a field is its size in bytes.
@@ -41,13 +41,13 @@ public import LeaseholdBase
 /// with the number of its first claims whose records the answer should have (2 bytes). The rest is skipped.
 extension Command {
     /// The format version that this build reads and writes.
-    public static let format: UInt8 = 1
+    package static let format: UInt8 = 1
     /// The kind of an acquire with a period.
     static let acquireOncePerKind: UInt8 = 10
 
     /// Appends the encoded command. Validates nothing: a text, value or list that is too long for its length field is
     /// truncated to the longest that the field can express, which is still over every limit.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(Self.format)
         bytes.append(hasPeriod ? Self.acquireOncePerKind : kind.rawValue)
         let wantedRecordCount = self.wantedRecordCount
@@ -125,7 +125,7 @@ extension Command {
     }
 
     /// The kind of the command.
-    public var kind: CommandKind {
+    package var kind: CommandKind {
         switch self {
         case .acquire: .acquire
         case .renew: .renew
@@ -148,7 +148,7 @@ extension Command {
 extension Command {
     /// Updates the lowest unanswered request in an encoded command before a retry. The client may have received other
     /// answers since the first attempt. The command stays the same request.
-    public static func setLowestUnanswered(_ lowestUnanswered: RequestSequence, in bytes: inout [UInt8]) {
+    package static func setLowestUnanswered(_ lowestUnanswered: RequestSequence, in bytes: inout [UInt8]) {
         // After format, kind, extension length, instance and sequence.
         bytes.overwrite(uint64: lowestUnanswered.rawValue, at: 20)
     }

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A command as a client builds it. The state machine reads the encoded form through ``CommandView``.
-public enum Command: Hashable, Sendable {
+package enum Command: Hashable, Sendable {
     /// Requests a lease.
     case acquire(RequestHeader, Acquire)
     /// Extends claims. Renewals are idempotent and have no request ID.
@@ -35,19 +35,19 @@ public enum Command: Hashable, Sendable {
 }
 
 /// The fields that every command except a renewal carries, so that it takes effect once over all its retries (trap 24).
-public struct RequestHeader: Hashable, Sendable {
+package struct RequestHeader: Hashable, Sendable {
     /// Identifies the request. Retries use the same ID.
-    public var request: RequestID
+    package var request: RequestID
     /// The client's lowest request without an answer, at most `request.sequence`. The cluster discards the outcomes of
     /// lower ones.
-    public var lowestUnanswered: RequestSequence
+    package var lowestUnanswered: RequestSequence
     /// The newest log time that the client had seen when it first sent the request. Retries use the same value.
-    public var newestSeen: LogTime
+    package var newestSeen: LogTime
     /// The authenticated identity of the client; empty without authentication.
-    public var principal: String
+    package var principal: String
 
     /// Creates a value from its fields.
-    public init(
+    package init(
         request: RequestID, lowestUnanswered: RequestSequence, newestSeen: LogTime, principal: String = ""
     ) {
         self.request = request
@@ -58,7 +58,7 @@ public struct RequestHeader: Hashable, Sendable {
 }
 
 /// How long an acquire waits for a lease that is held.
-public enum Wait: Hashable, Sendable {
+package enum Wait: Hashable, Sendable {
     /// Does not wait. The answer is ``LeaseError/held(_:)``.
     case none
     /// Waits in the queue for at most this long, in log time.
@@ -81,33 +81,33 @@ public enum Wait: Hashable, Sendable {
 }
 
 /// The parameters of an acquire.
-public struct Acquire: Hashable, Sendable {
+package struct Acquire: Hashable, Sendable {
     /// The lease name.
-    public var name: String
+    package var name: String
     /// A label for people. Two claims with the same label are separate claims (trap 64).
-    public var holder: String
+    package var holder: String
     /// How long the claim lives without a renewal, in log time.
-    public var ttl: Nanoseconds
+    package var ttl: Nanoseconds
     /// A value that observers can read; up to 4 KiB.
-    public var value: [UInt8]
+    package var value: [UInt8]
     /// The maximum number of holders: at least 1, or ``Limits/unlimited``.
-    public var capacity: UInt32
+    package var capacity: UInt32
     /// How long to wait in the queue.
-    public var wait: Wait
+    package var wait: Wait
     /// How long the slot stays taken after an involuntary end, for resources that cannot check tokens. For a service
     /// member: how long the service expects the member back.
-    public var lockDelay: Nanoseconds
+    package var lockDelay: Nanoseconds
     /// Grants the lease only while enough members of a service are available.
-    public var budget: BudgetRule?
+    package var budget: BudgetRule?
     /// The period in which the work needs to succeed only once (``Limits/oncePer``). If an earlier success is recent
     /// enough, the acquire is refused with ``LeaseError/alreadyDone(_:)``, immediately or while it waits. Requires
     /// capacity 1.
-    public var oncePer: Nanoseconds?
+    package var oncePer: Nanoseconds?
     /// Whether a grant is answered with the record of the lease (``GrantedRecord``).
-    public var wantsRecord = false
+    package var wantsRecord = false
 
     /// Creates a value from its fields.
-    public init(
+    package init(
         name: String, holder: String, ttl: Nanoseconds, value: [UInt8] = [], capacity: UInt32 = 1,
         wait: Wait = .none, lockDelay: Nanoseconds = .zero, budget: BudgetRule? = nil,
         oncePer: Nanoseconds? = nil
@@ -125,19 +125,19 @@ public struct Acquire: Hashable, Sendable {
 }
 
 /// One claim in a renewal.
-public struct Renewal: Hashable, Sendable {
+package struct Renewal: Hashable, Sendable {
     /// The claim.
-    public var claimID: ClaimID
+    package var claimID: ClaimID
     /// The lease that the claim must belong to. An empty name matches any lease.
-    public var name: String
+    package var name: String
     /// The principal that the claim must belong to. Claims made without authentication have an empty principal.
-    public var principal: String
+    package var principal: String
     /// Whether the answer has the record of the lease if the claim holds it (``GrantedRecord``). Such claims must come
     /// first in their renewal.
-    public var wantsRecord = false
+    package var wantsRecord = false
 
     /// Creates a value from its fields.
-    public init(claimID: ClaimID, name: String = "", principal: String = "") {
+    package init(claimID: ClaimID, name: String = "", principal: String = "") {
         self.claimID = claimID
         self.name = name
         self.principal = principal
@@ -145,70 +145,70 @@ public struct Renewal: Hashable, Sendable {
 }
 
 /// Identifies a claim.
-public struct ClaimReference: Hashable, Sendable {
+package struct ClaimReference: Hashable, Sendable {
     /// The claim.
-    public var id: ClaimID
+    package var id: ClaimID
     /// The lease that the claim must belong to. An empty name matches any lease.
-    public var name: String
+    package var name: String
 
     /// Creates a value from its fields.
-    public init(id: ClaimID, name: String = "") {
+    package init(id: ClaimID, name: String = "") {
         self.id = id
         self.name = name
     }
 }
 
 /// Identifies the acquire to cancel.
-public struct Cancel: Hashable, Sendable {
+package struct Cancel: Hashable, Sendable {
     /// The request ID of the acquire.
-    public var target: RequestID
+    package var target: RequestID
     /// The lease that the acquire asked for. An empty name matches any lease, but then an acquire whose answer the
     /// client has already received is not found.
-    public var name: String
+    package var name: String
 
     /// Creates a value from its fields.
-    public init(target: RequestID, name: String) {
+    package init(target: RequestID, name: String) {
         self.target = target
         self.name = name
     }
 }
 
 /// A new value for a claim.
-public struct Update: Hashable, Sendable {
+package struct Update: Hashable, Sendable {
     /// The claim.
-    public var claim: ClaimReference
+    package var claim: ClaimReference
     /// The value; up to 4 KiB.
-    public var value: [UInt8]
+    package var value: [UInt8]
 
     /// Creates a value from its fields.
-    public init(claim: ClaimReference, value: [UInt8]) {
+    package init(claim: ClaimReference, value: [UInt8]) {
         self.claim = claim
         self.value = value
     }
 }
 
 /// A new value for a setting.
-public struct SettingChange: Hashable, Sendable {
+package struct SettingChange: Hashable, Sendable {
     /// The number of the setting; see ``SettingKey``.
-    public var key: UInt16
+    package var key: UInt16
     /// The value. Durations are in nanoseconds.
-    public var value: UInt64
+    package var value: UInt64
 
     /// Creates a value from its fields.
-    public init(_ key: SettingKey, _ value: UInt64) {
+    package init(_ key: SettingKey, _ value: UInt64) {
         self.key = key.rawValue
         self.value = value
     }
 
     /// A setting that this build may not know.
-    public init(key: UInt16, value: UInt64) {
+    package init(key: UInt16, value: UInt64) {
         self.key = key
         self.value = value
     }
 }
 
 /// When a forced end takes effect.
-public enum ForcedEndMode: Hashable, Sendable {
+package enum ForcedEndMode: Hashable, Sendable {
     /// At the claim's deadline or after the grace period, whichever is later. The claim can no longer be renewed.
     case broken(grace: Nanoseconds)
     /// At the claim's deadline. The claim can no longer be renewed.
@@ -219,19 +219,19 @@ public enum ForcedEndMode: Hashable, Sendable {
 }
 
 /// A request by an administrator to end a claim.
-public struct ForcedEnd: Hashable, Sendable {
+package struct ForcedEnd: Hashable, Sendable {
     /// The claim, which may belong to any client.
-    public var claim: ClaimReference
+    package var claim: ClaimReference
     /// When the end takes effect.
-    public var mode: ForcedEndMode
+    package var mode: ForcedEndMode
     /// Who ends the claim: 1 to 255 bytes of printable text. From ``Settings/rightsLevel`` on, the verified principal
     /// is recorded instead, if there is one, and this becomes part of the note.
-    public var by: String
+    package var by: String
     /// The reason: up to 255 bytes of printable text.
-    public var note: String
+    package var note: String
 
     /// Creates a value from its fields.
-    public init(claim: ClaimReference, mode: ForcedEndMode, by: String, note: String = "") {
+    package init(claim: ClaimReference, mode: ForcedEndMode, by: String, note: String = "") {
         self.claim = claim
         self.mode = mode
         self.by = by
@@ -240,28 +240,28 @@ public struct ForcedEnd: Hashable, Sendable {
 }
 
 /// A transfer of a lease from its holder to a waiting claim.
-public struct LeaseTransfer: Hashable, Sendable {
+package struct LeaseTransfer: Hashable, Sendable {
     /// The holding claim.
-    public var claim: ClaimReference
+    package var claim: ClaimReference
     /// A claim that waits for the same lease.
-    public var successor: ClaimID
+    package var successor: ClaimID
 
     /// Creates a value from its fields.
-    public init(claim: ClaimReference, successor: ClaimID) {
+    package init(claim: ClaimReference, successor: ClaimID) {
         self.claim = claim
         self.successor = successor
     }
 }
 
 /// A limit on the number of claims under a name prefix (trap 51).
-public struct Quota: Hashable, Sendable {
+package struct Quota: Hashable, Sendable {
     /// The prefix: 1 to 255 bytes.
-    public var prefix: String
+    package var prefix: String
     /// The maximum number of claims, or nil for no limit.
-    public var maxClaims: UInt32?
+    package var maxClaims: UInt32?
 
     /// Creates a value from its fields.
-    public init(prefix: String, maxClaims: UInt32?) {
+    package init(prefix: String, maxClaims: UInt32?) {
         self.prefix = prefix
         self.maxClaims = maxClaims
     }

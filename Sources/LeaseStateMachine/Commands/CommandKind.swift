@@ -1,6 +1,6 @@
 /// The kind of a command. The numbers are part of the format and never reused. Number 10 is an acquire with a period
 /// (``Acquire/oncePer``).
-public enum CommandKind: UInt8, Sendable, CaseIterable {
+package enum CommandKind: UInt8, Sendable, CaseIterable {
     /// Requests a lease.
     case acquire = 1
     /// Extends claims.

@@ -8,7 +8,7 @@ extension CommandView {
     /// entry.
     ///
     /// - Parameter knownLevel: The highest command level that this node supports.
-    public func validationError(under settings: Settings, knownLevel known: UInt64 = Settings.knownLevel) -> LeaseError?
+    package func validationError(under settings: Settings, knownLevel known: UInt64 = Settings.knownLevel) -> LeaseError?
     {
         if kind != .renew, !hasValidHeader { return .malformed }
         if requiredLevel > settings.level { return .notSupported }
@@ -118,13 +118,13 @@ extension CommandView {
     }
 
     /// Returns the error for an invalid lease name, or nil.
-    public static func validationError(forName name: RawSpan) -> LeaseError? {
+    package static func validationError(forName name: RawSpan) -> LeaseError? {
         (1...Limits.nameBytes).contains(name.byteCount) && name.isPrintableText ? nil : .nameInvalid
     }
 
     /// Returns the error for an invalid name prefix, or nil. A prefix may be empty, and may end inside a multi-byte
     /// character.
-    public static func validationError(forPrefix prefix: RawSpan) -> LeaseError? {
+    package static func validationError(forPrefix prefix: RawSpan) -> LeaseError? {
         prefix.byteCount <= Limits.nameBytes ? nil : .nameInvalid
     }
 

@@ -1,50 +1,50 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A command read in place from borrowed bytes. Reading it allocates no memory.
 ///
 /// One flat structure serves all kinds. Fields that a kind does not use are empty or zero.
-public struct CommandView: ~Escapable {
+package struct CommandView: ~Escapable {
     /// The kind of the command.
-    public let kind: CommandKind
+    package let kind: CommandKind
     /// The request ID; zero in a renewal.
-    public let request: RequestID
+    package let request: RequestID
     /// The client's lowest request without an answer.
-    public let lowestUnanswered: RequestSequence
+    package let lowestUnanswered: RequestSequence
     /// The newest log time that the client had seen when it first sent the request.
-    public let newestSeen: LogTime
+    package let newestSeen: LogTime
     /// The authenticated identity of the client.
-    public let principal: RawSpan
+    package let principal: RawSpan
     /// Everything after the header. It must be the same in all attempts of a request.
-    public let content: RawSpan
+    package let content: RawSpan
     /// The lease name: acquire, release, complete, cancel, update, forceEnd, transfer and writeRecord. The prefix:
     /// quota. The blocked principal: changeRights. The principal of a new token: changeBearerTokens.
-    public var name: RawSpan
+    package var name: RawSpan
     /// The holder's label: acquire and writeRecord, where it may name a session. The administrator: forceEnd.
-    public var holder: RawSpan
+    package var holder: RawSpan
     /// The administrator's reason: forceEnd. What a new token is for: changeBearerTokens.
-    public var note: RawSpan
+    package var note: RawSpan
     /// The value: acquire and update. The hash of a new token: changeBearerTokens.
-    public var value: RawSpan
+    package var value: RawSpan
     /// The claim: release, complete, update, forceEnd, transfer and writeRecord.
-    public var claimID = ClaimID(0)
+    package var claimID = ClaimID(0)
     /// The claim that receives the lease: transfer.
-    public var successor = ClaimID(0)
+    package var successor = ClaimID(0)
     /// When the end takes effect: forceEnd.
-    public var endMode = ForcedEndMode.revoked
+    package var endMode = ForcedEndMode.revoked
     /// The maximum number of claims, or all bits set for no limit: quota.
-    public var maxClaims: UInt64 = 0
+    package var maxClaims: UInt64 = 0
     /// The acquire to cancel: cancel.
-    public var target = RequestID(instance: ClientInstance(0), sequence: RequestSequence(0))
+    package var target = RequestID(instance: ClientInstance(0), sequence: RequestSequence(0))
     /// The claim's time to live in nanoseconds: acquire.
-    public var ttl: UInt64 = 0
+    package var ttl: UInt64 = 0
     /// How long to wait in the queue: acquire.
-    public var wait: Wait = .none
+    package var wait: Wait = .none
     /// The lock-delay in nanoseconds: acquire.
-    public var lockDelay: UInt64 = 0
+    package var lockDelay: UInt64 = 0
     /// The maximum number of holders: acquire.
-    public var capacity: UInt32 = 0
+    package var capacity: UInt32 = 0
     /// The period in which the work needs to succeed once, in nanoseconds, or zero: acquire.
-    public var oncePer: UInt64 = 0
+    package var oncePer: UInt64 = 0
     /// The disruption budget, without its service: acquire.
     var budget: PackedBudgetRule?
     /// The service of the budget: acquire.
@@ -62,14 +62,14 @@ public struct CommandView: ~Escapable {
     /// The token to revoke, or zero: changeBearerTokens.
     var bearerTokenID = BearerTokenID(0)
     /// The number of claims, settings or rules in ``items``: renew, settings and changeRights.
-    public var itemCount = 0
+    package var itemCount = 0
     /// The claims, settings or rules, encoded one after the other: renew, settings and changeRights. Claims and
     /// settings are known to be well-formed. The content: writeRecord.
-    public var items: RawSpan
+    package var items: RawSpan
     /// How the record changes: writeRecord.
     var record = RecordWriteFields()
     /// How many of the first claims are answered with their records: acquire and renew.
-    public var wantedRecordCount = 0
+    package var wantedRecordCount = 0
     /// Whether any of the claims names a principal: renew.
     private var hasItemPrincipals = false
 
@@ -79,7 +79,7 @@ public struct CommandView: ~Escapable {
     /// malformed.
     /// - Complexity: O(claims) for a renewal, otherwise O(1).
     @_lifetime(copy bytes)
-    public init(_ bytes: RawSpan) throws(ByteDecodingError) {
+    package init(_ bytes: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(bytes)
         guard try reader.byte() == Command.format else { throw .unsupported }
         let number = try reader.byte()
@@ -125,13 +125,13 @@ public struct CommandView: ~Escapable {
     private var claimCount: Int { kind == .acquire ? 1 : kind == .renew ? itemCount : 0 }
 
     /// Whether the command may create a claim or a record, and so needs room.
-    public var mayGrowState: Bool {
+    package var mayGrowState: Bool {
         kind == .acquire
             || kind == .writeRecord && (record.action == .acquire || record.action == .lock || record.version == 0)
     }
 
     /// Whether the command writes a record, and renews or releases a claim with it.
-    public var writesRecordAndRenewsOrReleases: Bool {
+    package var writesRecordAndRenewsOrReleases: Bool {
         kind == .writeRecord && (record.action == .renew || record.action == .release || record.action == .complete)
     }
 
@@ -245,7 +245,7 @@ public struct CommandView: ~Escapable {
 extension CommandView {
     /// Whether a renewal names a lease that cannot exist. A node refuses it, so that the log stays small.
     /// - Complexity: O(claims).
-    public var hasOverlongName: Bool {
+    package var hasOverlongName: Bool {
         guard kind == .renew, items.byteCount > Limits.nameBytes else { return false }
         var reader = ByteReader(items)
         while let item = try? RenewalView(&reader) {
@@ -260,7 +260,7 @@ extension CommandView {
     /// A node proposes a client's command only if this is true for the principal that it has verified. The log then
     /// contains no other identities.
     /// - Complexity: O(claims) for the renewal of a client with an identity, otherwise O(1).
-    public func acts(onlyFor principal: RawSpan) -> Bool {
+    package func acts(onlyFor principal: RawSpan) -> Bool {
         guard kind == .renew else { return self.principal.hasSameBytes(as: principal) }
         if principal.byteCount == 0 { return !hasItemPrincipals }
         var reader = ByteReader(items)

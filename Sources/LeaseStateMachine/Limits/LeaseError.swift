@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Why a command or read was refused. Each error has a stable code for scripts.
-public enum LeaseError: Error, Hashable, Sendable {
+package enum LeaseError: Error, Hashable, Sendable {
     /// The lease name is empty, longer than 255 bytes, not valid UTF-8, or contains control characters.
     case nameInvalid
     /// The holder's label is empty, longer than 255 bytes, not valid UTF-8, or contains control characters.
@@ -60,15 +60,15 @@ public enum LeaseError: Error, Hashable, Sendable {
     case denied(principal: String, Right, name: String, readable: [String] = [])
 
     /// The claim that holds the lease.
-    public struct CurrentHolder: Hashable, Sendable {
+    package struct CurrentHolder: Hashable, Sendable {
         /// The lease name.
-        public var name: String
+        package var name: String
         /// The label of the holder that has held the lease longest.
-        public var holder: String
+        package var holder: String
         /// The holder's token.
-        public var token: FencingToken
+        package var token: FencingToken
         /// How long the holder's claim lasts unless it is renewed, measured from the entry that refused the command.
-        public var remaining: Nanoseconds
+        package var remaining: Nanoseconds
 
         /// Describes who holds a lease, for people.
         package static func describe(
@@ -79,7 +79,7 @@ public enum LeaseError: Error, Hashable, Sendable {
         }
 
         /// Creates a value from its fields.
-        public init(name: String, holder: String, token: FencingToken, remaining: Nanoseconds) {
+        package init(name: String, holder: String, token: FencingToken, remaining: Nanoseconds) {
             self.name = name
             self.holder = holder
             self.token = token
@@ -88,7 +88,7 @@ public enum LeaseError: Error, Hashable, Sendable {
     }
 
     /// The stable code.
-    public var code: String {
+    package var code: String {
         switch self {
         case .nameInvalid: "name_invalid"
         case .holderInvalid: "holder_invalid"
@@ -119,7 +119,7 @@ public enum LeaseError: Error, Hashable, Sendable {
 
     /// Whether the refusal applies to this attempt only. Such an outcome is not stored, and a retry of the same request
     /// may succeed.
-    public var isAttemptSpecific: Bool {
+    package var isAttemptSpecific: Bool {
         switch self {
         case .requestExpired, .requestReused, .overloaded, .quarantined, .malformed, .quotaExceeded,
             .recordQuotaExceeded, .denied:

@@ -1,70 +1,70 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The fixed limits of commands, each with the error for exceeding it.
 ///
 /// They are the same on every node, because applying an entry may depend only on the state and the entry. Limits that
 /// an operator can change are replicated ``Settings``. Limits of connections and frames belong to the network protocol.
-public enum Limits {
+package enum Limits {
     /// A lease name has 1 to 255 bytes of UTF-8 without control characters, otherwise ``LeaseError/nameInvalid``.
-    public static let nameBytes = 255
+    package static let nameBytes = 255
     /// A holder's label has 1 to 255 bytes of UTF-8 without control characters, otherwise ``LeaseError/holderInvalid``.
-    public static let holderBytes = 255
+    package static let holderBytes = 255
     /// A principal has up to 255 bytes of UTF-8 without control characters, otherwise ``LeaseError/malformed``.
-    public static let principalBytes = Principal.maxBytes
+    package static let principalBytes = Principal.maxBytes
     /// A value has up to 4 KiB, otherwise ``LeaseError/valueTooLong``.
-    public static let valueBytes = 4096
+    package static let valueBytes = 4096
     /// The content of a record has up to 16 KiB, otherwise ``LeaseError/recordTooLong``.
-    public static let recordBytes = 16 << 10
+    package static let recordBytes = 16 << 10
     /// There are up to 100,000 records, otherwise ``LeaseError/recordQuotaExceeded(prefix:)``. ``Settings/valueBytes``
     /// limits their total size.
-    public static let records = 100_000
+    package static let records = 100_000
     /// The range of the TTL of a record that has one, otherwise ``LeaseError/malformed``.
-    public static let recordTTL: ClosedRange<Nanoseconds> = .seconds(1)...(.seconds(366 * 86_400))
+    package static let recordTTL: ClosedRange<Nanoseconds> = .seconds(1)...(.seconds(366 * 86_400))
     /// A session locks up to 1,000 keys, because one entry ends them all. Otherwise
     /// ``LeaseError/quotaExceeded(prefix:limit:)``.
-    public static let keysPerSession = 1_000
+    package static let keysPerSession = 1_000
     /// Up to 100,000 requests with a key of their own are stored (`RequestSequence.keyed`), otherwise
     /// ``LeaseError/overloaded``. They do not count against ``Settings/instances``, but a lower value of that
     /// setting limits them too.
-    public static let keyedRequests: UInt64 = 100_000
+    package static let keyedRequests: UInt64 = 100_000
     /// A client's renewal names up to 1,000 claims, otherwise ``LeaseError/malformed``.
-    public static let claimsPerRenewal = 1_000
+    package static let claimsPerRenewal = 1_000
     /// An entry that combines the renewals of several clients names up to 16,000 claims, otherwise
     /// ``LeaseError/malformed``.
-    public static let claimsPerRenewalEntry = 16_000
+    package static let claimsPerRenewalEntry = 16_000
     /// The optional fields at the end of a command have up to 16 bytes, otherwise it is malformed. They are logged
     /// although this version may not know them.
-    public static let extensionBytes = 16
+    package static let extensionBytes = 16
     /// One command changes up to 64 settings, otherwise ``LeaseError/malformed``.
-    public static let settingsPerCommand = 64
+    package static let settingsPerCommand = 64
     /// How many client instances and requests are stored beyond their limits for changes of settings. Without this
     /// reserve, an operator could not raise a limit once it is reached.
-    public static let operatorReserve: UInt64 = 16
+    package static let operatorReserve: UInt64 = 16
     /// One principal uses up to a quarter of the claims, of the records, of the bytes for values, and of the stored
     /// client instances, requests and successes. So no client can take them from all others. Anonymous clients count as
     /// many, and have no such limit.
     static func principalShare(of limit: UInt64) -> UInt64 { max(1, limit / 4) }
     /// A request's sequence number is less than 1,048,576 above its client's lowest unanswered one, otherwise
     /// ``LeaseError/malformed``. This bounds how many stored requests a single client can hold back.
-    public static let sequenceWindow: UInt64 = 1 << 20
+    package static let sequenceWindow: UInt64 = 1 << 20
     /// A page of a list has up to 1,000 leases.
-    public static let leasesPerPage = 1_000
+    package static let leasesPerPage = 1_000
     /// A page also ends after this many claims were examined to find those that have expired.
     static let examinedClaimsPerPage = 100_000
     /// The capacity of a lease without a maximum number of holders, such as a service whose members register.
-    public static let unlimited: UInt32 = .max
+    package static let unlimited: UInt32 = .max
     /// The name of an administrator has 1 to 255 bytes, and the reason up to 255 bytes, of UTF-8 without control
     /// characters; otherwise ``LeaseError/malformed``.
-    public static let noteBytes = 255
+    package static let noteBytes = 255
     /// The maximum length of the text in a stored note: the name that an administrator has given, and the reason.
-    public static let storedNoteTextBytes = 2 * noteBytes + 2
+    package static let storedNoteTextBytes = 2 * noteBytes + 2
     /// The maximum size of a stored note.
-    public static let storedNoteBytes = 2 + 8 + 1 + noteBytes + storedNoteTextBytes
+    package static let storedNoteBytes = 2 + 8 + 1 + noteBytes + storedNoteTextBytes
     /// A view of a lease has up to 1,000 holders. The next page continues after the last one.
-    public static let holdersPerView = 1_000
+    package static let holdersPerView = 1_000
     /// Positions in a queue are counted up to 1,000. Waiters further back report 1,000, and so do those for which an
     /// entry has no counting left (``queuePositionsPerEntry``).
-    public static let maxQueuePosition: UInt32 = 1_000
+    package static let maxQueuePosition: UInt32 = 1_000
     /// How many queue positions one entry counts for all claims that it renews.
     static let queuePositionsPerEntry = 20_000
     /// After an entry has recorded this many expirations of the leases that it accesses, it leaves further leases to
@@ -72,29 +72,29 @@ public enum Limits {
     static let expirationsOnAccessPerEntry = 2_000
     /// A view of a lease ends with the holder that exceeds this size, so that a view with long values fits into a
     /// frame.
-    public static let viewBytes = 256 << 10
+    package static let viewBytes = 256 << 10
     /// There are up to 64 quotas, otherwise ``LeaseError/overloaded``.
-    public static let quotas = 64
+    package static let quotas = 64
     /// There are up to 1,000 rules with 64 KiB of text, of which 64 match one principal, otherwise
     /// ``LeaseError/malformed``.
-    public static let rules = 1_000
+    package static let rules = 1_000
     /// The maximum length of all patterns and prefixes in the rules.
-    public static let ruleBytes = 64 << 10
+    package static let ruleBytes = 64 << 10
     /// The maximum number of rules that match one principal.
-    public static let rulesPerPrincipal = 64
+    package static let rulesPerPrincipal = 64
     /// Up to 1,000 principals are blocked, otherwise ``LeaseError/overloaded``.
-    public static let blockedPrincipals = 1_000
+    package static let blockedPrincipals = 1_000
     /// There are up to 10,000 bearer tokens, otherwise ``BearerTokenOutcome/limitReached``.
-    public static let bearerTokens = 10_000
+    package static let bearerTokens = 10_000
     /// A service has up to 1,000 claims that wait or hold under its disruption budgets, otherwise
     /// ``LeaseError/overloaded``.
-    public static let budgetsPerService = 1_000
+    package static let budgetsPerService = 1_000
     /// The range of ``Acquire/oncePer``, otherwise ``LeaseError/malformed``.
-    public static let oncePer: ClosedRange<Nanoseconds> = .seconds(60)...(.seconds(86_400))
+    package static let oncePer: ClosedRange<Nanoseconds> = .seconds(60)...(.seconds(86_400))
     /// Up to 100,000 successes are stored. One more evicts the success that would expire next, whose work may then be
     /// repeated within its period. Successes beyond the share of a principal are not stored.
-    public static let completions = 100_000
+    package static let completions = 100_000
     /// The range within which settings can limit TTLs. The upper bound also applies to lock-delays and to the grace
     /// period of a break, otherwise ``LeaseError/malformed``.
-    public static let ttl: ClosedRange<Nanoseconds> = .milliseconds(500)...(.seconds(86_400))
+    package static let ttl: ClosedRange<Nanoseconds> = .milliseconds(500)...(.seconds(86_400))
 }

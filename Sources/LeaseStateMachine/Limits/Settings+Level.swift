@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Support for upgrades: the level of a cluster decides what its commands mean.
 ///
@@ -20,19 +20,19 @@ public import LeaseholdBase
 /// level back until it is removed. After the level has been raised, nodes cannot be downgraded.
 extension Settings {
     /// The highest level that this build supports.
-    public static let knownLevel: UInt64 = 4
+    package static let knownLevel: UInt64 = 4
     /// The level that introduced recorded successes and the early end of a quarantine.
-    public static let completionLevel: UInt64 = 2
+    package static let completionLevel: UInt64 = 2
     /// The level from which on a principal cannot affect the requests of another one.
-    public static let rightsLevel: UInt64 = 3
+    package static let rightsLevel: UInt64 = 3
     /// The level that introduced records and sessions.
-    public static let recordLevel: UInt64 = 4
+    package static let recordLevel: UInt64 = 4
 
     /// Returns the command with which a leader raises the level. The request ID follows from the level, so repeating
     /// the command has no effect.
     ///
     /// - Parameter newestSeen: The log time of the leader's last entry.
-    public static func raiseLevel(to level: UInt64, newestSeen: LogTime) -> Command {
+    package static func raiseLevel(to level: UInt64, newestSeen: LogTime) -> Command {
         let request = RequestID(instance: .cluster, sequence: RequestSequence(level))
         return .settings(
             RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: newestSeen),
@@ -42,33 +42,33 @@ extension Settings {
 
 extension ClientInstance {
     /// The cluster's own client instance. Clients that use this number are refused.
-    public static let cluster = ClientInstance(.max)
+    package static let cluster = ClientInstance(.max)
     /// Whether only the cluster itself uses this number.
-    public var isReserved: Bool { rawValue >= .max - 1 }
+    package var isReserved: Bool { rawValue >= .max - 1 }
 }
 
 extension RequestSequence {
     /// The sequence of a request that is a client instance of its own. The caller chooses the instance, so that it can
     /// repeat the request through any client. The sequence is also the request's lowest unanswered one.
-    public static let keyed = RequestSequence(1 << 62)
+    package static let keyed = RequestSequence(1 << 62)
 }
 
 /// A log entry or snapshot contains a command, setting or level that this build does not support. The node must stop,
 /// because its state would otherwise diverge from that of the other nodes.
-public struct UnsupportedCommandError: Error, Hashable, Sendable, CustomStringConvertible {
+package struct UnsupportedCommandError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The unsupported level, if the level is the reason.
-    public let level: UInt64?
+    package let level: UInt64?
     /// The highest level that this node supports.
-    public let known: UInt64
+    package let known: UInt64
 
     /// Creates the error for an unknown command, or for an unsupported level.
-    public init(level: UInt64? = nil, known: UInt64 = Settings.knownLevel) {
+    package init(level: UInt64? = nil, known: UInt64 = Settings.knownLevel) {
         self.level = level
         self.known = known
     }
 
     /// What is unsupported, and what to do.
-    public var description: String {
+    package var description: String {
         let what = level.map { "raises the level of commands to \($0)" } ?? "contains a command of a newer version"
         return "\(what), but this version supports levels up to \(known): start a newer version"
     }

@@ -1,54 +1,54 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The settings that an operator can change. They are replicated: a log entry changes them on every node.
 ///
 /// A new cluster starts with ``initial``.
-public struct Settings: Hashable, Sendable {
+package struct Settings: Hashable, Sendable {
     /// The level of commands. The leader raises it once every member supports the next one; see
     /// ``raiseLevel(to:newestSeen:)``.
-    public var level: UInt64
+    package var level: UInt64
     /// The maximum number of due expirations that one entry records, not counting those of the leases that its command
     /// accesses (trap 50).
-    public var expirationsPerEntry: UInt64
+    package var expirationsPerEntry: UInt64
     /// The shortest TTL that an acquire may request.
-    public var ttlMinimum: Nanoseconds
+    package var ttlMinimum: Nanoseconds
     /// The longest TTL that an acquire may request.
-    public var ttlMaximum: Nanoseconds
+    package var ttlMaximum: Nanoseconds
     /// How long inactive client instances and ended claims are kept, in log time.
-    public var retention: Nanoseconds
+    package var retention: Nanoseconds
     /// The maximum log time between two entries while any deadline is pending. The leader appends an empty entry when
     /// it has passed.
-    public var pulse: Nanoseconds
+    package var pulse: Nanoseconds
     /// The maximum number of claims (trap 51).
-    public var claims: UInt64
+    package var claims: UInt64
     /// The maximum number of stored client instances.
-    public var instances: UInt64
+    package var instances: UInt64
     /// The maximum number of stored requests of one client instance.
-    public var requestsPerInstance: UInt64
+    package var requestsPerInstance: UInt64
     /// The maximum number of stored requests of all client instances (trap 51).
-    public var requests: UInt64
+    package var requests: UInt64
     /// The maximum number of stored ended claims. The oldest is removed first.
-    public var endedClaims: UInt64
+    package var endedClaims: UInt64
     /// The maximum number of claims of one lease, waiting and holding. A lease is scanned and saved as a unit.
-    public var claimsPerLease: UInt64
+    package var claimsPerLease: UInt64
     /// The maximum number of claims of one principal (trap 51).
-    public var claimsPerPrincipal: UInt64
+    package var claimsPerPrincipal: UInt64
     /// The maximum number of past tenures kept for one lease. The oldest is removed first.
-    public var tenuresPerLease: UInt64
+    package var tenuresPerLease: UInt64
     /// The maximum number of past tenures kept for all leases. The oldest is removed first.
-    public var tenures: UInt64
+    package var tenures: UInt64
     /// The maximum total size of all claims' values in bytes, and separately of all records (trap 51).
-    public var valueBytes: UInt64
+    package var valueBytes: UInt64
 
     /// The settings of a new cluster.
-    public static let initial = Settings(
+    package static let initial = Settings(
         level: 1, expirationsPerEntry: 500, ttlMinimum: .milliseconds(500), ttlMaximum: .seconds(86_400),
         retention: .seconds(600), pulse: .milliseconds(500), claims: 16_000_000, instances: 1_000_000,
         requestsPerInstance: 16_384, requests: 8_000_000, endedClaims: 262_144, claimsPerLease: 20_000,
         claimsPerPrincipal: 16_000_000, tenuresPerLease: 16, tenures: 100_000, valueBytes: 1 << 30)
 
     /// Creates a value from its fields.
-    public init(
+    package init(
         level: UInt64, expirationsPerEntry: UInt64, ttlMinimum: Nanoseconds, ttlMaximum: Nanoseconds,
         retention: Nanoseconds, pulse: Nanoseconds, claims: UInt64, instances: UInt64, requestsPerInstance: UInt64,
         requests: UInt64, endedClaims: UInt64, claimsPerLease: UInt64, claimsPerPrincipal: UInt64,
@@ -75,7 +75,7 @@ public struct Settings: Hashable, Sendable {
 }
 
 /// The number of a setting in encoded commands and snapshots. Numbers are never reused.
-public enum SettingKey: UInt16, Sendable, CaseIterable {
+package enum SettingKey: UInt16, Sendable, CaseIterable {
     /// ``Settings/level``
     case level = 1
     /// ``Settings/expirationsPerEntry``
@@ -110,7 +110,7 @@ public enum SettingKey: UInt16, Sendable, CaseIterable {
     case valueBytes = 16
 
     /// The name on the command line and in the audit log.
-    public var name: String {
+    package var name: String {
         switch self {
         case .level: "level"
         case .expirationsPerEntry: "expirations-per-entry"
@@ -132,7 +132,7 @@ public enum SettingKey: UInt16, Sendable, CaseIterable {
     }
 
     /// Whether the value is a duration in nanoseconds.
-    public var isDuration: Bool {
+    package var isDuration: Bool {
         switch self {
         case .ttlMinimum, .ttlMaximum, .retention, .pulse: true
         default: false
@@ -140,7 +140,7 @@ public enum SettingKey: UInt16, Sendable, CaseIterable {
     }
 
     /// The range of the setting. Durations are in nanoseconds.
-    public var range: ClosedRange<UInt64> {
+    package var range: ClosedRange<UInt64> {
         switch self {
         case .level: 1...UInt64(UInt32.max)
         case .expirationsPerEntry: 1...100_000
@@ -164,7 +164,7 @@ public enum SettingKey: UInt16, Sendable, CaseIterable {
 
 extension Settings {
     /// The value of a setting. Durations are in nanoseconds, and never negative.
-    public subscript(key: SettingKey) -> UInt64 {
+    package subscript(key: SettingKey) -> UInt64 {
         get {
             switch key {
             case .level: level
@@ -209,7 +209,7 @@ extension Settings {
     }
 
     /// Whether every setting is in its range, and the TTL range is not empty.
-    public var areValid: Bool {
+    package var areValid: Bool {
         for key in SettingKey.allCases where !key.range.contains(self[key]) { return false }
         return ttlMinimum <= ttlMaximum
     }

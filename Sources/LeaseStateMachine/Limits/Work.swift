@@ -2,19 +2,19 @@
 ///
 /// Work is counted, not measured, so the core needs no clock and a simulation repeats. It never affects the state: it
 /// depends on caches that differ between nodes. A leader uses it to admit commands, and every node to end its turn.
-public enum Work {
+package enum Work {
     /// One entry: decoding, deduplication and the response.
-    public static let entry = 1_500
+    package static let entry = 1_500
     /// One byte of an entry. It is checked, written to disk and sent to each follower.
-    public static let byte = 5
+    package static let byte = 5
     /// The renewal of one claim.
-    public static let renewal = 300
+    package static let renewal = 300
     /// Visiting one element of a list.
-    public static let visit = 30
+    package static let visit = 30
     /// Sorting or hashing one element, or moving it in a heap.
     static let reorder = 120
     /// Ending one claim or its lock-delay, or granting it.
-    public static let claimChange = 4_000
+    package static let claimChange = 4_000
     /// Storing or deleting one record of the largest size.
     static let record = 10_000
     /// Checking and indexing one rule.
@@ -25,12 +25,12 @@ public enum Work {
     ///
     /// All further work ends claims or removes records and requests. Each can end only once, so the entry that created
     /// it has paid for that.
-    public static let maxRepeatable = 20_000_000
+    package static let maxRepeatable = 20_000_000
 }
 
 /// What the unapplied entries of a leader may add to the state. It makes later commands more expensive than the applied
 /// state suggests.
-public struct PendingGrowth: Hashable, Sendable, BitwiseCopyable {
+package struct PendingGrowth: Hashable, Sendable, BitwiseCopyable {
     /// New claims.
     var claims: Int32 = 0
     /// New claims with a disruption budget.
@@ -41,10 +41,10 @@ public struct PendingGrowth: Hashable, Sendable, BitwiseCopyable {
     var requests: Int32 = 0
 
     /// No growth.
-    public init() {}
+    package init() {}
 
     /// The growth that a command may cause.
-    public init(_ command: borrowing CommandView) {
+    package init(_ command: borrowing CommandView) {
         claims = command.mayGrowState ? 1 : 0
         budgets = command.budget != nil ? 1 : 0
         keys = command.kind == .writeRecord && command.record.action == .lock ? 1 : 0
@@ -52,10 +52,10 @@ public struct PendingGrowth: Hashable, Sendable, BitwiseCopyable {
     }
 
     /// Adds the growth of an entry that was appended.
-    public mutating func add(_ other: PendingGrowth) { add(other, times: 1) }
+    package mutating func add(_ other: PendingGrowth) { add(other, times: 1) }
 
     /// Removes the growth of an entry that was applied.
-    public mutating func remove(_ other: PendingGrowth) { add(other, times: -1) }
+    package mutating func remove(_ other: PendingGrowth) { add(other, times: -1) }
 
     private mutating func add(_ other: PendingGrowth, times factor: Int32) {
         claims += factor * other.claims

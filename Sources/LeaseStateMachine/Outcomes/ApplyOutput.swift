@@ -1,72 +1,72 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The results of applying an entry. Reuse the same value for every entry: `apply` empties it and keeps its memory.
-public struct ApplyOutput: Sendable {
+package struct ApplyOutput: Sendable {
     /// The outcome of the command; nil for an entry without one.
-    public internal(set) var outcome: Outcome?
+    package internal(set) var outcome: Outcome?
     /// The state of each renewed claim, in the order of the renewal.
-    public internal(set) var statuses: [ClaimStatus] = []
+    package internal(set) var statuses: [ClaimStatus] = []
     /// The claim of each status. Empty while there are no records, which are its only use.
-    public internal(set) var renewedClaims: [ClaimID] = []
+    package internal(set) var renewedClaims: [ClaimID] = []
     /// The time that each extended claim had left before the renewal.
-    public internal(set) var renewalMargins: [Nanoseconds] = []
+    package internal(set) var renewalMargins: [Nanoseconds] = []
     /// The events of the entry in order: first those of the command, then expirations.
-    public internal(set) var events: [AppliedEvent] = []
+    package internal(set) var events: [AppliedEvent] = []
     /// The claim that an administrator has ended, if it keeps its lease for some more time. The kind of the event names
     /// the reason.
-    public internal(set) var scheduledEnd: AppliedEvent?
+    package internal(set) var scheduledEnd: AppliedEvent?
     /// The rules that the command has replaced.
-    public internal(set) var replacedRules: [RightsRule]?
+    package internal(set) var replacedRules: [RightsRule]?
     /// Whether this entry has executed its command. False for a retry: an earlier entry has.
-    public internal(set) var isExecuted = false
+    package internal(set) var isExecuted = false
     /// The names, labels, values and principals of the events, one after the other.
     var texts: [UInt8] = []
 
     /// Creates an empty output.
-    public init() {}
+    package init() {}
 
     /// The name of the lease that an event concerns.
-    public func name(of event: AppliedEvent) -> String { Text.string(nameBytes(of: event)) }
+    package func name(of event: AppliedEvent) -> String { Text.string(nameBytes(of: event)) }
 
     /// The name of the lease that an event concerns, in UTF-8.
     @_lifetime(borrow self)
-    public func nameBytes(of event: AppliedEvent) -> RawSpan {
+    package func nameBytes(of event: AppliedEvent) -> RawSpan {
         unsafe texts.span.bytes.extracting(event.textStart..<event.textStart + event.nameCount)
     }
 
     /// The label of the claim that an event concerns, in UTF-8.
     @_lifetime(borrow self)
-    public func holderBytes(of event: AppliedEvent) -> RawSpan {
+    package func holderBytes(of event: AppliedEvent) -> RawSpan {
         let start = event.textStart + event.nameCount
         return unsafe texts.span.bytes.extracting(start..<start + event.holderCount)
     }
 
     /// The value of a claim that was granted or updated, or an encoded ``StoredRecord``. Empty for other events.
     @_lifetime(borrow self)
-    public func valueBytes(of event: AppliedEvent) -> RawSpan {
+    package func valueBytes(of event: AppliedEvent) -> RawSpan {
         let start = event.textStart + event.nameCount + event.holderCount
         return unsafe texts.span.bytes.extracting(start..<start + event.valueCount)
     }
 
     /// The identity that the claim belongs to; empty without one.
     @_lifetime(borrow self)
-    public func principalBytes(of event: AppliedEvent) -> RawSpan {
+    package func principalBytes(of event: AppliedEvent) -> RawSpan {
         let start = event.textStart + event.nameCount + event.holderCount + event.valueCount
         return unsafe texts.span.bytes.extracting(start..<start + event.principalCount)
     }
 
     /// Whether the claim of an event belongs to a principal, whose name is empty without identities.
-    public func belongs(_ event: AppliedEvent, to principal: [UInt8]) -> Bool {
+    package func belongs(_ event: AppliedEvent, to principal: [UInt8]) -> Bool {
         unsafe principalBytes(of: event).hasSameBytes(as: principal.span.bytes)
     }
 
     /// Appends the encoded outcome, including the statuses of a renewal. Appends nothing if there is no outcome.
-    public func encodeOutcome(into bytes: inout [UInt8]) {
+    package func encodeOutcome(into bytes: inout [UInt8]) {
         outcome?.encode(statuses: statuses.span, into: &bytes)
     }
 
     /// Appends the encoded outcome of one client's part of a combined renewal.
-    public func encodeRenewal(of range: Range<Int>, into bytes: inout [UInt8]) {
+    package func encodeRenewal(of range: Range<Int>, into bytes: inout [UInt8]) {
         Outcome.renewed.encode(statuses: statuses.span.extracting(range), into: &bytes)
     }
 
@@ -129,9 +129,9 @@ public struct ApplyOutput: Sendable {
 }
 
 /// A change of a lease, for watchers.
-public struct AppliedEvent: Hashable, Sendable {
+package struct AppliedEvent: Hashable, Sendable {
     /// What happened.
-    public enum Kind: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
         /// A claim joined the queue.
         case queued
         /// A claim became a holder.
@@ -145,17 +145,17 @@ public struct AppliedEvent: Hashable, Sendable {
     }
 
     /// What happened.
-    public let kind: Kind
+    package let kind: Kind
     /// The claim.
-    public let claimID: ClaimID
+    package let claimID: ClaimID
     /// The claim's token; zero if it never held the lease.
-    public let token: FencingToken
+    package let token: FencingToken
     /// The claim's deadline.
-    public let deadline: LogTime
+    package let deadline: LogTime
     /// The client instance that made the claim.
-    public let client: ClientInstance
+    package let client: ClientInstance
     /// Who ended the claim and why, or which claim received the lease.
-    public let note: EndNote?
+    package let note: EndNote?
     let textStart: Int
     let nameCount: Int
     let holderCount: Int

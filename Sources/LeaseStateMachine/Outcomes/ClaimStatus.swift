@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The state of a claim as of a log entry.
-public enum ClaimStatus: Hashable, Sendable {
+package enum ClaimStatus: Hashable, Sendable {
     /// The claim waits in the queue. The first position is 1.
     case waiting(position: UInt32)
     /// The claim holds the lease. The client may rely on it for `validFor`, counted from just before it sent the
@@ -24,7 +24,7 @@ public enum ClaimStatus: Hashable, Sendable {
 ///     4 ended     reason 1, note
 extension ClaimStatus {
     /// Appends the encoded status.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         switch self {
         case .unknown: bytes.append(0)
         case .waiting(let position):
@@ -48,7 +48,7 @@ extension ClaimStatus {
 
     /// Decodes a status.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {
         case 0: self = .unknown
         case 1: self = .waiting(position: try reader.uint32())

@@ -1,20 +1,20 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A recorded success of work under a lease, as reported to clients that asked for the lease once per period.
-public struct Completion: Hashable, Sendable {
+package struct Completion: Hashable, Sendable {
     /// The claim under which the work ran.
-    public var claimID: ClaimID
+    package var claimID: ClaimID
     /// The claim's token.
-    public var token: FencingToken
+    package var token: FencingToken
     /// The claim's label.
-    public var holder: String
+    package var holder: String
     /// When the lease was granted, in wall-clock time.
-    public var startedAt: WallTime
+    package var startedAt: WallTime
     /// When the success was recorded, in wall-clock time.
-    public var endedAt: WallTime
+    package var endedAt: WallTime
 
     /// Creates a value from its fields.
-    public init(
+    package init(
         claimID: ClaimID, token: FencingToken, holder: String, startedAt: WallTime, endedAt: WallTime
     ) {
         self.claimID = claimID
@@ -25,7 +25,7 @@ public struct Completion: Hashable, Sendable {
     }
 
     /// Appends the encoded success: claim 8, token 8, started 8, ended 8, label with a two-byte length.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claimID.rawValue)
         bytes.append(uint64: token.rawValue)
         bytes.append(uint64: startedAt.rawValue)
@@ -35,7 +35,7 @@ public struct Completion: Hashable, Sendable {
 
     /// Decodes a success.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         claimID = ClaimID(try reader.uint64())
         token = FencingToken(try reader.uint64())
         startedAt = WallTime(try reader.uint64())
@@ -45,27 +45,27 @@ public struct Completion: Hashable, Sendable {
 }
 
 /// A recorded success that still satisfies acquires of the same period.
-public struct RecentCompletion: Hashable, Sendable {
+package struct RecentCompletion: Hashable, Sendable {
     /// The success.
-    public var completion: Completion
+    package var completion: Completion
     /// How much longer it satisfies acquires of the same period.
-    public var remaining: Nanoseconds
+    package var remaining: Nanoseconds
 
     /// Creates a value from its fields.
-    public init(_ completion: Completion, remaining: Nanoseconds) {
+    package init(_ completion: Completion, remaining: Nanoseconds) {
         self.completion = completion
         self.remaining = remaining
     }
 
     /// Appends the encoded value: remaining time 8, ``Completion``.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: UInt64(bitPattern: remaining.rawValue))
         completion.encode(into: &bytes)
     }
 
     /// Decodes the value.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         remaining = try reader.nanoseconds()
         completion = try Completion(decoding: &reader)
     }

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Details about the end of a claim beyond the reason. Stored indirectly, because few claims have any.
-public indirect enum EndNote: Hashable, Sendable {
+package indirect enum EndNote: Hashable, Sendable {
     /// An administrator ended the claim. `by` is a verified principal, or a name that the administrator has given.
     case administrator(by: String, note: String)
     /// The client transferred the lease to another claim.
@@ -12,19 +12,19 @@ public indirect enum EndNote: Hashable, Sendable {
     case alreadyDone(Completion)
 
     /// Creates the note of an administrator. The reason may be empty.
-    public init(by: String, note: String) { self = .administrator(by: by, note: note) }
+    package init(by: String, note: String) { self = .administrator(by: by, note: note) }
 
     /// Creates the note of a transfer.
-    public init(successor: ClaimID) { self = .transferred(to: successor) }
+    package init(successor: ClaimID) { self = .transferred(to: successor) }
 
     /// The administrator who ended the claim; empty in other notes.
-    public var by: String { if case .administrator(let by, _) = self { by } else { "" } }
+    package var by: String { if case .administrator(let by, _) = self { by } else { "" } }
     /// The administrator's reason; may be empty.
-    public var note: String { if case .administrator(_, let note) = self { note } else { "" } }
+    package var note: String { if case .administrator(_, let note) = self { note } else { "" } }
     /// The claim that received the lease; zero in other notes.
-    public var successor: ClaimID { if case .transferred(let claim) = self { claim } else { ClaimID(0) } }
+    package var successor: ClaimID { if case .transferred(let claim) = self { claim } else { ClaimID(0) } }
     /// The success that ended the wait, if there is one.
-    public var completion: Completion? { if case .alreadyDone(let completion) = self { completion } else { nil } }
+    package var completion: Completion? { if case .alreadyDone(let completion) = self { completion } else { nil } }
 }
 
 /// The encoding of a note, preceded by its length in two bytes. The length is zero if there is no note.
@@ -41,7 +41,7 @@ extension EndNote? {
     private static let headerBytes = 9
 
     /// Appends the encoded note.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         guard let note = self else { return bytes.append(uint16: 0) }
         switch note {
         case .administrator(let by, let text): Self.encode(ClaimID(0), by, text, into: &bytes)
@@ -72,7 +72,7 @@ extension EndNote? {
 
     /// Decodes a note.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let length = Int(try reader.uint16())
         guard length > 0 else {
             self = nil

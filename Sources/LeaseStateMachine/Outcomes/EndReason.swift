@@ -1,5 +1,5 @@
 /// Why a claim ended. The numbers are part of the formats and never reused.
-public enum EndReason: UInt8, BitwiseCopyable, Sendable, CaseIterable, CustomStringConvertible {
+package enum EndReason: UInt8, BitwiseCopyable, Sendable, CaseIterable, CustomStringConvertible {
     /// The client released the claim.
     case released = 1
     /// The deadline passed.
@@ -16,7 +16,7 @@ public enum EndReason: UInt8, BitwiseCopyable, Sendable, CaseIterable, CustomStr
     case restored = 7
 
     /// The stable name in JSON output.
-    public var description: String {
+    package var description: String {
         switch self {
         case .released: "released"
         case .expired: "expired"

@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The encoding of an outcome, little-endian: kind 1, then by kind
 ///
@@ -19,7 +19,7 @@ public import LeaseholdBase
 ///     15 record written    version 8, claim 8 (zero for none), status
 extension Outcome {
     /// Appends the encoded outcome. `statuses` are the results of a renewal, and ignored for other outcomes.
-    public func encode(statuses: Span<ClaimStatus> = Span(), into bytes: inout [UInt8]) {
+    package func encode(statuses: Span<ClaimStatus> = Span(), into bytes: inout [UInt8]) {
         switch self {
         case .acquired(let claim, let status):
             bytes.append(1)
@@ -75,7 +75,7 @@ extension Outcome {
 
     /// Decodes an outcome. Replaces the contents of `statuses` with the results of a renewal, or empties it.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader, statuses: inout [ClaimStatus]) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader, statuses: inout [ClaimStatus]) throws(ByteDecodingError) {
         statuses.removeAll(keepingCapacity: true)
         switch try reader.byte() {
         case 1:
@@ -157,7 +157,7 @@ extension Cancellation {
 ///     denied          right 1, principal and name with a two-byte length each, count 1, readable prefixes like the name
 extension LeaseError {
     /// Appends the encoded error.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(number)
         switch self {
         case .ttlOutOfRange(let minimum, let maximum):
@@ -194,7 +194,7 @@ extension LeaseError {
 
     /// Decodes an error.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {
         case 1: self = .nameInvalid
         case 2: self = .holderInvalid

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The outcome of a command.
-public enum Outcome: Hashable, Sendable {
+package enum Outcome: Hashable, Sendable {
     /// The state of the acquired claim as of the answering entry. Retries report the current state.
     case acquired(claim: ClaimID, ClaimStatus)
     /// The renewal was applied. The statuses follow separately, in the order of the request.
@@ -36,7 +36,7 @@ public enum Outcome: Hashable, Sendable {
 }
 
 /// The result of a cancel.
-public enum Cancellation: Hashable, Sendable {
+package enum Cancellation: Hashable, Sendable {
     /// The acquire's claim was ended by this cancel or an earlier one.
     case ended(claim: ClaimID)
     /// The acquire has not arrived. It will have no effect if it does.
@@ -47,7 +47,7 @@ public enum Cancellation: Hashable, Sendable {
     case nothing
 
     /// Whether the cancel guarantees that the acquire holds nothing and never will.
-    public var isEffective: Bool {
+    package var isEffective: Bool {
         switch self {
         case .ended, .remembered: true
         case .hadEnded, .nothing: false

@@ -1,22 +1,22 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A lease as of a log index. A name without live claims looks like an unused one, with capacity 1 and no holders.
-public struct LeaseView: Hashable, Sendable {
+package struct LeaseView: Hashable, Sendable {
     /// The lease name.
-    public var name: String
+    package var name: String
     /// The maximum number of holders.
-    public var capacity: UInt32
+    package var capacity: UInt32
     /// The holders in the order of their claims, up to ``Limits/holdersPerView``.
-    public var holders: [Holder]
+    package var holders: [Holder]
     /// The total number of holders.
-    public var holderCount: UInt32
+    package var holderCount: UInt32
     /// The number of waiting claims.
-    public var waiterCount: UInt32
+    package var waiterCount: UInt32
     /// The version of the lease's record. Zero if there is none, or if the read did not ask for it.
-    public var recordVersion: UInt64 = 0
+    package var recordVersion: UInt64 = 0
 
     /// Creates a view. `holderCount` defaults to the number of holders given.
-    public init(name: String, capacity: UInt32, holders: [Holder], holderCount: UInt32? = nil, waiterCount: UInt32) {
+    package init(name: String, capacity: UInt32, holders: [Holder], holderCount: UInt32? = nil, waiterCount: UInt32) {
         self.name = name
         self.capacity = capacity
         self.holders = holders
@@ -25,23 +25,23 @@ public struct LeaseView: Hashable, Sendable {
     }
 
     /// A claim that holds the lease.
-    public struct Holder: Hashable, Sendable {
+    package struct Holder: Hashable, Sendable {
         /// The claim.
-        public var claimID: ClaimID
+        package var claimID: ClaimID
         /// The fencing token. Later tenures of the lease have higher tokens.
-        public var token: FencingToken
+        package var token: FencingToken
         /// The label for people.
-        public var label: String
+        package var label: String
         /// The value for observers.
-        public var value: [UInt8]
+        package var value: [UInt8]
         /// The claim's time to live without a renewal.
-        public var ttl: Nanoseconds
+        package var ttl: Nanoseconds
         /// How long the claim lasts unless it is renewed, as of the index. For information only: clients must not rely
         /// on it.
-        public var remaining: Nanoseconds
+        package var remaining: Nanoseconds
 
         /// Creates a value from its fields.
-        public init(
+        package init(
             claimID: ClaimID, token: FencingToken, label: String, value: [UInt8], ttl: Nanoseconds,
             remaining: Nanoseconds
         ) {
@@ -65,7 +65,7 @@ extension LeaseView {
     private static let minHolderBytes = 36
 
     /// Appends the encoded view.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(shortText: name)
         bytes.append(uint32: capacity)
         bytes.append(uint32: waiterCount)
@@ -85,7 +85,7 @@ extension LeaseView {
 
     /// Decodes a view.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         name = try reader.shortText()
         capacity = try reader.uint32()
         waiterCount = try reader.uint32()
@@ -111,23 +111,23 @@ extension LeaseView {
 }
 
 /// One page of a list of leases, in the byte order of their names.
-public struct LeaseViewPage: Hashable, Sendable {
+package struct LeaseViewPage: Hashable, Sendable {
     /// The leases with live claims.
-    public var leases: [LeaseView]
+    package var leases: [LeaseView]
     /// Whether more leases follow. The next page starts after the last name of this one.
-    public var hasMore: Bool
+    package var hasMore: Bool
     /// The log index that the page reflects.
-    public var index: LogIndex
+    package var index: LogIndex
 
     /// Creates a value from its fields.
-    public init(leases: [LeaseView], hasMore: Bool, index: LogIndex) {
+    package init(leases: [LeaseView], hasMore: Bool, index: LogIndex) {
         self.leases = leases
         self.hasMore = hasMore
         self.index = index
     }
 
     /// Appends the encoded page: index 8, whether more leases follow 1, count 4, then each view.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: index.rawValue)
         bytes.append(hasMore ? 1 : 0)
         bytes.append(uint32: UInt32(clamping: leases.count))
@@ -136,7 +136,7 @@ public struct LeaseViewPage: Hashable, Sendable {
 
     /// Decodes a page.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         index = LogIndex(try reader.uint64())
         let more = try reader.byte()
         guard more <= 1 else { throw .invalid }

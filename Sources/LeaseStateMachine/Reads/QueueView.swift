@@ -1,18 +1,18 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// The waiting claims of a lease in queue order.
-public struct QueueView: Hashable, Sendable {
+package struct QueueView: Hashable, Sendable {
     /// A waiting claim.
-    public struct Waiter: Hashable, Sendable {
+    package struct Waiter: Hashable, Sendable {
         /// The claim ID. A holder can transfer its lease to this claim.
-        public var claimID: ClaimID
+        package var claimID: ClaimID
         /// The label for people.
-        public var label: String
+        package var label: String
         /// How long the claim lasts unless it is renewed, as of the index.
-        public var remaining: Nanoseconds
+        package var remaining: Nanoseconds
 
         /// Creates a value from its fields.
-        public init(claimID: ClaimID, label: String, remaining: Nanoseconds) {
+        package init(claimID: ClaimID, label: String, remaining: Nanoseconds) {
             self.claimID = claimID
             self.label = label
             self.remaining = remaining
@@ -20,13 +20,13 @@ public struct QueueView: Hashable, Sendable {
     }
 
     /// The waiting claims, first in the queue first; up to ``Limits/holdersPerView``.
-    public var waiters: [Waiter]
+    package var waiters: [Waiter]
 
     /// Creates a view from waiting claims.
-    public init(waiters: [Waiter]) { self.waiters = waiters }
+    package init(waiters: [Waiter]) { self.waiters = waiters }
 
     /// Appends the encoded view: count 4, then for each waiter claim 8, remaining time 8, label with a two-byte length.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint32: UInt32(clamping: waiters.count))
         for waiter in waiters {
             bytes.append(uint64: waiter.claimID.rawValue)
@@ -37,7 +37,7 @@ public struct QueueView: Hashable, Sendable {
 
     /// Decodes a view.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         waiters = []
         for _ in 0..<(try reader.uint32()) {
             let claim = ClaimID(try reader.uint64())
@@ -50,7 +50,7 @@ public struct QueueView: Hashable, Sendable {
 extension StateMachine {
     /// The waiting claims of a lease that have not expired, up to ``Limits/holdersPerView``.
     /// - Complexity: O(waiting claims of the lease).
-    public func queue(ofLeaseNamed name: RawSpan) -> QueueView {
+    package func queue(ofLeaseNamed name: RawSpan) -> QueueView {
         var view = QueueView(waiters: [])
         guard let lease = claimStore.lease(named: name) else { return view }
         var next = claimStore[.waiting, lease].first

@@ -1,21 +1,21 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A quota and its usage.
-public struct QuotaUsage: Hashable, Sendable {
+package struct QuotaUsage: Hashable, Sendable {
     /// The quota. Its limit is never nil here.
-    public var quota: Quota
+    package var quota: Quota
     /// The number of waiting and holding claims under the prefix. Nil while the claims that existed before the quota
     /// are being counted; until then, the quota refuses nothing.
-    public var claimCount: UInt64?
+    package var claimCount: UInt64?
 
     /// Creates a value from its fields.
-    public init(quota: Quota, claimCount: UInt64?) {
+    package init(quota: Quota, claimCount: UInt64?) {
         self.quota = quota
         self.claimCount = claimCount
     }
 
     /// Appends the encoded usage: limit 4, claims 8 (all bits set while counting), prefix with a two-byte length.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint32: quota.maxClaims ?? .max)
         bytes.append(uint64: claimCount ?? .max)
         bytes.append(shortText: quota.prefix)
@@ -23,7 +23,7 @@ public struct QuotaUsage: Hashable, Sendable {
 
     /// Decodes a usage.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let limit = try reader.uint32()
         let claims = try reader.uint64()
         quota = Quota(prefix: try reader.shortText(), maxClaims: limit)
@@ -33,7 +33,7 @@ public struct QuotaUsage: Hashable, Sendable {
 
 extension StateMachine {
     /// All quotas with their usage, in the byte order of their prefixes.
-    public var quotas: [QuotaUsage] {
+    package var quotas: [QuotaUsage] {
         quotaStore.quotas.map { prefix in
             let text = unsafe Text.string(prefix.bytes.span.bytes)
             return QuotaUsage(

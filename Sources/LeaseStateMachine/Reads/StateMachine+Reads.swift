@@ -1,11 +1,11 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Reads. They reflect the state at ``StateMachine/appliedIndex`` and never show expired claims, even if their
 /// expiration is not recorded yet.
 extension StateMachine {
     /// A lease with its holders. To read further pages, pass the last claim of the previous one.
     /// - Complexity: O(holders shown), or O(claims of the lease) if an expiration is due.
-    public func lease(named name: RawSpan, after claim: ClaimID = ClaimID(0)) -> LeaseView {
+    package func lease(named name: RawSpan, after claim: ClaimID = ClaimID(0)) -> LeaseView {
         guard let slot = claimStore.lease(named: name), isVisible(slot) else {
             return LeaseView(name: Text.string(name), capacity: 1, holders: [], waiterCount: 0)
         }
@@ -13,14 +13,14 @@ extension StateMachine {
     }
 
     /// A lease with its holders. To read further pages, pass the last claim of the previous one.
-    public func lease(named name: String, after claim: ClaimID = ClaimID(0)) -> LeaseView {
+    package func lease(named name: String, after claim: ClaimID = ClaimID(0)) -> LeaseView {
         let bytes = Array(name.utf8)
         return unsafe lease(named: bytes.span.bytes, after: claim)
     }
 
     /// The TTL of a claim that waits in a queue and belongs to a principal. Nil for any other claim.
     /// - Complexity: O(1).
-    public func ttl(ofWaiter claim: ClaimID, principal: RawSpan) -> Nanoseconds? {
+    package func ttl(ofWaiter claim: ClaimID, principal: RawSpan) -> Nanoseconds? {
         guard let slot = claimStore.claim(claim), claimStore.claims[slot].phase == .waiting,
             claimStore.matches(slot, name: RawSpan(), principal: principal)
         else { return nil }
@@ -28,13 +28,13 @@ extension StateMachine {
     }
 
     /// The number of quotas for name prefixes.
-    public var quotaCount: Int { quotaStore.quotas.count }
+    package var quotaCount: Int { quotaStore.quotas.count }
 
     /// The number of stored requests with a key (``Limits/keyedRequests``).
-    public var keyedRequestCount: UInt64 { requestStore.keyedCount }
+    package var keyedRequestCount: UInt64 { requestStore.keyedCount }
 
     /// Appends the encoded view of a lease without creating the view.
-    public func encodeLease(
+    package func encodeLease(
         named name: RawSpan, after claim: ClaimID = ClaimID(0), includesRecordVersion: Bool = false,
         into bytes: inout [UInt8]
     ) {
@@ -50,19 +50,19 @@ extension StateMachine {
     }
 
     /// The number of claims of a lease, which bounds the cost of reading it.
-    public func claimCount(ofLeaseNamed name: RawSpan) -> Int {
+    package func claimCount(ofLeaseNamed name: RawSpan) -> Int {
         claimStore.lease(named: name).map { slot in claimStore.claimCount(ofLease: slot) } ?? 0
     }
 
     /// The approximate size of an encoded view of a lease.
     /// - Complexity: O(holders in the view).
-    public func viewByteCount(ofLeaseNamed name: RawSpan) -> Int {
+    package func viewByteCount(ofLeaseNamed name: RawSpan) -> Int {
         claimStore.lease(named: name).map { visitHolders(ofLease: $0, after: ClaimID(0)) { _, _ in } } ?? 0
     }
 
     /// The maximum size of a lease's encoded past tenures.
     /// - Complexity: O(past tenures of the lease).
-    public func historyByteCount(ofLeaseNamed name: RawSpan) -> Int {
+    package func historyByteCount(ofLeaseNamed name: RawSpan) -> Int {
         history(ofLeaseNamed: name).count * (64 + Limits.holderBytes + Limits.principalBytes + Limits.storedNoteBytes)
     }
 
@@ -70,7 +70,7 @@ extension StateMachine {
     /// themselves. Holders from before a restore do not count, because the old cluster may have granted their lease
     /// again after the backup.
     /// - Complexity: O(holders).
-    public func validity(of token: FencingToken, ofLeaseNamed name: RawSpan) -> TokenValidity {
+    package func validity(of token: FencingToken, ofLeaseNamed name: RawSpan) -> TokenValidity {
         var newest: FencingToken?
         var next = claimStore.lease(named: name).map { claimStore.leases[$0].holders.first } ?? noSlot
         while next != noSlot {
@@ -85,7 +85,7 @@ extension StateMachine {
     }
 
     /// The past tenures of a lease, most recent first.
-    public func history(ofLeaseNamed name: RawSpan) -> [TenureView] {
+    package func history(ofLeaseNamed name: RawSpan) -> [TenureView] {
         var tenures: [TenureView] = []
         var next = historyStore.history(named: name).map { historyStore.histories[$0].newest } ?? noSlot
         while next != noSlot {
@@ -104,7 +104,7 @@ extension StateMachine {
 
     /// Appends the past tenures of a lease: count 4, then each tenure, most recent first. If requested, the principal
     /// of each holder follows, with a one-byte length.
-    public func encodeHistory(
+    package func encodeHistory(
         ofLeaseNamed name: RawSpan, withPrincipals hasPrincipals: Bool = false, into bytes: inout [UInt8]
     ) {
         let tenures = history(ofLeaseNamed: name)
@@ -120,7 +120,7 @@ extension StateMachine {
     /// One page of the leases whose names begin with `prefix` and come after `after`, in byte order. A page ends after
     /// `limit` leases or about `maxBytes` of their encoding.
     /// - Complexity: O(size of the page + expired claims skipped).
-    public func list(prefix: String, after: String = "", limit: Int, maxBytes: Int = 512 << 10) -> LeaseViewPage {
+    package func list(prefix: String, after: String = "", limit: Int, maxBytes: Int = 512 << 10) -> LeaseViewPage {
         let prefix = Array(prefix.utf8)
         let after = Array(after.utf8)
         var leases: [LeaseView] = []
@@ -138,7 +138,7 @@ extension StateMachine {
     /// - Parameter includesPrincipals: Appends the principal of each holder in the page, with a two-byte length.
     /// - Returns: How many claims it has examined to find those that have expired.
     @discardableResult
-    public func encodeList(
+    package func encodeList(
         prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, includesPrincipals: Bool = false,
         includesRecordVersions: Bool = false, into bytes: inout [UInt8]
     ) -> Int {

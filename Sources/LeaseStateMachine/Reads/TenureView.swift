@@ -1,30 +1,30 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A past tenure: the time for which one claim held a lease.
-public struct TenureView: Hashable, Sendable {
+package struct TenureView: Hashable, Sendable {
     /// The claim.
-    public var claimID: ClaimID
+    package var claimID: ClaimID
     /// The fencing token, unique among the tenures of the lease.
-    public var token: FencingToken
+    package var token: FencingToken
     /// The label for people.
-    public var holder: String
+    package var holder: String
     /// The log times of the grant and the end.
-    public var logTimes: Range<LogTime>
+    package var logTimes: Range<LogTime>
     /// When the lease was granted, in wall-clock time. Taken from the leaders' clocks, so a later tenure can have an
     /// earlier time.
-    public var grantedAt: WallTime
+    package var grantedAt: WallTime
     /// When the tenure ended, in wall-clock time.
-    public var endedAt: WallTime
+    package var endedAt: WallTime
     /// Why the tenure ended.
-    public var reason: EndReason
+    package var reason: EndReason
     /// Who ended the tenure and why, or which claim received the lease.
-    public var note: EndNote?
+    package var note: EndNote?
     /// The verified identity of the holder. Empty without one, and for tenures that ended below
     /// ``Settings/rightsLevel``.
-    public var principal: String
+    package var principal: String
 
     /// Creates a value from its fields.
-    public init(
+    package init(
         claimID: ClaimID, token: FencingToken, holder: String, logTimes: Range<LogTime>, grantedAt: WallTime,
         endedAt: WallTime,
         reason: EndReason, note: EndNote? = nil, principal: String = ""
@@ -42,7 +42,7 @@ public struct TenureView: Hashable, Sendable {
 
     /// Appends the encoded tenure: claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in
     /// wall-clock time, reason 1, note, label with a two-byte length. The principal is not part of it.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claimID.rawValue)
         bytes.append(uint64: token.rawValue)
         bytes.append(uint64: logTimes.lowerBound.rawValue)
@@ -56,7 +56,7 @@ public struct TenureView: Hashable, Sendable {
 
     /// Decodes a tenure.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         claimID = ClaimID(try reader.uint64())
         token = FencingToken(try reader.uint64())
         let (begin, end) = (LogTime(try reader.uint64()), LogTime(try reader.uint64()))

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Whether a fencing token is current, for resources that cannot store the highest token themselves.
-public enum TokenValidity: Hashable, Sendable {
+package enum TokenValidity: Hashable, Sendable {
     /// The token's claim holds the lease, for `validFor` unless it is renewed.
     case current(validFor: Nanoseconds)
     /// The token's claim does not hold the lease. `newest` is the highest token of the current holders, if there are
@@ -9,13 +9,13 @@ public enum TokenValidity: Hashable, Sendable {
     case notCurrent(newest: FencingToken?)
 
     /// The same answer after some time has passed without further entries.
-    public func advanced(by time: Nanoseconds) -> TokenValidity {
+    package func advanced(by time: Nanoseconds) -> TokenValidity {
         guard case .current(let validFor) = self else { return self }
         return .current(validFor: max(.zero, validFor - max(.zero, time)))
     }
 
     /// Appends the encoded answer: 1 and the remaining validity 8, or 0 and the newest token 8 (zero for none).
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         switch self {
         case .current(let validFor):
             bytes.append(1)
@@ -28,7 +28,7 @@ public enum TokenValidity: Hashable, Sendable {
 
     /// Decodes an answer.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {
         case 1: self = .current(validFor: try reader.nanoseconds())
         case 0:

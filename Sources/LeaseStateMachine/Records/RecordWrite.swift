@@ -1,13 +1,13 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A change of a record, and optionally of a claim on its lease. If one condition fails, nothing changes.
 ///
 /// While a claim holds the lease, the write must name that claim. If the lease has a capacity above 1, the write must
 /// also name the version that it replaces. The version alone is enough if the lease has no holder, or if its name is in
 /// a ``ReservedNamespace``.
-public struct RecordWrite: Hashable, Sendable {
+package struct RecordWrite: Hashable, Sendable {
     /// What the write does with a claim.
-    public enum ClaimAction: Hashable, Sendable {
+    package enum ClaimAction: Hashable, Sendable {
         /// Nothing: the version alone decides.
         case none
         /// Requires that the claim holds the lease.
@@ -27,20 +27,20 @@ public struct RecordWrite: Hashable, Sendable {
     }
 
     /// The lease name.
-    public var name: String
+    package var name: String
     /// The new content, up to ``Limits/recordBytes``. Nil deletes the record.
-    public var content: [UInt8]?
+    package var content: [UInt8]?
     /// The version that the record must have. Zero: it must not exist. Nil: any.
-    public var version: UInt64?
+    package var version: UInt64?
     /// What happens to a claim.
-    public var claim: ClaimAction
+    package var claim: ClaimAction
     /// The new ``StoredRecord/ttl``: zero, or within ``Limits/recordTTL``. Nil keeps the TTL.
-    public var ttl: Nanoseconds?
+    package var ttl: Nanoseconds?
     /// The new ``StoredRecord/flags``.
-    public var flags: UInt64
+    package var flags: UInt64
 
     /// Creates a value from its fields.
-    public init(
+    package init(
         name: String, content: [UInt8]?, version: UInt64? = nil, claim: ClaimAction = .none, ttl: Nanoseconds? = nil,
         flags: UInt64 = 0
     ) {

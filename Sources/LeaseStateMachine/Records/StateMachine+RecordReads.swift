@@ -1,30 +1,30 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Records in the byte order of their names.
-public struct RecordPage: Hashable, Sendable {
+package struct RecordPage: Hashable, Sendable {
     /// A claim that holds a lease.
-    public struct Holder: Hashable, Sendable {
+    package struct Holder: Hashable, Sendable {
         /// The claim.
-        public var claimID: ClaimID
+        package var claimID: ClaimID
         /// Its label.
-        public var label: String
+        package var label: String
 
         /// Creates a value from its fields.
-        public init(claimID: ClaimID, label: String) {
+        package init(claimID: ClaimID, label: String) {
             self.claimID = claimID
             self.label = label
         }
     }
 
     /// The records. At most one if a single name was read.
-    public var records: [StoredRecord]
+    package var records: [StoredRecord]
     /// Whether more records follow. The next page starts after the last name of this one.
-    public var hasMore: Bool
+    package var hasMore: Bool
     /// If a single name was read: the claim that has held its lease longest, even if there is no record.
-    public var holder: Holder?
+    package var holder: Holder?
 
     /// Creates a value from its fields.
-    public init(records: [StoredRecord], hasMore: Bool = false, holder: Holder? = nil) {
+    package init(records: [StoredRecord], hasMore: Bool = false, holder: Holder? = nil) {
         self.records = records
         self.hasMore = hasMore
         self.holder = holder
@@ -32,7 +32,7 @@ public struct RecordPage: Hashable, Sendable {
 
     /// Appends the encoded page: whether more records follow 1, the holder's claim 8 (zero for none), its label with a
     /// two-byte length, count 4, then each record.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(hasMore ? 1 : 0)
         bytes.append(uint64: holder?.claimID.rawValue ?? 0)
         bytes.append(shortText: holder?.label ?? "")
@@ -42,7 +42,7 @@ public struct RecordPage: Hashable, Sendable {
 
     /// Decodes a page.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         hasMore = try reader.byte() != 0
         let claimID = ClaimID(try reader.uint64())
         let label = try reader.shortText()
@@ -56,20 +56,20 @@ public struct RecordPage: Hashable, Sendable {
 /// (``Acquire/wantsRecord``, ``Renewal/wantsRecord``), and only if the record exists.
 ///
 /// They follow the outcome: position 2, whether the record follows 1, record.
-public struct GrantedRecord: Hashable, Sendable {
+package struct GrantedRecord: Hashable, Sendable {
     /// The position of the claim in a renewal. Zero for an acquire.
-    public var position: Int
+    package var position: Int
     /// Nil if the answer had no room for the record. The client must ask again before it uses the lease.
-    public var record: StoredRecord?
+    package var record: StoredRecord?
 
     /// Creates a value from its fields.
-    public init(position: Int, record: StoredRecord?) {
+    package init(position: Int, record: StoredRecord?) {
         self.position = position
         self.record = record
     }
 
     /// Appends the encoded record.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint16: UInt16(clamping: position))
         bytes.append(record == nil ? 0 : 1)
         record?.encode(into: &bytes)
@@ -77,7 +77,7 @@ public struct GrantedRecord: Hashable, Sendable {
 
     /// Decodes a record.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         position = Int(try reader.uint16())
         record = try reader.byte() == 0 ? nil : try StoredRecord(decoding: &reader)
     }
@@ -85,28 +85,28 @@ public struct GrantedRecord: Hashable, Sendable {
 
 extension StateMachine {
     /// The number of records.
-    public var recordCount: Int { recordStore.count }
+    package var recordCount: Int { recordStore.count }
 
     /// The number of Consul sessions, counted up to 100,000.
     /// - Complexity: O(sessions).
-    public var sessionCount: Int {
+    package var sessionCount: Int {
         let prefix = Array(ReservedNamespace.sessionPrefix.utf8)
         return unsafe Int(claimStore.countClaims(prefix: prefix.span.bytes, after: RawSpan(), atMost: 100_000).0)
     }
 
     /// The record of a lease, or nil.
     /// - Complexity: O(log records).
-    public func record(named name: RawSpan) -> StoredRecord? { recordStore.entry(named: name)?.record }
+    package func record(named name: RawSpan) -> StoredRecord? { recordStore.entry(named: name)?.record }
 
     /// The record of the lease that a claim holds. Nil if there is none, or if the claim's owner has lost its right.
-    public func record(heldBy claim: ClaimID) -> StoredRecord? {
+    package func record(heldBy claim: ClaimID) -> StoredRecord? {
         guard !recordStore.isEmpty, let slot = claimStore.claim(claim), !hasLostRight(slot) else { return nil }
         return record(named: claimStore.name(ofLease: claimStore.claims[slot].lease))
     }
 
     /// The size of the records that a renewal asks for and whose leases it holds. Counting stops at `limit` bytes.
     /// - Complexity: O(claims × log records).
-    public func heldRecordBytes(wantedBy renewal: borrowing CommandView, upTo limit: Int) -> Int {
+    package func heldRecordBytes(wantedBy renewal: borrowing CommandView, upTo limit: Int) -> Int {
         var reader = ByteReader(renewal.items)
         var bytes = 0
         for _ in 0..<renewal.wantedRecordCount where bytes < limit {
@@ -121,7 +121,7 @@ extension StateMachine {
 
     /// The record of a lease, and its holder.
     /// - Complexity: O(log records + expired holders of the lease).
-    public func recordPage(named name: RawSpan, withContent hasContent: Bool = true) -> RecordPage {
+    package func recordPage(named name: RawSpan, withContent hasContent: Bool = true) -> RecordPage {
         var page = RecordPage(records: record(named: name).map { [$0.shown(withContent: hasContent)] } ?? [])
         var next = claimStore.lease(named: name).map { claimStore.leases[$0].holders.first } ?? noSlot
         while next != noSlot, claimStore.isExpired(next, at: logTime) { next = claimStore.claims[next].next }
@@ -135,7 +135,7 @@ extension StateMachine {
     /// One page of the records whose names begin with `prefix` and come after `after`. A page ends after `limit`
     /// records or about `maxBytes` of their encoding.
     /// - Complexity: O(size of the page + log records).
-    public func recordPage(
+    package func recordPage(
         prefix: RawSpan, after: RawSpan, limit: Int, withContent hasContent: Bool = true, maxBytes: Int = 512 << 10
     ) -> RecordPage {
         var (page, bytes) = (RecordPage(records: []), 0)
@@ -153,7 +153,7 @@ extension StateMachine {
 
 extension StoredRecord {
     /// An upper bound of the size of the encoded record, in bytes.
-    public var maxEncodedBytes: Int { 64 + name.utf8.count + holder.utf8.count + content.count }
+    package var maxEncodedBytes: Int { 64 + name.utf8.count + holder.utf8.count + content.count }
 
     fileprivate func shown(withContent hasContent: Bool) -> StoredRecord {
         var record = self

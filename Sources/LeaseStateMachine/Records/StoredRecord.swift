@@ -1,30 +1,30 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// A small value that belongs to a lease name and outlives its holders, such as the progress of a job.
-public struct StoredRecord: Hashable, Sendable {
+package struct StoredRecord: Hashable, Sendable {
     /// The lease name.
-    public var name: String
+    package var name: String
     /// The content, up to ``Limits/recordBytes``. Empty if a read did not ask for it.
-    public var content: [UInt8]
+    package var content: [UInt8]
     /// The size of the content in bytes, even if a read did not ask for it.
-    public var byteCount: Int
+    package var byteCount: Int
     /// The index of the entry that last changed the record.
-    public var version: UInt64
+    package var version: UInt64
     /// The index of the entry that created the record.
-    public var createdIndex: UInt64
+    package var createdIndex: UInt64
     /// How long the record is kept after its last write and its lease's last holder. Zero keeps it until it is deleted.
-    public var ttl = Nanoseconds.zero
+    package var ttl = Nanoseconds.zero
     /// A number that belongs to the content. Consul clients use it.
-    public var flags: UInt64 = 0
+    package var flags: UInt64 = 0
     /// The label of the holder that the record names, or empty. Only records in a ``ReservedNamespace`` name one.
-    public var holder = ""
+    package var holder = ""
     /// The TTL of that holder's claim, or zero.
-    public var holderTTL = Nanoseconds.zero
+    package var holderTTL = Nanoseconds.zero
     /// The token of the last holder that the record has named, or zero.
-    public var token = FencingToken(0)
+    package var token = FencingToken(0)
 
     /// Creates a record without a TTL and a holder.
-    public init(name: String, content: [UInt8], version: UInt64, createdIndex: UInt64) {
+    package init(name: String, content: [UInt8], version: UInt64, createdIndex: UInt64) {
         self.name = name
         self.content = content
         byteCount = content.count
@@ -37,7 +37,7 @@ public struct StoredRecord: Hashable, Sendable {
 /// the content 2, then name, holder and content with a two-byte length each.
 extension StoredRecord {
     /// Appends the encoded record.
-    public func encode(withContent hasContent: Bool = true, into bytes: inout [UInt8]) {
+    package func encode(withContent hasContent: Bool = true, into bytes: inout [UInt8]) {
         bytes.append(uint64: version)
         bytes.append(uint64: createdIndex)
         bytes.append(uint64: UInt64(bitPattern: ttl.rawValue))
@@ -52,7 +52,7 @@ extension StoredRecord {
 
     /// Decodes a record.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         version = try reader.uint64()
         createdIndex = try reader.uint64()
         ttl = try reader.nanoseconds()
@@ -67,7 +67,7 @@ extension StoredRecord {
 }
 
 /// What an entry has done to a record.
-public enum RecordChange: Hashable, Sendable, CaseIterable {
+package enum RecordChange: Hashable, Sendable, CaseIterable {
     /// The record did not exist before.
     case created
     /// The record has a new version.
@@ -78,17 +78,17 @@ public enum RecordChange: Hashable, Sendable, CaseIterable {
 
 /// Names whose leases follow the rules of another system. Their claims are made only together with a record, which
 /// names the holder. A native acquire is refused with ``LeaseError/nameReserved``.
-public enum ReservedNamespace: String, Sendable, CaseIterable {
+package enum ReservedNamespace: String, Sendable, CaseIterable {
     /// The Lease object `NAMESPACE/NAME` of Kubernetes. Its record keeps naming a holder that has expired.
     case kubernetes = "k8s/"
     /// The keys of Consul. A key's claim belongs to a session, and is renewed and ended with it.
     case consul = "consul/"
 
     /// The leases whose claims are Consul sessions. They are acquired and renewed like any other lease.
-    public static let sessionPrefix = "consul-session/"
+    package static let sessionPrefix = "consul-session/"
 
     /// The namespace of a name, if it is in one.
-    public init?(of name: RawSpan) {
+    package init?(of name: RawSpan) {
         guard name.byteCount >= 4 else { return nil }
         let namespace: ReservedNamespace = name[0] == UInt8(ascii: "k") ? .kubernetes : .consul
         guard name.hasPrefix(text: namespace.rawValue) else { return nil }
@@ -96,7 +96,7 @@ public enum ReservedNamespace: String, Sendable, CaseIterable {
     }
 
     /// Whether a name belongs to Kubernetes or Consul, whose clients read a lease before they renew it.
-    public static func isReadBeforeRenewal(_ name: RawSpan) -> Bool {
+    package static func isReadBeforeRenewal(_ name: RawSpan) -> Bool {
         ReservedNamespace(of: name) != nil || name.hasPrefix(text: sessionPrefix)
     }
 }

@@ -1,11 +1,11 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Who may do what: the replicated rules and blocks of a cluster.
 ///
 /// Without rules, anonymous callers can do everything, clients can hold all leases, and clients of other CAs have no
 /// rights. With rules, whatever none of them allows is denied. Administrators can do everything, so that the owner of
 /// the CA key can always repair the rules.
-public struct ClusterRights: Hashable, Sendable {
+package struct ClusterRights: Hashable, Sendable {
     /// The rights of the principals that a pattern matches.
     private struct Pattern: Hashable, Sendable {
         var text: [UInt8]
@@ -18,11 +18,11 @@ public struct ClusterRights: Hashable, Sendable {
     }
 
     /// The rules, in the order in which they were given.
-    public private(set) var rules: [RightsRule] = []
+    package private(set) var rules: [RightsRule] = []
     /// Changes with every new list of rules.
-    public private(set) var version: UInt64 = 0
+    package private(set) var version: UInt64 = 0
     /// The blocked principals, in byte order.
-    public var blocked: [String] { blockedNames.map { String(decoding: $0, as: UTF8.self) } }
+    package var blocked: [String] { blockedNames.map { String(decoding: $0, as: UTF8.self) } }
     private var blockedNames: [[UInt8]] = []
 
     /// The rules by principal, in byte order. Derived from ``rules``.
@@ -34,17 +34,17 @@ public struct ClusterRights: Hashable, Sendable {
     private(set) var digest: UInt128 = 0
 
     /// Creates rights without rules and blocks.
-    public init() {}
+    package init() {}
 
     /// Whether there have ever been rules, or there are blocks. If not, holders never lose a right.
-    public var areRestricted: Bool { version > 0 || !blockedNames.isEmpty }
+    package var areRestricted: Bool { version > 0 || !blockedNames.isEmpty }
 
     // MARK: Changes
 
     /// Replaces all rules.
     /// - Returns: False if the list exceeds a limit or has an invalid rule. Nothing changes then.
     /// - Complexity: O(n log n) for n rules.
-    public mutating func setRules(_ new: [RightsRule], version: UInt64) -> Bool {
+    package mutating func setRules(_ new: [RightsRule], version: UInt64) -> Bool {
         guard new.count <= Limits.rules, new.allSatisfy(\.isValid),
             new.reduce(0, { $0 + $1.principal.utf8.count + $1.prefix.utf8.count }) <= Limits.ruleBytes
         else { return false }
@@ -100,12 +100,12 @@ public struct ClusterRights: Hashable, Sendable {
 
     /// Whether a principal has a right to a lease, or to all leases with `name` as their prefix.
     /// - Complexity: O(log rules) for each length of a pattern, and at most 64 rules are compared. Does not allocate.
-    public func allows(_ principal: RawSpan, _ right: Right, _ name: RawSpan) -> Bool {
+    package func allows(_ principal: RawSpan, _ right: Right, _ name: RawSpan) -> Bool {
         allows(principal, right) { $0.isPrefix(of: name) }
     }
 
     /// Whether there is any lease to which a principal has a right.
-    public func allowsAnyLease(_ principal: RawSpan, _ right: Right) -> Bool { allows(principal, right) { _ in true } }
+    package func allowsAnyLease(_ principal: RawSpan, _ right: Right) -> Bool { allows(principal, right) { _ in true } }
 
     /// Whether a principal has a right to all leases, or by a rule with a matching prefix.
     private func allows(_ principal: RawSpan, _ right: Right, wherePrefix matches: ([UInt8]) -> Bool) -> Bool {
@@ -147,7 +147,7 @@ public struct ClusterRights: Hashable, Sendable {
     }
 
     /// Whether a principal is blocked.
-    public func isBlocked(_ principal: RawSpan) -> Bool {
+    package func isBlocked(_ principal: RawSpan) -> Bool {
         guard !blockedNames.isEmpty else { return false }
         let position = blockedPosition(of: principal)
         return position < blockedNames.count && blockedNames[position].hasSameBytes(as: principal)
@@ -209,7 +209,7 @@ public struct ClusterRights: Hashable, Sendable {
 
 extension RightsRule {
     /// Whether the pattern and the prefix are valid, and rules can grant the right.
-    public var isValid: Bool {
+    package var isValid: Bool {
         let (pattern, prefix) = (Array(principal.utf8), Array(prefix.utf8))
         let isPrintable = unsafe pattern.span.bytes.isPrintableText && prefix.span.bytes.isPrintableText
         return (1...Limits.principalBytes).contains(pattern.count) && prefix.count <= Limits.nameBytes && isPrintable
@@ -237,7 +237,7 @@ extension RightsRule {
 extension ClusterRights {
     /// Appends the encoded rules and blocks: version 8, count 2, rules, count 2, then each blocked principal with its
     /// length in one byte.
-    public func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: version)
         bytes.append(uint16: UInt16(rules.count))
         for rule in rules { rule.encode(into: &bytes) }
@@ -250,7 +250,7 @@ extension ClusterRights {
 
     /// Decodes rules and blocks.
     @_lifetime(reader: copy reader)
-    public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         self.init()
         let version = try reader.uint64()
         var rules: [RightsRule] = []

@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 
 /// What a principal may do with leases. Each right includes the ones before it.
-public enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
+package enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
     /// Reading and watching leases.
     case read = 1
     /// Acquiring leases, and everything about one's own claims.
@@ -12,7 +12,7 @@ public enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
     case administer = 4
 
     /// The stable name for rules, output and scripts.
-    public var name: String {
+    package var name: String {
         switch self {
         case .read: "read"
         case .hold: "hold"
@@ -22,20 +22,20 @@ public enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
     }
 
     /// Compares how much two rights allow.
-    public static func < (left: Right, right: Right) -> Bool { left.rawValue < right.rawValue }
+    package static func < (left: Right, right: Right) -> Bool { left.rawValue < right.rawValue }
 }
 
 /// A rule: some principals have a right to some leases. Rules only allow, so their order does not matter.
-public struct RightsRule: Hashable, Sendable {
+package struct RightsRule: Hashable, Sendable {
     /// A principal, or the beginning of several ones followed by `*`.
-    public var principal: String
+    package var principal: String
     /// What the rule allows.
-    public var right: Right
+    package var right: Right
     /// The beginning of the lease names. Empty for all leases.
-    public var prefix: String
+    package var prefix: String
 
     /// Creates a value from its fields.
-    public init(principal: String, right: Right, prefix: String) {
+    package init(principal: String, right: Right, prefix: String) {
         self.principal = principal
         self.right = right
         self.prefix = prefix
@@ -43,7 +43,7 @@ public struct RightsRule: Hashable, Sendable {
 }
 
 /// A change of the rights of a cluster.
-public enum RightsChange: Hashable, Sendable {
+package enum RightsChange: Hashable, Sendable {
     /// Replaces all rules, if they still have the version that the new list was made from.
     case setRules([RightsRule], replacing: UInt64)
     /// Denies everything to a principal.

@@ -1,14 +1,14 @@
 internal import LeaseholdBase
 
 /// Why a snapshot cannot be loaded. Offsets count from the first byte of the snapshot.
-public enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The bytes are damaged, incomplete, or describe an impossible state.
     case corrupt(section: String, offset: Int, reason: String)
     /// The snapshot was written by a newer version, or by one from before the first release.
     case unsupported(section: String, offset: Int, reason: String)
 
     /// The stable code for scripts: `snapshot_corrupt` or `not_supported`.
-    public var code: String {
+    package var code: String {
         switch self {
         case .corrupt: "snapshot_corrupt"
         case .unsupported: "not_supported"
@@ -16,7 +16,7 @@ public enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// A one-line description.
-    public var description: String {
+    package var description: String {
         switch self {
         case .corrupt(let section, let offset, let reason):
             "the snapshot is corrupt at offset \(offset), in its \(section): \(reason)"

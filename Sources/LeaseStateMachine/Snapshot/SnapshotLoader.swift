@@ -7,7 +7,7 @@ internal import LeaseholdBase
 ///     let machine = try loader.finish()
 ///
 /// Memory: the state machine and one chunk.
-public struct SnapshotLoader: Sendable {
+package struct SnapshotLoader: Sendable {
     var machine: StateMachine
     /// The contents of the position record, once it has been read.
     var manifest: SnapshotManifest?
@@ -39,16 +39,16 @@ public struct SnapshotLoader: Sendable {
     /// - Parameters:
     ///   - hashSeed: The seed of the state machine's lookup tables.
     ///   - knownLevel: The highest command level that this node supports.
-    public init(hashSeed: UInt64, knownLevel: UInt64 = Settings.knownLevel) {
+    package init(hashSeed: UInt64, knownLevel: UInt64 = Settings.knownLevel) {
         machine = StateMachine(hashSeed: hashSeed)
         machine.knownLevel = knownLevel
     }
 
     /// The position that the snapshot reflects, once its first chunk is loaded.
-    public var position: SnapshotPosition? { manifest?.position }
+    package var position: SnapshotPosition? { manifest?.position }
 
     /// Loads the next bytes. After an error, nothing more can be loaded.
-    public mutating func load(_ bytes: RawSpan) throws(SnapshotError) {
+    package mutating func load(_ bytes: RawSpan) throws(SnapshotError) {
         if let failure { throw failure }
         do throws(SnapshotError) { try loadChunks(from: bytes) } catch {
             failure = error
@@ -57,7 +57,7 @@ public struct SnapshotLoader: Sendable {
     }
 
     /// Returns the state machine after all bytes have been loaded. Checks the digest.
-    public consuming func finish() throws(SnapshotError) -> StateMachine {
+    package consuming func finish() throws(SnapshotError) -> StateMachine {
         if let failure { throw failure }
         guard isComplete, pending.isEmpty, let manifest else {
             throw .corrupt(section: "\(section)", offset: offset, reason: "the snapshot is truncated")

@@ -1,7 +1,7 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Why a state cannot be restored.
-public enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
+package enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The clock is behind the wall-clock time of the state, so the new cluster could reuse tokens.
     case clockBehind(snapshot: WallTime, clock: WallTime)
     /// The first index of the new cluster would be above 2⁵².
@@ -10,7 +10,7 @@ public enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
     case tooManyBlocks
 
     /// A one-line description.
-    public var description: String {
+    package var description: String {
         switch self {
         case .clockBehind(let snapshot, let clock):
             "this machine's clock (\(clock.rawValue / 1_000_000_000) s since 1970) is behind the snapshot's time "
@@ -53,7 +53,7 @@ extension StateMachine {
     ///   - clock: The wall clock of the machine that restores the state.
     ///   - quarantine: How long nothing is granted. With zero, only fencing tokens protect resources.
     /// - Returns: The new ``appliedIndex``. The first entry of the new cluster has the next index.
-    public mutating func restore(at clock: WallTime, quarantine: Nanoseconds) throws(RestoreError) -> LogIndex {
+    package mutating func restore(at clock: WallTime, quarantine: Nanoseconds) throws(RestoreError) -> LogIndex {
         guard clock >= wallTime else { throw .clockBehind(snapshot: wallTime, clock: clock) }
         guard let base = Self.baseIndex(after: appliedIndex, of: wallTime, at: clock) else { throw .exhausted }
         abandonSnapshot()
@@ -74,7 +74,7 @@ extension StateMachine {
     ///   - dropsRules: Whether to remove all rules.
     ///   - principals: Principals to block, in addition to those that are.
     /// - Returns: False if too many principals would be blocked.
-    public mutating func restoreRights(droppingRules dropsRules: Bool, blocking principals: [String]) -> Bool {
+    package mutating func restoreRights(droppingRules dropsRules: Bool, blocking principals: [String]) -> Bool {
         // The version must differ from all older ones, as after any other change.
         if dropsRules, !rights.rules.isEmpty { _ = rights.setRules([], version: appliedIndex.rawValue) }
         return principals.allSatisfy { name in unsafe rights.setBlocked(Array(name.utf8).span.bytes, true) }
@@ -123,7 +123,7 @@ extension StateMachine {
     }
 
     /// The remaining quarantine after a restore; zero if there is none.
-    public var quarantineRemaining: Nanoseconds { logTime < quarantineUntil ? quarantineUntil - logTime : .zero }
+    package var quarantineRemaining: Nanoseconds { logTime < quarantineUntil ? quarantineUntil - logTime : .zero }
 
     /// Ends the quarantine, when an operator knows that no client of the old cluster still relies on a lease.
     mutating func endQuarantine() -> Outcome {
@@ -158,7 +158,7 @@ extension StateMachine {
     /// which is its TTL plus its lock-delay. It is too short only if a client requested a longer one after the backup.
     /// Nil if the state is from an older version, which did not track hold times.
     /// - Complexity: O(claims).
-    public var suggestedQuarantine: Nanoseconds? {
+    package var suggestedQuarantine: Nanoseconds? {
         longestHold.map { min(max($0.longest, longestLiveHold), Limits.ttl.upperBound) }
     }
 }

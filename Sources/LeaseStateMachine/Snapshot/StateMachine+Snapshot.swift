@@ -1,4 +1,4 @@
-public import LeaseholdBase
+package import LeaseholdBase
 
 /// Takes a snapshot while entries continue to be applied.
 ///
@@ -11,7 +11,7 @@ extension StateMachine {
     /// Begins a snapshot of the current state, and abandons a snapshot in progress.
     /// - Complexity: O(1). Until the snapshot is complete, the first change of each claim costs more: a few nanoseconds
     ///   for a renewal, about a microsecond for an end.
-    public mutating func beginSnapshot() { beginSnapshot(chunkBytes: SnapshotFormat.chunkBytes) }
+    package mutating func beginSnapshot() { beginSnapshot(chunkBytes: SnapshotFormat.chunkBytes) }
 
     /// Uses smaller chunks, for tests.
     package mutating func beginSnapshot(chunkBytes: Int) {
@@ -30,12 +30,12 @@ extension StateMachine {
     }
 
     /// The position of the snapshot in progress.
-    public var snapshotInProgress: SnapshotPosition? {
+    package var snapshotInProgress: SnapshotPosition? {
         snapshotProgress.map { SnapshotPosition(index: $0.index, logTime: $0.logTime, wallTime: $0.wallTime) }
     }
 
     /// The memory used by the snapshot in progress in addition to the state.
-    public var snapshotOverheadBytes: Int {
+    package var snapshotOverheadBytes: Int {
         claimStore.capture.reservedBytes + requestStore.capture.reservedBytes + endedClaimStore.capture.reservedBytes
     }
 
@@ -45,7 +45,7 @@ extension StateMachine {
     ///   requests, is written.
     /// - Returns: Whether the snapshot is complete. Also true, without any bytes, if no snapshot is in progress.
     /// - Complexity: O(count); about half a microsecond per claim.
-    public mutating func writeSnapshot(atMost count: Int, into bytes: inout [UInt8]) -> Bool {
+    package mutating func writeSnapshot(atMost count: Int, into bytes: inout [UInt8]) -> Bool {
         guard var progress = snapshotProgress.take() else { return true }
         progress.chunks.beginTurn(atMost: max(1, count))
         var isDone = false
@@ -71,7 +71,7 @@ extension StateMachine {
     }
 
     /// Abandons the snapshot in progress, if there is one.
-    public mutating func abandonSnapshot() {
+    package mutating func abandonSnapshot() {
         guard snapshotProgress != nil else { return }
         marks.hit(.snapshotAbandoned)
         snapshotProgress = nil
@@ -122,16 +122,16 @@ extension StateMachine {
 }
 
 /// The position in the log that a snapshot reflects.
-public struct SnapshotPosition: Hashable, Sendable {
+package struct SnapshotPosition: Hashable, Sendable {
     /// The last entry that the snapshot includes.
-    public var index: LogIndex
+    package var index: LogIndex
     /// The log time of that entry.
-    public var logTime: LogTime
+    package var logTime: LogTime
     /// The wall-clock time of that entry, for information, and to refuse a restore with a clock that is behind it.
-    public var wallTime: WallTime
+    package var wallTime: WallTime
 
     /// Creates a value from its fields.
-    public init(index: LogIndex, logTime: LogTime, wallTime: WallTime) {
+    package init(index: LogIndex, logTime: LogTime, wallTime: WallTime) {
         self.index = index
         self.logTime = logTime
         self.wallTime = wallTime

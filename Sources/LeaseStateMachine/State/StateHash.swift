@@ -58,15 +58,15 @@ struct StateHash {
 }
 
 /// The digest of a state. Equal on every node that has applied the same log.
-public struct Digest: Hashable, Sendable, CustomStringConvertible {
+package struct Digest: Hashable, Sendable, CustomStringConvertible {
     /// The digest as a number.
-    public let rawValue: UInt128
+    package let rawValue: UInt128
 
     /// Creates a digest from a number.
-    public init(_ rawValue: UInt128) { self.rawValue = rawValue }
+    package init(_ rawValue: UInt128) { self.rawValue = rawValue }
 
     /// The digest as 32 hexadecimal digits.
-    public var description: String {
+    package var description: String {
         hexadecimal(UInt64(truncatingIfNeeded: rawValue >> 64)) + hexadecimal(UInt64(truncatingIfNeeded: rawValue))
     }
 }

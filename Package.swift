@@ -53,28 +53,32 @@ let forTests = relaxed + quickDebugBuild + lineTablesOnly
 let pure: [Target] = [
     .target(name: "LeaseholdBase", dependencies: ["CChecksum"], swiftSettings: strict + returnsSpans),
     .target(name: "Raft", dependencies: ["LeaseholdBase"], swiftSettings: strict + returnsSpans),
-    .target(name: "LeaseStateMachine", dependencies: ["LeaseholdBase"], swiftSettings: strict + returnsSpans),
+    .target(name: "LeaseModel", dependencies: ["LeaseholdBase"], swiftSettings: strict + returnsSpans),
     .target(
-        name: "LeaseholdWire", dependencies: ["LeaseholdBase", "Raft", "LeaseStateMachine"],
+        name: "LeaseStateMachine", dependencies: ["LeaseholdBase", "LeaseModel"], swiftSettings: strict + returnsSpans),
+    .target(
+        name: "LeaseholdWire", dependencies: ["LeaseholdBase", "Raft", "LeaseModel"],
         swiftSettings: strict + returnsSpans),
     .target(
         name: "LeaseholdJournal", dependencies: ["LeaseholdBase", "Raft"],
         swiftSettings: strict + returnsSpans),
     .target(
         name: "LeaseholdReplica",
-        dependencies: ["LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal"],
+        dependencies: [
+            "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
+        ],
         swiftSettings: strict + returnsSpans),
     .target(
-        name: "LeaseholdClientCore", dependencies: ["LeaseholdBase", "LeaseStateMachine", "LeaseholdWire"],
+        name: "LeaseholdClientCore", dependencies: ["LeaseholdBase", "LeaseModel", "LeaseholdWire"],
         swiftSettings: strict + returnsSpans),
     .target(
         name: "LeaseholdReports",
-        dependencies: ["LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore"],
+        dependencies: ["LeaseholdBase", "Raft", "LeaseModel", "LeaseholdWire", "LeaseholdClientCore"],
         swiftSettings: strict),
     .target(
         name: "LeaseholdHTTP",
         dependencies: [
-            "CLeaseholdPage", "LeaseholdBase", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore",
+            "CLeaseholdPage", "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdClientCore",
             "LeaseholdReports",
         ], swiftSettings: strict + returnsSpans),
 ]
@@ -95,19 +99,20 @@ let impure: [Target] = [
     .target(
         name: "LeaseholdServer",
         dependencies: [
-            "LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica",
+            "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
+            "LeaseholdReplica",
             "LeaseholdSystem",
         ], swiftSettings: strict),
     .target(
         name: "Leasehold",
         dependencies: [
-            "LeaseholdBase", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore", "LeaseholdSystem",
+            "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdClientCore", "LeaseholdSystem",
         ],
         swiftSettings: strict),
     .target(
         name: "LeaseholdGateway",
         dependencies: [
-            "LeaseholdBase", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore", "LeaseholdReports",
+            "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdClientCore", "LeaseholdReports",
             "LeaseholdHTTP", "LeaseholdSystem", "Leasehold",
         ],
         swiftSettings: strict),
@@ -122,7 +127,8 @@ let impure: [Target] = [
     .executableTarget(
         name: "LeaseholdCommand",
         dependencies: [
-            "CommandLineToolkit", "LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
+            "CommandLineToolkit", "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire",
+            "LeaseholdJournal",
             "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdReports", "LeaseholdSystem", "LeaseholdServer",
             "Leasehold", "LeaseholdGateway",
         ], path: "Tools/leasehold", swiftSettings: strict, linkerSettings: withoutOrigin),
@@ -134,8 +140,8 @@ let impure: [Target] = [
 ]
 
 let everyPureTarget: [Target.Dependency] = [
-    "LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica",
-    "LeaseholdClientCore",
+    "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
+    "LeaseholdReplica", "LeaseholdClientCore",
 ]
 
 let simulation: [Target] = [
@@ -153,30 +159,40 @@ let tests: [Target] = [
     .testTarget(name: "LeaseholdBaseTests", dependencies: ["LeaseholdBase"], swiftSettings: forTests),
     .testTarget(name: "RaftTests", dependencies: ["LeaseholdBase", "Raft"], swiftSettings: forTests),
     .testTarget(
-        name: "LeaseStateMachineTests", dependencies: ["LeaseholdBase", "LeaseStateMachine"], swiftSettings: forTests),
+        name: "LeaseStateMachineTests", dependencies: ["LeaseholdBase", "LeaseModel", "LeaseStateMachine"],
+        swiftSettings: forTests),
     .testTarget(
-        name: "LeaseholdWireTests", dependencies: ["LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire"],
+        name: "LeaseholdWireTests",
+        dependencies: [
+            "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdReplica",
+        ],
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdJournalTests",
         dependencies: [
-            "LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal", "Simulator",
+            "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
+            "Simulator",
         ],
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdReplicaTests",
         dependencies: [
-            "CAllocationCounter", "LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
+            "CAllocationCounter", "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire",
+            "LeaseholdJournal",
             "LeaseholdReplica", "Simulator",
         ], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdClientCoreTests",
-        dependencies: ["LeaseholdBase", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore"],
+        dependencies: [
+            "LeaseholdBase", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdReplica",
+            "LeaseholdClientCore",
+        ],
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdHTTPTests",
         dependencies: [
-            "LeaseholdBase", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore", "LeaseholdReports",
+            "LeaseholdBase", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore",
+            "LeaseholdReports",
             "LeaseholdHTTP",
         ], swiftSettings: forTests),
     .testTarget(

@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 package import LeaseholdBase
 package import LeaseholdJournal
 internal import Raft

@@ -1,7 +1,9 @@
+import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import Raft
 
+@testable import LeaseholdReplica
 @testable import LeaseholdWire
 
 /// A kind of message. What was decoded must be the same after it was encoded and decoded again.

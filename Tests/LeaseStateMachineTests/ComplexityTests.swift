@@ -1,4 +1,5 @@
 import Foundation
+import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import Testing

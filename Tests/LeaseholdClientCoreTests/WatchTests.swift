@@ -1,6 +1,8 @@
+import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdClientCore
+import LeaseholdReplica
 import LeaseholdWire
 import Testing
 

@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 import LeaseholdCommand
 import LeaseholdReports
@@ -6,7 +6,7 @@ import LeaseholdWire
 import Testing
 
 struct EventReportTests {
-    static func event(_ kind: AppliedEvent.Kind, _ value: [UInt8] = [], note: EndNote? = nil) -> WatchedEvent {
+    static func event(_ kind: EventKind, _ value: [UInt8] = [], note: EndNote? = nil) -> WatchedEvent {
         WatchedEvent(
             kind: kind, position: EventPosition(index: LogIndex(7), ordinal: 1), wallTime: WallTime(5_000_000),
             name: "jobs/a", claim: ClaimID(5), token: FencingToken(6), holder: "h:1", value: value, note: note)

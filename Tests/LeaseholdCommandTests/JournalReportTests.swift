@@ -1,5 +1,5 @@
 import CommandLineToolkit
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 import LeaseholdCommand
 import LeaseholdJournal

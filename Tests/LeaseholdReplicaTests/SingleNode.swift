@@ -1,5 +1,5 @@
 import CAllocationCounter
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica

@@ -9,7 +9,8 @@ enum Repository {
 
     /// The pure targets, in the order of their dependencies.
     static let pureTargets = [
-        "LeaseholdBase", "Raft", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica",
+        "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
+        "LeaseholdReplica",
         "LeaseholdClientCore", "LeaseholdReports", "LeaseholdHTTP",
     ]
 

@@ -1,3 +1,4 @@
+import LeaseModel
 import LeaseStateMachine
 package import LeaseholdBase
 import LeaseholdJournal

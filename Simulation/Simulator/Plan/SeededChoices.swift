@@ -69,7 +69,8 @@ package struct SeededChoices: Hashable, Sendable {
     }
 
     /// A random number below `bound`, which must be positive.
-    package func below(_ bound: UInt64, _ site: Site, _ first: Int = 0, _ second: Int = 0, _ count: UInt64 = 0) -> UInt64
+    package func below(_ bound: UInt64, _ site: Site, _ first: Int = 0, _ second: Int = 0, _ count: UInt64 = 0)
+        -> UInt64
     {
         bits(site, first, second, count).multipliedFullWidth(by: bound).high
     }

@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// A change of replicated settings that a client requests.

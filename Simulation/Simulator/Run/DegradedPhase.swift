@@ -1,3 +1,4 @@
+import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdReplica

@@ -1,3 +1,4 @@
+package import LeaseModel
 internal import LeaseholdBase
 
 /// Work that needs to succeed only once per period, whichever client does it.

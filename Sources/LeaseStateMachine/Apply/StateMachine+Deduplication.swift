@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseholdBase
 
 /// Exactly-once semantics: detects retries and outdated requests before a command is executed.
@@ -167,13 +168,6 @@ extension CommandKind {
 }
 
 extension CommandView {
-    /// Whether the request ID and the other fields of the header are consistent.
-    var hasValidHeader: Bool {
-        request.instance.rawValue > 0 && request.sequence.rawValue > 0 && lowestUnanswered <= request.sequence
-            && request.sequence - lowestUnanswered < Limits.sequenceWindow
-            && principal.byteCount <= Limits.principalBytes && principal.isPrintableText
-    }
-
     /// A hash of everything that all attempts of a request have in common: kind, principal and body.
     var contentHash: UInt64 {
         var hash = StateHash(.content)

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Ends and expirations. Expiration is a function of the log: no node's own clock is involved. A new leader's log clock

@@ -1,4 +1,5 @@
 #if PLANTED_BUGS
+package import LeaseModel
 package import LeaseholdBase
 
 /// Inputs that a deterministic state machine must not use, kept for planted bugs: the node, its clock, wall-clock time,

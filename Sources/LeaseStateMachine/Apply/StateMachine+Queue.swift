@@ -1,3 +1,4 @@
+package import LeaseModel
 internal import LeaseholdBase
 
 /// The queue of a lease.
@@ -154,5 +155,26 @@ extension ClaimStore {
             next = claims[next].next
         }
         return (position, expiredCount)
+    }
+}
+
+extension StateMachine {
+    /// The waiting claims of a lease that have not expired, up to ``Limits/holdersPerView``.
+    /// - Complexity: O(waiting claims of the lease).
+    package func queue(ofLeaseNamed name: RawSpan) -> QueueView {
+        var view = QueueView(waiters: [])
+        guard let lease = claimStore.lease(named: name) else { return view }
+        var next = claimStore[.waiting, lease].first
+        while next != noSlot, view.waiters.count < Limits.holdersPerView {
+            let claim = claimStore.claims[next]
+            if !claimStore.isExpired(next, at: logTime) {
+                view.waiters.append(
+                    QueueView.Waiter(
+                        claimID: claim.id, label: Text.string(claimStore.holder(ofClaim: next)),
+                        remaining: claim.deadline - logTime))
+            }
+            next = claim.next
+        }
+        return view
     }
 }

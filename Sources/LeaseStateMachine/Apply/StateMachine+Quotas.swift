@@ -1,6 +1,17 @@
+package import LeaseModel
 internal import LeaseholdBase
 
 extension StateMachine {
+    /// All quotas with their usage, in the byte order of their prefixes.
+    package var quotas: [QuotaUsage] {
+        quotaStore.quotas.map { prefix in
+            let text = unsafe Text.string(prefix.bytes.span.bytes)
+            return QuotaUsage(
+                quota: Quota(prefix: text, maxClaims: UInt32(clamping: prefix.maxClaims)),
+                claimCount: prefix.countedThrough == nil ? prefix.count : nil)
+        }
+    }
+
     mutating func setQuota(_ command: borrowing CommandView) -> Outcome {
         let limit = command.maxClaims == .max ? nil : command.maxClaims
         let isSet = quotaStore.setQuota(prefix: command.name, maxClaims: limit, records: recordStore)

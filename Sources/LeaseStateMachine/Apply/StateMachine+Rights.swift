@@ -1,3 +1,4 @@
+package import LeaseModel
 internal import LeaseholdBase
 
 /// Authorization of commands. The leader checks a command before it proposes it, and every node checks it again when it
@@ -133,17 +134,5 @@ extension StateMachine {
             guard rights.setBlocked(command.name, command.rightsAction == .block) else { return refuseOverloaded() }
         }
         return .rightsChanged(version: rights.version)
-    }
-}
-
-extension CommandView {
-    /// The new rules of a change of rights. Nil if one is invalid.
-    var rules: [RightsRule]? {
-        var reader = ByteReader(items)
-        var rules: [RightsRule] = []
-        do {
-            for _ in 0..<itemCount { rules.append(try RightsRule(decoding: &reader)) }
-        } catch { return nil }
-        return rules
     }
 }

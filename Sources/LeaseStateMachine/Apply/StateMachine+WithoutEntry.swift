@@ -1,3 +1,4 @@
+package import LeaseModel
 internal import LeaseholdBase
 
 /// Answers for principals that can change nothing. Their commands need no entry, so they cannot fill the log.

@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseholdBase
 
 /// Estimates of the ``Work`` of entries before they are proposed.

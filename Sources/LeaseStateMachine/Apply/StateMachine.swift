@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseholdBase
 
 /// The position and time of a log entry.

@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseholdBase
 
 /// The bearer tokens of a cluster, with the hashes of their secrets.

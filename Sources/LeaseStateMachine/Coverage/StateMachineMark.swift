@@ -1,3 +1,4 @@
+import LeaseModel
 import LeaseholdBase
 
 /// Branches of the state machine that simulator runs must cover.

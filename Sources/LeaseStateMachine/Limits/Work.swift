@@ -1,3 +1,5 @@
+package import LeaseModel
+
 /// The cost of the steps of applying an entry, in nanoseconds of processor time on a common server core.
 ///
 /// Work is counted, not measured, so the core needs no clock and a simulation repeats. It never affects the state: it

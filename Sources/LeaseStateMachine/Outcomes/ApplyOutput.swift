@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseholdBase
 
 /// The results of applying an entry. Reuse the same value for every entry: `apply` empties it and keeps its memory.
@@ -84,7 +85,7 @@ package struct ApplyOutput: Sendable {
 
     /// Appends an event with the lease's name and the claim's label. Grants and updates include the value.
     mutating func appendEvent(
-        _ kind: AppliedEvent.Kind, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote? = nil
+        _ kind: EventKind, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote? = nil
     ) { events.append(makeEvent(kind, slot, of: claimStore, note: note)) }
 
     /// Appends an event with a record.
@@ -107,7 +108,7 @@ package struct ApplyOutput: Sendable {
     ) { scheduledEnd = makeEvent(.ended(reason), slot, of: claimStore, note: note) }
 
     private mutating func makeEvent(
-        _ kind: AppliedEvent.Kind, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote?
+        _ kind: EventKind, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote?
     ) -> AppliedEvent {
         let claim = claimStore.claims[slot]
         let start = texts.count
@@ -131,21 +132,7 @@ package struct ApplyOutput: Sendable {
 /// A change of a lease, for watchers.
 package struct AppliedEvent: Hashable, Sendable {
     /// What happened.
-    package enum Kind: Hashable, Sendable {
-        /// A claim joined the queue.
-        case queued
-        /// A claim became a holder.
-        case granted
-        /// A claim ended.
-        case ended(EndReason)
-        /// The value of a claim changed.
-        case updated
-        /// The record of the lease changed. Only watches of records receive these events.
-        case record(RecordChange)
-    }
-
-    /// What happened.
-    package let kind: Kind
+    package let kind: EventKind
     /// The claim.
     package let claimID: ClaimID
     /// The claim's token; zero if it never held the lease.

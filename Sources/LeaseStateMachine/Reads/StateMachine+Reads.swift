@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseholdBase
 
 /// Reads. They reflect the state at ``StateMachine/appliedIndex`` and never show expired claims, even if their

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Writes of records, and what the ends of claims do to them.

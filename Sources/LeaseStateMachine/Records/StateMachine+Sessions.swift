@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Sessions of Consul: one claim whose renewal extends the claims of all its keys, and whose end ends them.

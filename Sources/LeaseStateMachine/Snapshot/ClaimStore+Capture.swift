@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// The point-in-time state of all leases for a snapshot, while entries continue to be applied.

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// The point-in-time state of the ended claims for a snapshot. Saves those that are removed before they are written.

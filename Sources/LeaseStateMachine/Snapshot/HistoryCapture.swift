@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// The past tenures and recorded successes as of a snapshot. There are few of them compared with leases, so this holds

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// The point-in-time state of the client instances for a snapshot, while entries continue to be applied.

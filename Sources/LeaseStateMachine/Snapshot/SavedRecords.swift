@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Encoded records that a snapshot has saved but not yet written.

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Combines records into chunks. Where a chunk ends depends only on its records, so that snapshots are identical on all

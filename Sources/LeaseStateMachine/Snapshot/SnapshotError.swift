@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Why a snapshot cannot be loaded. Offsets count from the first byte of the snapshot.

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Loads a state machine from a snapshot, which may arrive in pieces of any size. Validates everything and never traps.

@@ -1,3 +1,4 @@
+internal import LeaseModel
 package import LeaseholdBase
 
 /// Why a state cannot be restored.

@@ -1,3 +1,4 @@
+internal import LeaseModel
 package import LeaseholdBase
 
 /// Takes a snapshot while entries continue to be applied.

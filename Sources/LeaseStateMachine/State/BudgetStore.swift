@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// The disruption budget of a claim.

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Disruption budgets. A *drain* is a claim that was granted under one.

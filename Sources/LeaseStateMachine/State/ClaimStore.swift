@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// All leases and claims, with indexes by name, claim ID, request, name order and due time.

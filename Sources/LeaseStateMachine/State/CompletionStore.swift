@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// The last recorded success of the work under a lease.

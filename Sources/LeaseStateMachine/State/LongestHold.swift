@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// The longest hold time of recently requested leases. A *hold time* is how long a lease may stay taken after its last

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// The quotas of name prefixes, and the number of claims under each prefix and of each principal (trap 51).
@@ -140,20 +141,4 @@ struct QuotaStore: Sendable {
         }
         return sum
     }
-}
-
-extension RawSpan {
-    /// Whether these bytes come before `other` in byte order.
-    func precedes(_ other: RawSpan) -> Bool {
-        guard let difference = CriticalBit(between: self, and: other) else { return false }
-        return !difference.isSet(in: self)
-    }
-}
-
-extension [UInt8] {
-    /// Whether these bytes come before `other` in byte order.
-    func precedes(_ other: RawSpan) -> Bool { unsafe span.bytes.precedes(other) }
-
-    /// Whether `other` begins with these bytes.
-    func isPrefix(of other: RawSpan) -> Bool { unsafe other.hasPrefix(span.bytes) }
 }

@@ -1,3 +1,6 @@
+internal import LeaseModel
+internal import LeaseholdBase
+
 /// The availability of a service, as far as expirations are recorded. ``BudgetRule`` defines how members are counted.
 struct ServiceAvailability: BitwiseCopyable, Hashable, Sendable {
     /// The holders of the service's lease.
@@ -18,4 +21,21 @@ struct ServiceAvailability: BitwiseCopyable, Hashable, Sendable {
     var unavailable: UInt64 { unreplacedCount + drainCount }
     /// The number of members that are up and stay up.
     var available: UInt64 { memberCount - min(memberCount, drainCount - drainedMemberCount) }
+}
+
+extension PackedBudgetRule {
+    /// Whether one more member may go down.
+    func allowsDisruption(of service: ServiceAvailability) -> Bool {
+        guard service.isCertain, service.expected > 0 else { return false }
+        #if PLANTED_BUGS
+        if planted(.budgetIgnored) { return true }
+        #endif
+        let amount = UInt64(amount)
+        return switch kind {
+        case .maxUnavailableCount: service.unavailable < amount
+        case .maxUnavailablePercentage: service.unavailable < service.expected * amount / 100
+        case .minAvailableCount: service.available > amount
+        case .minAvailablePercentage: service.available > (service.expected * amount + 99) / 100
+        }
+    }
 }

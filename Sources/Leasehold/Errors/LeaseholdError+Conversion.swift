@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 package import LeaseholdSystem

@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// How long an acquire waits in the queue of a lease that others hold.

@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// A small value that belongs to a lease name and outlives its holders: the last processed offset, the time of the last

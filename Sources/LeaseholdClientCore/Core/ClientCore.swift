@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 package import LeaseholdBase
 import LeaseholdWire
 

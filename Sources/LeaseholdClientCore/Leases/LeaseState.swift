@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 package import LeaseholdBase
 
 /// Identifies a tenure that the client manages. Each tenure has its own handle, so that a late message about an older

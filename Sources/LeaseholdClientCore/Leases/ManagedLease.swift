@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// A claim that the client renews: a lease that it holds, or an acquire in the queue.

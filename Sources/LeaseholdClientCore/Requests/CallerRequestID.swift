@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 package import LeaseholdBase
 
 /// The request ID that a gateway's caller has chosen, so that any gateway can repeat a command without a second effect.

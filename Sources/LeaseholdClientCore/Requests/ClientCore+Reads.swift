@@ -1,6 +1,6 @@
-import LeaseStateMachine
+import LeaseModel
 package import LeaseholdBase
-package import LeaseholdWire
+internal import LeaseholdWire
 
 /// Requests that read leases.
 extension ClientCore {

@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 package import LeaseholdBase
 package import LeaseholdWire
 
@@ -54,7 +54,8 @@ extension ClientCore {
     }
 
     /// Returns why no cluster would grant an acquire; nil if one may. This needs no connection.
-    package static func refusal(of acquire: Acquire, within limits: AdvertisedLimits = AdvertisedLimits()) -> LeaseError?
+    package static func refusal(of acquire: Acquire, within limits: AdvertisedLimits = AdvertisedLimits())
+        -> LeaseError?
     {
         guard (1...Limits.nameBytes).contains(acquire.name.utf8.count) else { return .nameInvalid }
         guard (1...Limits.holderBytes).contains(acquire.holder.utf8.count) else { return .holderInvalid }

@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 
 /// Identifies a request of a client, which completes with one ``ClientEffect/completed(_:_:)``.
 @frozen package struct RequestHandle: Hashable, Sendable {

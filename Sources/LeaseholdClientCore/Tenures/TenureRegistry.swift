@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 package import LeaseholdBase
 
 /// A tenure as an object of the driver. The driver decides where its validity is stored, and which lock protects it.

@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 import LeaseholdBase
 package import LeaseholdWire
 

@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdReports

@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// A parameter of a route: a key of the JSON body or of the query, or a field of the header.

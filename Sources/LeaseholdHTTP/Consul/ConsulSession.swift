@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// A session of Consul. It is the claim on the lease `consul-session/ID`, whose value has these fields.

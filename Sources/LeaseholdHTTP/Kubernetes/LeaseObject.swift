@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// The namespace and name of a Lease object.

@@ -1,4 +1,4 @@
-package import LeaseholdBase
+internal import LeaseholdBase
 
 /// Identifies an open file of the journal. Never reused within one run of the process.
 @frozen package struct FileID: TypedUInt64 {

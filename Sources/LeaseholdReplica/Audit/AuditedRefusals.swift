@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// Refusals that have no entry in the log: of connections, and of requests without the necessary right.

@@ -1,3 +1,4 @@
+package import LeaseModel
 package import LeaseStateMachine
 package import LeaseholdBase
 package import LeaseholdJournal

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseStateMachine
 package import LeaseholdBase
 internal import LeaseholdJournal

@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 package import LeaseholdBase
 
 /// Records as commands and HTTP responses report them.

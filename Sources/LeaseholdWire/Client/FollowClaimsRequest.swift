@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 package import LeaseholdBase
 
 /// Asks any node whether claims of the client's principal still wait, and for a notice when one no longer does.

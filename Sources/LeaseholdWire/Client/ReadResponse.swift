@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 package import LeaseholdBase
 
 /// The state that a read was served from. Starts the body of every read response.

@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 package import LeaseholdBase
 
 /// Asks whether a fencing token belongs to a current holder of the lease. For resources that cannot remember the

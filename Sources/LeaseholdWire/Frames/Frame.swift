@@ -1,4 +1,4 @@
-package import LeaseholdBase
+internal import LeaseholdBase
 
 /// The contents of a frame. The numbers never change. Those below 32 are for connections between nodes.
 package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {

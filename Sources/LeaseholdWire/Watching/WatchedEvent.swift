@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 package import LeaseholdBase
 
 /// An event of a lease, as watchers receive it.
@@ -11,7 +11,7 @@ package import LeaseholdBase
 /// have a reason. The value of 5 created, 6 written and 7 deleted is a record.
 package struct WatchedEvent: Hashable, Sendable {
     /// What happened.
-    package var kind: AppliedEvent.Kind
+    package var kind: EventKind
     /// The event's position in the watch. A watch that continues after it misses nothing.
     package var position: EventPosition
     /// The leader's wall clock at the time of the event. Informational only.
@@ -33,7 +33,7 @@ package struct WatchedEvent: Hashable, Sendable {
 
     /// Memberwise initializer.
     package init(
-        kind: AppliedEvent.Kind, position: EventPosition, wallTime: WallTime = .zero, name: String, claim: ClaimID,
+        kind: EventKind, position: EventPosition, wallTime: WallTime = .zero, name: String, claim: ClaimID,
         token: FencingToken, holder: String, value: [UInt8] = [], note: EndNote? = nil
     ) {
         self.kind = kind
@@ -50,41 +50,32 @@ package struct WatchedEvent: Hashable, Sendable {
     /// The offset of the name's length. The name follows.
     private static let nameOffset = 40
     /// The minimum size of an event in bytes.
-    private static let minBytes = nameOffset + 6
+    package static let minBytes = nameOffset + 6
 
     /// The maximum size of the event of a claim, in bytes.
     package static let maxBytes =
         minBytes + Limits.nameBytes + Limits.holderBytes + Limits.valueBytes + Limits.storedNoteBytes
 
-    /// An upper bound for the size of an event that the state machine returned, in bytes.
-    package static func maxBytes(of event: AppliedEvent, in output: borrowing ApplyOutput) -> Int {
-        guard case .record = event.kind else { return maxBytes }
-        return minBytes + output.nameBytes(of: event).byteCount + output.valueBytes(of: event).byteCount
-    }
-
-    /// Appends an event that the state machine returned for an entry.
+    /// Appends an event from its fields.
     /// - Complexity: O(bytes). Does not allocate once the buffer has grown to its working size.
     package static func encode(
-        _ event: AppliedEvent, of output: borrowing ApplyOutput, at position: EventPosition, wallTime: WallTime,
-        into bytes: inout [UInt8]
+        _ kind: EventKind, claim: ClaimID, token: FencingToken, name: RawSpan, holder: RawSpan, value: RawSpan,
+        note: EndNote?, at position: EventPosition, wallTime: WallTime, into bytes: inout [UInt8]
     ) {
         let start = bytes.count
         // The lower two bytes are for the size, which is not known yet.
-        bytes.append(uint32: UInt32(event.kind.number) << 16 | UInt32(event.kind.reason) << 24)
+        bytes.append(uint32: UInt32(kind.number) << 16 | UInt32(kind.reason) << 24)
         position.encode(into: &bytes)
         bytes.append(uint64: wallTime.rawValue)
-        bytes.append(uint64: event.claimID.rawValue)
-        bytes.append(uint64: event.token.rawValue)
-        let name = output.nameBytes(of: event)
+        bytes.append(uint64: claim.rawValue)
+        bytes.append(uint64: token.rawValue)
         bytes.append(UInt8(truncatingIfNeeded: name.byteCount))
         bytes.append(bytes: name)
-        let holder = output.holderBytes(of: event)
         bytes.append(UInt8(truncatingIfNeeded: holder.byteCount))
         bytes.append(bytes: holder)
-        let value = output.valueBytes(of: event)
         bytes.append(uint16: UInt16(truncatingIfNeeded: value.byteCount))
         bytes.append(bytes: value)
-        event.note.encode(into: &bytes)
+        note.encode(into: &bytes)
         let size = bytes.count - start
         (bytes[start], bytes[start + 1]) = (UInt8(truncatingIfNeeded: size), UInt8(truncatingIfNeeded: size >> 8))
     }
@@ -129,7 +120,7 @@ package struct WatchedEvent: Hashable, Sendable {
         var reader = ByteReader(event)
         guard Int(try reader.uint16()) == event.byteCount else { throw .invalid }
         let (number, reason) = (try reader.byte(), try reader.byte())
-        guard let kind = AppliedEvent.Kind(number: number, reason: reason) else { throw .unsupported }
+        guard let kind = EventKind(number: number, reason: reason) else { throw .unsupported }
         self.kind = kind
         position = try EventPosition(decoding: &reader)
         wallTime = WallTime(try reader.uint64())
@@ -151,7 +142,7 @@ package struct WatchedEvent: Hashable, Sendable {
     }
 }
 
-extension AppliedEvent.Kind {
+extension EventKind {
     fileprivate var number: UInt8 {
         switch self {
         case .queued: 1

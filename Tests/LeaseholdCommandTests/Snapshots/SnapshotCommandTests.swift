@@ -1,4 +1,5 @@
 import CommandLineToolkit
+import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdCommand

@@ -1,5 +1,5 @@
 package import CommandLineToolkit
-package import LeaseStateMachine
+package import LeaseModel
 package import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdWire

@@ -1,5 +1,5 @@
 internal import CommandLineToolkit
-internal import LeaseStateMachine
+internal import LeaseModel
 package import LeaseholdBase
 package import LeaseholdJournal
 internal import Raft

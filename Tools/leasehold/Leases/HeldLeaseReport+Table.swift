@@ -1,4 +1,4 @@
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import LeaseholdBase
 package import LeaseholdReports
 

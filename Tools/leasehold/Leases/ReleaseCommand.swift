@@ -1,5 +1,5 @@
 internal import CommandLineToolkit
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdReports

@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdSystem

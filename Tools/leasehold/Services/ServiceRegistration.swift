@@ -1,5 +1,5 @@
 internal import CommandLineToolkit
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import Leasehold
 package import LeaseholdBase
 internal import LeaseholdClientCore

@@ -1,5 +1,5 @@
 package import CommandLineToolkit
-internal import LeaseStateMachine
+internal import LeaseModel
 internal import Leasehold
 package import LeaseholdBase
 package import LeaseholdClientCore

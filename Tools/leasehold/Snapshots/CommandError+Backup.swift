@@ -1,4 +1,5 @@
 package import CommandLineToolkit
+internal import LeaseModel
 package import LeaseStateMachine
 internal import LeaseholdBase
 package import LeaseholdJournal

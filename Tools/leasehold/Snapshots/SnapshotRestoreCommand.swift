@@ -1,4 +1,5 @@
 package import CommandLineToolkit
+internal import LeaseModel
 internal import LeaseStateMachine
 package import LeaseholdBase
 package import LeaseholdJournal

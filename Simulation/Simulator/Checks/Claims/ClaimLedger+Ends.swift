@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// Checks renewals and ends of claims.

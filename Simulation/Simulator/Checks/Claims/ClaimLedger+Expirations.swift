@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// Checks that abandoned claims end in time, and that waiters are then granted (property 16).

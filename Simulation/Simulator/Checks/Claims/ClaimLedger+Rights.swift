@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// Checks that no command has an effect that the rules and blocks at its entry forbid (property 31).

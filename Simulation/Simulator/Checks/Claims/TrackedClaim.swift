@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// A claim as the log describes it, from the entry that creates it to the one that ends it.

@@ -1,5 +1,7 @@
+import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
+import LeaseholdReplica
 import LeaseholdWire
 import Raft
 

@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 package import LeaseholdBase
 package import LeaseholdWire
 
@@ -118,8 +118,9 @@ package struct LeaseNotification: Hashable, Sendable {
     package var event: Event
 
     /// Creates a notification.
-    package init(client: Int, receivedAt: UInt64, name: String, token: FencingToken, claim: ClaimID? = nil, event: Event)
-    {
+    package init(
+        client: Int, receivedAt: UInt64, name: String, token: FencingToken, claim: ClaimID? = nil, event: Event
+    ) {
         self.client = client
         self.receivedAt = receivedAt
         self.name = name

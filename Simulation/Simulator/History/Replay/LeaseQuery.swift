@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 package import LeaseholdBase
 
 /// A linearizable read of a token's validity, of past tenures or of a queue.

@@ -1,4 +1,4 @@
-package import LeaseStateMachine
+package import LeaseModel
 import LeaseholdBase
 
 /// Checks what clients have learned about rights.

@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// The effects of client commands.

@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// Slots, queues and expiration.
@@ -127,7 +127,7 @@ extension ReferenceModel {
         if settings.tenuresPerLease > 0, settings.tenures > 0 { pastTenures.append((name, tenure)) }
     }
 
-    mutating func recordEvent(_ kind: AppliedEvent.Kind, _ claim: Claim, _ note: EndNote? = nil) {
+    mutating func recordEvent(_ kind: EventKind, _ claim: Claim, _ note: EndNote? = nil) {
         events.append(
             Event(
                 kind: kind, claim: claim.id, token: claim.grant?.token ?? FencingToken(0), name: claim.name,

@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// Reads. Expired claims are never shown, even before their end is recorded.

@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// Records, Lease objects of Kubernetes, and the sessions and keys of Consul.

@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 import Raft
 
@@ -90,7 +90,7 @@ struct ReferenceModel {
 
     /// A change of a lease for watchers.
     struct Event: Hashable {
-        var kind: AppliedEvent.Kind
+        var kind: EventKind
         var claim: ClaimID
         var token: FencingToken
         var name: String

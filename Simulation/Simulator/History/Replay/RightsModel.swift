@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 
 /// A simple second implementation of the rules that say who may do what.
 struct RightsModel: Hashable {

@@ -1,4 +1,4 @@
-import LeaseStateMachine
+import LeaseModel
 import LeaseholdBase
 
 /// The operations of one lease, prepared for the linearizability search.

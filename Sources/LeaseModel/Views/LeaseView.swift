@@ -60,7 +60,7 @@ package struct LeaseView: Hashable, Sendable {
 /// value with a two-byte length each. If the count has ``recordVersionFlag`` set, the record's version 8 comes last.
 extension LeaseView {
     /// Marks a view with the version of a record. Only clients that have asked for the version can decode it.
-    static let recordVersionFlag: UInt32 = 1 << 31
+    package static let recordVersionFlag: UInt32 = 1 << 31
     /// The minimum size of an encoded holder, used to reject impossible counts.
     private static let minHolderBytes = 36
 

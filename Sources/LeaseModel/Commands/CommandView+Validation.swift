@@ -8,7 +8,8 @@ extension CommandView {
     /// entry.
     ///
     /// - Parameter knownLevel: The highest command level that this node supports.
-    package func validationError(under settings: Settings, knownLevel known: UInt64 = Settings.knownLevel) -> LeaseError?
+    package func validationError(under settings: Settings, knownLevel known: UInt64 = Settings.knownLevel)
+        -> LeaseError?
     {
         if kind != .renew, !hasValidHeader { return .malformed }
         if requiredLevel > settings.level { return .notSupported }
@@ -138,7 +139,7 @@ extension Settings {
     /// not make the change: only the cluster itself can raise the level, and the level never drops.
     ///
     /// Throws if the command names a setting or level that this build does not know.
-    func applying(_ command: borrowing CommandView, knownLevel known: UInt64) throws(UnsupportedCommandError)
+    package func applying(_ command: borrowing CommandView, knownLevel known: UInt64) throws(UnsupportedCommandError)
         -> Settings?
     {
         var changed = self
@@ -157,5 +158,24 @@ extension Settings {
             offset += 10
         }
         return mayChange ? changed : nil
+    }
+}
+
+extension CommandView {
+    /// The new rules of a change of rights. Nil if one is invalid.
+    package var rules: [RightsRule]? {
+        var reader = ByteReader(items)
+        var rules: [RightsRule] = []
+        do {
+            for _ in 0..<itemCount { rules.append(try RightsRule(decoding: &reader)) }
+        } catch { return nil }
+        return rules
+    }
+
+    /// Whether the request ID and the other fields of the header are consistent.
+    package var hasValidHeader: Bool {
+        request.instance.rawValue > 0 && request.sequence.rawValue > 0 && lowestUnanswered <= request.sequence
+            && request.sequence - lowestUnanswered < Limits.sequenceWindow
+            && principal.byteCount <= Limits.principalBytes && principal.isPrintableText
     }
 }

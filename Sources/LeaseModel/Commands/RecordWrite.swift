@@ -54,9 +54,9 @@ package struct RecordWrite: Hashable, Sendable {
 }
 
 /// The fixed fields of an encoded ``RecordWrite``. The others are fields of ``CommandView``.
-struct RecordWriteFields {
+package struct RecordWriteFields {
     /// The numbers are part of the format and never reused.
-    enum Action: UInt8 {
+    package enum Action: UInt8 {
         case none = 0
         case keep = 1
         case renew = 2
@@ -69,22 +69,22 @@ struct RecordWriteFields {
 
     /// The bits of the options. They are part of the format.
     enum Option {
-        static let deletes: UInt8 = 1
+        package static let deletes: UInt8 = 1
         static let hasVersion: UInt8 = 2
         static let hasTTL: UInt8 = 4
-        static let deletesWithSession: UInt8 = 8
+        package static let deletesWithSession: UInt8 = 8
     }
 
-    var action = Action.none
+    package var action = Action.none
     var options: UInt8 = 0
     var expectedVersion: UInt64 = 0
     var newTTL = Nanoseconds.zero
-    var flags: UInt64 = 0
+    package var flags: UInt64 = 0
 
-    var deletes: Bool { options & Option.deletes != 0 }
-    var deletesWithSession: Bool { options & Option.deletesWithSession != 0 }
-    var version: UInt64? { options & Option.hasVersion != 0 ? expectedVersion : nil }
-    var ttl: Nanoseconds? { options & Option.hasTTL != 0 ? newTTL : nil }
+    package var deletes: Bool { options & Option.deletes != 0 }
+    package var deletesWithSession: Bool { options & Option.deletesWithSession != 0 }
+    package var version: UInt64? { options & Option.hasVersion != 0 ? expectedVersion : nil }
+    package var ttl: Nanoseconds? { options & Option.hasTTL != 0 ? newTTL : nil }
 
     /// Whether the action is possible for the name and the kind of change.
     func isAllowed(in namespace: ReservedNamespace?) -> Bool {
@@ -101,7 +101,7 @@ struct RecordWriteFields {
 }
 
 extension RecordWrite {
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         var (action, options) = (RecordWriteFields.Action.none, UInt8(0))
         var (claimID, claimTTL, lockDelay, holder) = (ClaimID(0), Nanoseconds.zero, Nanoseconds.zero, "")
         switch claim {

@@ -5,9 +5,9 @@ internal import LeaseholdBase
 /// The digest of a state is the wrapping sum of the hashes of all its facts. It therefore does not depend on the order
 /// of changes, and a change only needs the hashes of the old and the new fact. The digest detects bugs. It does not
 /// withstand deliberate collisions.
-struct StateHash {
+package struct StateHash {
     /// The kind of fact, so that equal numbers in different fields have different hashes.
-    enum Domain: UInt64 {
+    package enum Domain: UInt64 {
         case claim = 1
         case deadline = 2
         case value = 3
@@ -30,17 +30,17 @@ struct StateHash {
     private var low: UInt64
     private var high: UInt64
 
-    init(_ domain: Domain) {
+    package init(_ domain: Domain) {
         low = domain.rawValue &* 0x9E37_79B9_7F4A_7C15
         high = ~low
     }
 
-    @inline(__always) mutating func add(_ value: UInt64) {
+    @inline(__always) package mutating func add(_ value: UInt64) {
         low = mix64(low ^ value) &+ 0x9E37_79B9_7F4A_7C15
         high = (high ^ low) &* 0xD6E8_FEB8_6659_FD93 &+ foldedMultiply(value ^ 0xA076_1D64_78BD_642F, high | 1)
     }
 
-    mutating func add(_ bytes: RawSpan) {
+    package mutating func add(_ bytes: RawSpan) {
         var offset = 0
         while offset + 8 <= bytes.byteCount {
             add(bytes.word(at: offset))
@@ -51,10 +51,12 @@ struct StateHash {
     }
 
     /// The complete hash.
-    var value: UInt128 { UInt128(mix64(high ^ low)) << 64 | UInt128(mix64(low &+ high &* 0xE703_7ED1_A0B4_28DB)) }
+    package var value: UInt128 {
+        UInt128(mix64(high ^ low)) << 64 | UInt128(mix64(low &+ high &* 0xE703_7ED1_A0B4_28DB))
+    }
 
     /// A 64-bit hash.
-    var value64: UInt64 { mix64(high ^ low) }
+    package var value64: UInt64 { mix64(high ^ low) }
 }
 
 /// The digest of a state. Equal on every node that has applied the same log.

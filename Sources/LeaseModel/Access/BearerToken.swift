@@ -44,7 +44,7 @@ package enum BearerTokenOutcome: Hashable, Sendable {
     /// There are as many tokens as there may be (``Limits/bearerTokens``).
     case limitReached
 
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         let (result, index): (UInt8, UInt64) =
             switch self {
             case .created(let id): (1, id.rawValue)
@@ -57,7 +57,7 @@ package enum BearerTokenOutcome: Hashable, Sendable {
     }
 
     @_lifetime(reader: copy reader)
-    init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let result = try reader.byte()
         let index = try reader.uint64()
         switch result {
@@ -72,7 +72,7 @@ package enum BearerTokenOutcome: Hashable, Sendable {
 
 extension BearerToken {
     /// Whether the state can contain the token.
-    var isValid: Bool {
+    package var isValid: Bool {
         let note = Array(note.utf8)
         let isPrintable = unsafe note.span.bytes.isPrintableText
         return id.rawValue > 0 && Principal(principal)?.kind == .client && Principal(creator) != nil
@@ -81,7 +81,7 @@ extension BearerToken {
 
     /// Appends the encoded token: id 8, created 8, principal length 1, creator length 1, note length 1, principal, creator,
     /// note.
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: id.rawValue)
         bytes.append(uint64: createdAt.rawValue)
         let texts = [principal, creator, note].map { $0.utf8.prefix(255) }
@@ -90,7 +90,7 @@ extension BearerToken {
     }
 
     @_lifetime(reader: copy reader)
-    init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         id = BearerTokenID(try reader.uint64())
         createdAt = WallTime(try reader.uint64())
         let (principalBytes, creatorBytes) = (Int(try reader.byte()), Int(try reader.byte()))

@@ -30,15 +30,3 @@ package struct QuotaUsage: Hashable, Sendable {
         self.claimCount = claims == .max ? nil : claims
     }
 }
-
-extension StateMachine {
-    /// All quotas with their usage, in the byte order of their prefixes.
-    package var quotas: [QuotaUsage] {
-        quotaStore.quotas.map { prefix in
-            let text = unsafe Text.string(prefix.bytes.span.bytes)
-            return QuotaUsage(
-                quota: Quota(prefix: text, maxClaims: UInt32(clamping: prefix.maxClaims)),
-                claimCount: prefix.countedThrough == nil ? prefix.count : nil)
-        }
-    }
-}

@@ -101,7 +101,7 @@ extension EndNote? {
 
 extension EndNote {
     /// Decodes a stored note. Returns nil if there is none.
-    static func stored(_ bytes: RawSpan) -> EndNote? {
+    package static func stored(_ bytes: RawSpan) -> EndNote? {
         guard bytes.byteCount > 0 else { return nil }
         var reader = ByteReader(bytes)
         do { return try EndNote?(decoding: &reader) } catch { return nil }

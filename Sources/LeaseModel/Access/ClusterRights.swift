@@ -31,7 +31,7 @@ package struct ClusterRights: Hashable, Sendable {
     private var prefixPatterns: [Pattern] = []
     private var prefixLengths: [Int] = []
     /// The hash of all rules and blocks. Zero if there have never been any. Stored, because each status contains it.
-    private(set) var digest: UInt128 = 0
+    package private(set) var digest: UInt128 = 0
 
     /// Creates rights without rules and blocks.
     package init() {}
@@ -73,7 +73,7 @@ package struct ClusterRights: Hashable, Sendable {
 
     /// Blocks a principal, or ends its block.
     /// - Returns: False if too many principals are blocked.
-    mutating func setBlocked(_ principal: RawSpan, _ isBlocked: Bool) -> Bool {
+    package mutating func setBlocked(_ principal: RawSpan, _ isBlocked: Bool) -> Bool {
         let position = blockedPosition(of: principal)
         if !isBlocked {
             if self.isBlocked(principal) { blockedNames.remove(at: position) }
@@ -128,7 +128,7 @@ package struct ClusterRights: Hashable, Sendable {
 
     /// The prefixes that a principal may read, in byte order. Returns those that begin with `name`, or all of them if
     /// none does. At most ``Limits/rulesPerPrincipal``.
-    func readablePrefixes(of principal: RawSpan, within name: RawSpan) -> [String] {
+    package func readablePrefixes(of principal: RawSpan, within name: RawSpan) -> [String] {
         var prefixes = Self.pattern(principal, in: exact).map { exact[$0].grants.map(\.prefix) } ?? []
         for length in prefixLengths where length <= principal.byteCount {
             guard let pattern = Self.pattern(principal.extracting(0..<length), in: prefixPatterns) else { continue }
@@ -217,7 +217,7 @@ extension RightsRule {
     }
 
     /// Appends the encoded rule: right 1, principal length 1, prefix length 1, principal, prefix.
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         let texts = [principal, prefix].map { $0.utf8.prefix(255) }
         bytes.append(right.rawValue)
         for text in texts { bytes.append(UInt8(text.count)) }
@@ -225,7 +225,7 @@ extension RightsRule {
     }
 
     @_lifetime(reader: copy reader)
-    init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         guard let right = Right(rawValue: try reader.byte()) else { throw .unsupported }
         let (principalBytes, prefixBytes) = (Int(try reader.byte()), Int(try reader.byte()))
         principal = Text.string(try reader.slice(principalBytes))
@@ -261,26 +261,6 @@ extension ClusterRights {
             guard principal.byteCount > 0, principal.isPrintableText, !isBlocked(principal),
                 setBlocked(principal, true)
             else { throw .invalid }
-        }
-    }
-}
-
-extension ClusterRights {
-    /// Appends the snapshot records of all rules and blocks.
-    func encodeRecords(into bytes: inout [UInt8]) {
-        guard version > 0 || !blockedNames.isEmpty else { return }
-        var start = SnapshotFormat.beginRecord(.rights, in: &bytes)
-        bytes.append(uint64: version)
-        SnapshotFormat.endRecord(start, in: &bytes)
-        for rule in rules {
-            start = SnapshotFormat.beginRecord(.rule, in: &bytes)
-            rule.encode(into: &bytes)
-            SnapshotFormat.endRecord(start, in: &bytes)
-        }
-        for principal in blocked {
-            start = SnapshotFormat.beginRecord(.block, in: &bytes)
-            bytes.append(contentsOf: principal.utf8)
-            SnapshotFormat.endRecord(start, in: &bytes)
         }
     }
 }

@@ -43,14 +43,14 @@ package enum Limits {
     /// One principal uses up to a quarter of the claims, of the records, of the bytes for values, and of the stored
     /// client instances, requests and successes. So no client can take them from all others. Anonymous clients count as
     /// many, and have no such limit.
-    static func principalShare(of limit: UInt64) -> UInt64 { max(1, limit / 4) }
+    package static func principalShare(of limit: UInt64) -> UInt64 { max(1, limit / 4) }
     /// A request's sequence number is less than 1,048,576 above its client's lowest unanswered one, otherwise
     /// ``LeaseError/malformed``. This bounds how many stored requests a single client can hold back.
     package static let sequenceWindow: UInt64 = 1 << 20
     /// A page of a list has up to 1,000 leases.
     package static let leasesPerPage = 1_000
     /// A page also ends after this many claims were examined to find those that have expired.
-    static let examinedClaimsPerPage = 100_000
+    package static let examinedClaimsPerPage = 100_000
     /// The capacity of a lease without a maximum number of holders, such as a service whose members register.
     package static let unlimited: UInt32 = .max
     /// The name of an administrator has 1 to 255 bytes, and the reason up to 255 bytes, of UTF-8 without control
@@ -66,10 +66,10 @@ package enum Limits {
     /// entry has no counting left (``queuePositionsPerEntry``).
     package static let maxQueuePosition: UInt32 = 1_000
     /// How many queue positions one entry counts for all claims that it renews.
-    static let queuePositionsPerEntry = 20_000
+    package static let queuePositionsPerEntry = 20_000
     /// After an entry has recorded this many expirations of the leases that it accesses, it leaves further leases to
     /// later entries. Applies from ``Settings/rightsLevel`` on.
-    static let expirationsOnAccessPerEntry = 2_000
+    package static let expirationsOnAccessPerEntry = 2_000
     /// A view of a lease ends with the holder that exceeds this size, so that a view with long values fits into a
     /// frame.
     package static let viewBytes = 256 << 10

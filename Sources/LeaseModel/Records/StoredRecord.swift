@@ -103,7 +103,7 @@ package enum ReservedNamespace: String, Sendable, CaseIterable {
 
 extension RawSpan {
     /// Whether the bytes begin with a text in UTF-8.
-    func hasPrefix(text: String) -> Bool {
+    package func hasPrefix(text: String) -> Bool {
         var offset = 0
         for byte in text.utf8 {
             guard offset < byteCount, self[offset] == byte else { return false }

@@ -65,22 +65,22 @@ package struct BudgetRule: Hashable, Sendable {
 }
 
 /// A budget rule as it is stored and sent, without the service's name.
-struct PackedBudgetRule: BitwiseCopyable, Hashable, Sendable {
+package struct PackedBudgetRule: BitwiseCopyable, Hashable, Sendable {
     /// The numbers are part of the format and never reused. Zero means no budget.
-    enum Kind: UInt8, BitwiseCopyable {
+    package enum Kind: UInt8, BitwiseCopyable {
         case maxUnavailableCount = 1
         case maxUnavailablePercentage = 2
         case minAvailableCount = 3
         case minAvailablePercentage = 4
     }
 
-    var kind: Kind
-    var amount: UInt32
+    package var kind: Kind
+    package var amount: UInt32
     /// Zero if the budget names no member.
-    var member: ClaimID
+    package var member: ClaimID
 
     /// Whether the rule can both permit and prevent a grant.
-    var isValid: Bool {
+    package var isValid: Bool {
         switch kind {
         case .maxUnavailableCount, .minAvailableCount: amount > 0
         case .maxUnavailablePercentage: (1...100).contains(amount)
@@ -88,30 +88,15 @@ struct PackedBudgetRule: BitwiseCopyable, Hashable, Sendable {
         }
     }
 
-    /// Whether one more member may go down.
-    func allowsDisruption(of service: ServiceAvailability) -> Bool {
-        guard service.isCertain, service.expected > 0 else { return false }
-        #if PLANTED_BUGS
-        if planted(.budgetIgnored) { return true }
-        #endif
-        let amount = UInt64(amount)
-        return switch kind {
-        case .maxUnavailableCount: service.unavailable < amount
-        case .maxUnavailablePercentage: service.unavailable < service.expected * amount / 100
-        case .minAvailableCount: service.available > amount
-        case .minAvailablePercentage: service.available > (service.expected * amount + 99) / 100
-        }
-    }
-
     /// Appends the fields after the kind: amount 4, member 8.
-    func encodeAmountAndMember(into bytes: inout [UInt8]) {
+    package func encodeAmountAndMember(into bytes: inout [UInt8]) {
         bytes.append(uint32: amount)
         bytes.append(uint64: member.rawValue)
     }
 
     /// Reads the fields after the kind.
     @_lifetime(reader: copy reader)
-    init(_ kind: UInt8, _ reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(_ kind: UInt8, _ reader: inout ByteReader) throws(ByteDecodingError) {
         guard let kind = Kind(rawValue: kind) else { throw .unsupported }
         self.kind = kind
         amount = try reader.uint32()

@@ -113,7 +113,7 @@ extension Outcome {
 }
 
 extension Cancellation {
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         let (what, claim, reason): (UInt8, ClaimID, UInt8) =
             switch self {
             case .ended(let claim): (1, claim, 0)

@@ -155,7 +155,7 @@ extension Command {
 }
 
 extension RequestHeader {
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: request.instance.rawValue)
         bytes.append(uint64: request.sequence.rawValue)
         bytes.append(uint64: lowestUnanswered.rawValue)
@@ -165,7 +165,7 @@ extension RequestHeader {
 }
 
 extension Acquire {
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         let name = name.utf8.prefix(Int(UInt16.max))
         let holder = holder.utf8.prefix(Int(UInt16.max))
         let value = value.prefix(Int(UInt16.max))
@@ -189,7 +189,7 @@ extension Acquire {
 }
 
 extension ForcedEnd {
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claim.id.rawValue)
         let (how, grace): (UInt8, Nanoseconds) =
             switch mode {
@@ -206,7 +206,7 @@ extension ForcedEnd {
 }
 
 extension RightsChange {
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         switch self {
         case .setRules(let rules, let version):
             bytes.append(CommandView.RightsAction.setRules.rawValue)
@@ -224,7 +224,7 @@ extension RightsChange {
 }
 
 extension BearerTokenChange {
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         switch self {
         case .create(let hash, let principal, let note):
             bytes.append(1)
@@ -240,7 +240,7 @@ extension BearerTokenChange {
 }
 
 extension Renewal {
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         let name = name.utf8.prefix(Int(UInt16.max))
         let principal = principal.utf8.prefix(Int(UInt16.max))
         bytes.append(uint64: claimID.rawValue)
@@ -253,14 +253,14 @@ extension Renewal {
 
 extension [UInt8] {
     /// Appends a text with a two-byte length prefix.
-    mutating func append(shortText text: String) {
+    package mutating func append(shortText text: String) {
         let utf8 = text.utf8.prefix(Int(UInt16.max))
         append(uint16: UInt16(utf8.count))
         append(contentsOf: utf8)
     }
 
     /// Appends bytes with a two-byte length prefix.
-    mutating func append(shortBytes bytes: RawSpan) {
+    package mutating func append(shortBytes bytes: RawSpan) {
         let count = Swift.min(Int(UInt16.max), bytes.byteCount)
         append(uint16: UInt16(count))
         append(bytes: bytes.extracting(0..<count))

@@ -46,28 +46,28 @@ package struct CommandView: ~Escapable {
     /// The period in which the work needs to succeed once, in nanoseconds, or zero: acquire.
     package var oncePer: UInt64 = 0
     /// The disruption budget, without its service: acquire.
-    var budget: PackedBudgetRule?
+    package var budget: PackedBudgetRule?
     /// The service of the budget: acquire.
-    var service: RawSpan
+    package var service: RawSpan
     /// The numbers are part of the format and never reused.
-    enum RightsAction: UInt8 {
+    package enum RightsAction: UInt8 {
         case setRules = 1
         case block = 2
         case unblock = 3
     }
     /// What to change: changeRights.
-    var rightsAction = RightsAction.setRules
+    package var rightsAction = RightsAction.setRules
     /// The version of the rules that the new ones were made from: changeRights.
-    var rightsVersion: UInt64 = 0
+    package var rightsVersion: UInt64 = 0
     /// The token to revoke, or zero: changeBearerTokens.
-    var bearerTokenID = BearerTokenID(0)
+    package var bearerTokenID = BearerTokenID(0)
     /// The number of claims, settings or rules in ``items``: renew, settings and changeRights.
     package var itemCount = 0
     /// The claims, settings or rules, encoded one after the other: renew, settings and changeRights. Claims and
     /// settings are known to be well-formed. The content: writeRecord.
     package var items: RawSpan
     /// How the record changes: writeRecord.
-    var record = RecordWriteFields()
+    package var record = RecordWriteFields()
     /// How many of the first claims are answered with their records: acquire and renew.
     package var wantedRecordCount = 0
     /// Whether any of the claims names a principal: renew.
@@ -276,14 +276,14 @@ extension CommandView {
 }
 
 /// One claim in a renewal, read in place.
-struct RenewalView: ~Escapable {
-    let claimID: ClaimID
-    let name: RawSpan
-    let principal: RawSpan
+package struct RenewalView: ~Escapable {
+    package let claimID: ClaimID
+    package let name: RawSpan
+    package let principal: RawSpan
 
     @_lifetime(copy reader)
     @_lifetime(reader: copy reader)
-    init(_ reader: inout ByteReader) throws(ByteDecodingError) {
+    package init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         claimID = ClaimID(try reader.uint64())
         let nameBytes = Int(try reader.uint16())
         let principalBytes = Int(try reader.uint16())

@@ -1,0 +1,22 @@
+internal import LeaseModel
+internal import LeaseholdBase
+
+extension ClusterRights {
+    /// Appends the snapshot records of all rules and blocks.
+    func encodeRecords(into bytes: inout [UInt8]) {
+        guard areRestricted else { return }
+        var start = SnapshotFormat.beginRecord(.rights, in: &bytes)
+        bytes.append(uint64: version)
+        SnapshotFormat.endRecord(start, in: &bytes)
+        for rule in rules {
+            start = SnapshotFormat.beginRecord(.rule, in: &bytes)
+            rule.encode(into: &bytes)
+            SnapshotFormat.endRecord(start, in: &bytes)
+        }
+        for principal in blocked {
+            start = SnapshotFormat.beginRecord(.block, in: &bytes)
+            bytes.append(contentsOf: principal.utf8)
+            SnapshotFormat.endRecord(start, in: &bytes)
+        }
+    }
+}

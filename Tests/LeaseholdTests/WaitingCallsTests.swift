@@ -6,20 +6,21 @@ import Testing
 /// Calls that wait for their turn, without a client.
 struct WaitingCallsTests {
     /// Appends a call whose caller has already been resumed.
-    private func append(_ request: CallRequest, deadline: UInt64, to waiting: inout WaitingCalls) async {
+    private func append(deadline: UInt64, to waiting: inout WaitingCalls) async {
         _ = await withCheckedContinuation { (continuation: CheckedContinuation<CallResult, Never>) in
             waiting.append(
                 WaitingCalls.Entry(
-                    call: Call(request, timeout: nil), continuation: continuation, deadline: MonotonicTime(deadline)))
-            continuation.resume(returning: .success(.paused))
+                    call: TypedCall(CoreRequest.get("a", .stale), timeout: nil), continuation: continuation,
+                    deadline: MonotonicTime(deadline)))
+            continuation.resume(returning: .success(()))
         }
     }
 
     /// Otherwise the client's thread would wake up at once in every turn after a burst.
     @Test func emptyQueuesHaveNoDeadline() async {
         var waiting = WaitingCalls()
-        await append(.quotas, deadline: 20, to: &waiting)
-        await append(.history(name: "jobs/nightly"), deadline: 10, to: &waiting)
+        await append(deadline: 20, to: &waiting)
+        await append(deadline: 10, to: &waiting)
         #expect(waiting.nextDeadline == MonotonicTime(10))
 
         waiting.removeFirst(of: .others) { entry in entry.deadline == MonotonicTime(20) }
@@ -27,7 +28,7 @@ struct WaitingCallsTests {
         waiting.removeFirst(of: .others) { _ in true }
         #expect(waiting.isEmpty && waiting.nextDeadline == .never)
 
-        await append(.quotas, deadline: 30, to: &waiting)
+        await append(deadline: 30, to: &waiting)
         #expect(waiting.nextDeadline == MonotonicTime(30))
         #expect(waiting.remove { _ in true }.count == 1)
         #expect(waiting.isEmpty && waiting.nextDeadline == .never)

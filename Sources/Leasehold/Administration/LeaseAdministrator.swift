@@ -1,5 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdWire
 
 extension LeaseClient {
     /// Returns an administrator, which can end leases of any client.
@@ -68,8 +70,12 @@ public struct LeaseAdministrator: Sendable {
         guard !lease.isEmpty else { throw LeaseholdError.refused(.nameInvalid) }
         let reference = ClaimReference(id: ClaimID(claim.rawValue), name: lease)
         let forcedEnd = ForcedEnd(claim: reference, mode: end, by: name, note: note)
-        let answer = try await client.thread.call(.forceEnd(forcedEnd), timeout: timeout)
-        guard case .administered(let status) = answer else { throw LeaseholdError.refused(.malformed) }
+        let request = CoreRequest<ClaimStatus>(.administer) { core, timeout, now throws(SubmissionError) in
+            try core.forceEnd(forcedEnd, timeout: timeout, now: now)
+        } answer: {
+            if case .outcome(.endForced(_, let status)) = $0 { status } else { nil }
+        }
+        let status = try await client.thread.call(request, timeout: timeout)
         guard case .ending(_, let validFor, _) = status else { return .zero }
         return Duration(validFor)
     }
@@ -86,17 +92,22 @@ public struct LeaseAdministrator: Sendable {
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
     public func setQuota(prefix: String, maxClaims: Int?, timeout: Duration? = nil) async throws {
         let quota = Quota(prefix: prefix, maxClaims: maxClaims.map { UInt32(clamping: $0) })
-        guard case .quotaChanged = try await client.thread.call(.quota(quota), timeout: timeout) else {
-            throw LeaseholdError.refused(.malformed)
+        let request = CoreRequest<Void>(.quota) { core, timeout, now throws(SubmissionError) in
+            try core.setQuota(quota, timeout: timeout, now: now)
+        } answer: {
+            if case .outcome(.quotaChanged) = $0 { () } else { nil }
         }
+        try await client.thread.call(request, timeout: timeout)
     }
 
     /// Reads all quotas and their use, in the byte order of their prefixes. There are at most 64.
     public func quotas(timeout: Duration? = nil) async throws -> [ClaimQuota] {
-        guard case .quotas(let uses) = try await client.thread.call(.quotas, timeout: timeout) else {
-            throw LeaseholdError.refused(.malformed)
+        let request = CoreRequest<[QuotaUsage]>(.quota) { core, timeout, now throws(SubmissionError) in
+            try core.getSettings(timeout: timeout, now: now)
+        } answer: {
+            if case .settings(let settings) = $0 { settings.quotas } else { nil }
         }
-        return uses.map { use in
+        return try await client.thread.call(request, timeout: timeout).map { use in
             ClaimQuota(
                 prefix: use.quota.prefix, maxClaims: Int(use.quota.maxClaims ?? .max),
                 claimCount: use.claimCount.map { Int(clamping: $0) })
@@ -118,4 +129,11 @@ public struct ClaimQuota: Hashable, Sendable {
     public init(prefix: String, maxClaims: Int, claimCount: Int?) {
         (self.prefix, self.maxClaims, self.claimCount) = (prefix, maxClaims, claimCount)
     }
+}
+
+extension LeaseClient.Event.Request {
+    /// An administrator ended a claim.
+    public static let administer = Self("administer")
+    /// A quota was set, or all were read.
+    public static let quota = Self("quota")
 }

@@ -54,19 +54,56 @@ struct AcquireOptions: Sendable {
             oncePer: oncePer.map { Nanoseconds($0) })
     }
 
-    func request(holder: String) -> CallRequest {
+    func request(holder: String) -> AcquireRequest {
         var checkInterval: Nanoseconds?
         if case .whileChecked(let interval) = renewal { checkInterval = Nanoseconds(interval) }
         var acquire = acquire(holder: holder)
         acquire.wantsRecord = use != .registration
-        return .acquire(acquire, resuming: previousLease, checkInterval: checkInterval, for: use)
+        return AcquireRequest(acquire: acquire, previous: previousLease, checkInterval: checkInterval, use: use)
+    }
+}
+
+/// Its answer is nil if the work under the lease has already succeeded in this period.
+struct AcquireRequest: CallRequest {
+    typealias Answer = SharedTenure?
+
+    let acquire: Acquire
+    let previous: HeldLease?
+    let checkInterval: Nanoseconds?
+    let use: LeaseUse
+
+    var traits: CallTraits {
+        let waitsForever = acquire.wait == .forever
+        return CallTraits(
+            event: .acquire, queue: .acquires, waitsForever: waitsForever,
+            endsWhenDraining: waitsForever || use.endsWhenDraining)
+    }
+
+    func prepare(in engine: inout ClientEngine, now: MonotonicTime) -> Answer? {
+        if acquire.wait != .none { engine.warnIfHeldByThisClient(acquire.name) }
+        return .none
+    }
+
+    func submit(
+        to engine: inout ClientEngine, timeout: Nanoseconds, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        try engine.loop.cores[0].acquire(acquire, isManaged: true, resuming: previous, timeout: timeout, now: now)
+    }
+
+    func convert(_ answer: RequestAnswer, of call: Call, in engine: inout ClientEngine) throws(LeaseholdError) -> Answer
+    {
+        switch answer {
+        case .acquired(let acquired): try engine.handleGrant(acquired, to: self, of: call)
+        case .outcome(.refused(.alreadyDone)) where acquire.oncePer != nil: nil
+        default: throw LeaseholdError(unexpected: answer)
+        }
     }
 }
 
 extension LeaseClient {
     /// Acquires a lease. If the task is cancelled after the grant, the lease is released again (trap 66).
     func acquire(_ options: AcquireOptions, _ timeout: Duration?) async throws(LeaseholdError) -> SharedTenure {
-        guard let tenure = try await acquireUnlessDone(options, timeout) else { throw .refused(.malformed) }
+        guard let tenure = try await acquireUnlessDone(options, timeout) else { throw .unknown(.unexpectedAnswer) }
         return tenure
     }
 
@@ -78,29 +115,25 @@ extension LeaseClient {
         if options.wait != .none, options.capacity == 1, HeldLeases.includes(options.name, of: thread) {
             throw .notDone(.deadlock)
         }
-        let answer: CallAnswer
+        let tenure: SharedTenure?
         do throws(LeaseholdError) {
-            answer = try await thread.perform(options.request(holder: holder), timeout: timeout)
+            tenure = try await thread.perform(options.request(holder: holder), timeout: timeout)
         } catch {
             // The client cancels the acquire before it ends.
             throw error.isStop ? .notDone(.stopped) : error
         }
-        let tenure: SharedTenure
-        switch answer {
-        case .acquired(let granted): tenure = granted
-        case .alreadyDone: return nil
-        default: throw .refused(.malformed)
-        }
-        guard Task.isCancelled else { return tenure }
+        guard let tenure, Task.isCancelled else { return tenure }
         _ = try await thread.release(tenure, timeout: timeout)
         throw .unknown(.cancelled)
     }
 
-    /// Acquires a lease for a call that runs a body. Returns nil if its work has already succeeded in the period of the
-    /// options.
-    func acquireForCaller(_ options: AcquireOptions, _ timeout: Duration?) async throws -> SharedTenure? {
-        do throws(LeaseholdError) { return try await acquireUnlessDone(options, timeout) } catch {
-            throw error.forCaller
-        }
+    /// Acquires a lease, and throws the error that the application gets.
+    func acquireForCaller(_ options: AcquireOptions, _ timeout: Duration?) async throws -> SharedTenure {
+        do throws(LeaseholdError) { return try await acquire(options, timeout) } catch { throw error.forCaller }
     }
+}
+
+extension LeaseClient.Event.Request {
+    /// `acquire`, `withLease`, `withPermit`, `lead` or `register` has asked for a lease.
+    public static let acquire = Self("acquire")
 }

@@ -48,16 +48,15 @@ extension LeaseClient {
         }
     }
 
-    /// Acquires a lease, runs a body under it, and releases it. Returns nil if the work has already succeeded in the
-    /// period of the options.
+    /// Runs a body under a tenure, and releases the lease. Throws the body's error, or the loss.
     func runScoped<Result: ~Copyable>(
-        _ options: AcquireOptions, _ onLoss: LossPolicy, _ timeout: Duration?,
-        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
-    ) async throws -> Result? {
-        guard let tenure = try await acquireForCaller(options, timeout) else { return nil }
+        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result, under tenure: SharedTenure,
+        _ onLoss: LossPolicy, _ timeout: Duration?, recordsSuccess: Bool = false
+    ) async throws -> Result {
         var end = BodyEnd()
-        let result = await runBody(body, under: tenure, onLoss, timeout, recordsSuccess: options.oncePer != nil, &end)
-        if let error = end.errorForCaller { throw error }
+        guard let result = await runBody(body, under: tenure, onLoss, timeout, recordsSuccess: recordsSuccess, &end),
+            end.errorForCaller == nil
+        else { throw end.errorForCaller ?? CancellationError() }
         return result
     }
 
@@ -111,7 +110,7 @@ extension LeaseClient {
     func run<Argument: Sendable, Result: ~Copyable>(
         _ body: nonisolated(nonsending) (Argument) async throws -> Result, with argument: Argument,
         holding held: HeldLeases, in bodyTask: BodyTask, isolation: isolated (any Actor)?
-    ) async throws -> Result? {
+    ) async throws -> Result {
         let executor = Self.preferredExecutor()
         nonisolated(unsafe) var result: Result?
         try await withoutActuallyEscaping(body) { body in
@@ -138,7 +137,8 @@ extension LeaseClient {
                 bodyTask.cancel()
             }
         }
-        return unsafe result.take()
+        guard let value = unsafe result.take() else { preconditionFailure("a body returns a result, or throws") }
+        return value
     }
 
     /// The caller's task executor preference. Only child tasks inherit it by themselves.

@@ -41,11 +41,7 @@ extension LeaseClient {
     ///
     /// The call returns when other clients no longer find the members that this client had registered, at the latest
     /// when their TTL has passed. It does not wait for the bodies of `lead`.
-    public func drain() async {
-        guard thread.beginDrain() else { return }
-        // If the client ends meanwhile, its registrations end too.
-        _ = try? await thread.performUncancelled(.drain, timeout: nil)
-    }
+    public func drain() async { await thread.drain() }
 
     /// Stops the client gracefully, and returns when it has ended.
     ///

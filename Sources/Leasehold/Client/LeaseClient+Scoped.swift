@@ -42,10 +42,7 @@ extension LeaseClient {
     ) async throws -> Result {
         let options = AcquireOptions(
             name, ttl, value, wait, for: .scoped, lockDelay: lockDelay, budget: budget, renewal: renewal)
-        guard let result = try await runScoped(options, onLoss, timeout, body) else {
-            throw LeaseholdError.refused(.malformed)
-        }
-        return result
+        return try await runScoped(body, under: acquireForCaller(options, timeout), onLoss, timeout)
     }
 
     /// Runs a body once per period on one of several clients, for example a scheduled job that all machines start.
@@ -84,7 +81,12 @@ extension LeaseClient {
     ) async throws -> Result? {
         let options = AcquireOptions(
             name, ttl, value, wait ?? .upTo(period), for: .scoped, renewal: renewal, oncePer: period)
-        return try await runScoped(options, onLoss, timeout, body)
+        let tenure: SharedTenure?
+        do throws(LeaseholdError) { tenure = try await acquireUnlessDone(options, timeout) } catch {
+            throw error.forCaller
+        }
+        guard let tenure else { return nil }
+        return try await runScoped(body, under: tenure, onLoss, timeout, recordsSuccess: true)
     }
 
     /// Holds one of several permits while a body runs: a semaphore for all clients of the cluster.
@@ -116,9 +118,6 @@ extension LeaseClient {
         _ body: nonisolated(nonsending) (_ permit: Lease) async throws -> Result
     ) async throws -> Result {
         let options = AcquireOptions(name, ttl, [], wait, for: .scoped, capacity: count, budget: budget)
-        guard let result = try await runScoped(options, onLoss, timeout, body) else {
-            throw LeaseholdError.refused(.malformed)
-        }
-        return result
+        return try await runScoped(body, under: acquireForCaller(options, timeout), onLoss, timeout)
     }
 }

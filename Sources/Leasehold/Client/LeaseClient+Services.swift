@@ -43,13 +43,13 @@ extension LeaseClient {
         let (registration, task) = (Registration(options, client: self, timeout), BodyTask())
         // This child task is cancelled and awaited when the body has ended.
         async let _ = registration.maintain(cancelBody: { task.cancel() })
-        var result: Result?
         do {
-            result = try await run(body, with: registration, holding: .ofCaller, in: task, isolation: #isolation)
-        } catch is CancellationError where registration.refusal != nil {}
-        if let refusal = registration.refusal { throw refusal }
-        guard let result = result.take() else { throw LeaseholdError.refused(.malformed) }
-        return result
+            let result = try await run(body, with: registration, holding: .ofCaller, in: task, isolation: #isolation)
+            if let refusal = registration.refusal { throw refusal }
+            return result
+        } catch let cancellation as CancellationError {
+            throw registration.refusal ?? cancellation
+        }
     }
 
     /// Finds the members of a service, the oldest registration first.

@@ -1,5 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 /// A client of a Leasehold cluster: acquires, renews and releases leases.
@@ -103,10 +104,7 @@ public final class LeaseClient: Sendable {
         let options = AcquireOptions(
             name, ttl, value, wait, for: .unscoped, capacity: capacity, lockDelay: lockDelay, budget: budget,
             renewal: renewal)
-        guard let tenure = try await acquireForCaller(options, timeout) else {
-            throw LeaseholdError.refused(.malformed)
-        }
-        return Lease(tenure, thread: thread)
+        return Lease(try await acquireForCaller(options, timeout), thread: thread)
     }
 
     /// Reads a lease and its holders. An unknown lease has none.
@@ -117,8 +115,7 @@ public final class LeaseClient: Sendable {
     public func get(
         _ name: String, consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws -> LeaseStatus {
-        let answer = try await thread.call(.get(name: name, isStale: consistency == .stale), timeout: timeout)
-        guard case .lease(let lease) = answer else { throw LeaseholdError.refused(.malformed) }
+        let lease = try await thread.call(CoreRequest.get(name, consistency), timeout: timeout)
         return LeaseStatus(lease.lease, ReadPoint(lease.metadata))
     }
 
@@ -142,11 +139,31 @@ public final class LeaseClient: Sendable {
         prefix: String = "", after: String = "", limit: Int = 1_000, consistency: ReadConsistency = .linearizable,
         timeout: Duration? = nil
     ) async throws -> LeasePage {
-        let request = CallRequest.list(
-            prefix: prefix, after: after, limit: min(max(limit, 1), 1_000), isStale: consistency == .stale)
-        guard case .page(let page) = try await thread.call(request, timeout: timeout) else {
-            throw LeaseholdError.refused(.malformed)
+        let limit = min(max(limit, 1), 1_000)
+        let request = CoreRequest<LeasePageResponse>(.list) { core, timeout, now throws(SubmissionError) in
+            try core.list(
+                prefix: prefix, after: after, limit: limit, stale: consistency == .stale, wantsRecordVersions: true,
+                timeout: timeout, now: now)
+        } answer: {
+            if case .page(let page) = $0 { page } else { nil }
         }
-        return LeasePage(page)
+        return LeasePage(try await thread.call(request, timeout: timeout))
     }
+}
+
+extension CoreRequest<LeaseResponse> {
+    static func get(_ name: String, _ consistency: ReadConsistency) -> Self {
+        Self(.get) { core, timeout, now throws(SubmissionError) in
+            try core.get(name: name, stale: consistency == .stale, wantsRecordVersion: true, timeout: timeout, now: now)
+        } answer: {
+            if case .lease(let lease) = $0 { lease } else { nil }
+        }
+    }
+}
+
+extension LeaseClient.Event.Request {
+    /// A lease was read, with `get` or `members(of:)`.
+    public static let get = Self("get")
+    /// Leases were listed.
+    public static let list = Self("list")
 }

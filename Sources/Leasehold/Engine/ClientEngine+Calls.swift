@@ -6,35 +6,26 @@ internal import LeaseholdWire
 /// Calls: from the caller to the core, and back.
 extension ClientEngine {
     /// Begins a call. If the client has reached a limit, the call waits for its turn.
-    mutating func submit(_ call: Call, _ continuation: CheckedContinuation<CallResult, Never>, _ now: MonotonicTime) {
-        if call.isAbandoned, !call.request.continuesWhenAbandoned {
+    mutating func submit(
+        _ call: any RequestCall, _ continuation: CheckedContinuation<CallResult, Never>, _ now: MonotonicTime
+    ) {
+        if call.isAbandoned, !call.traits.continuesWhenAbandoned {
             return continuation.resume(returning: .failure(.notDone(.cancelled)))
         }
-        if isDraining, call.request.endsWhenDraining {
+        if isDraining, call.traits.endsWhenDraining {
             return continuation.resume(returning: .failure(.notDone(.stopped)))
         }
         call.startedAt = now
-        switch call.request {
-        case .pause(let time):
-            pauses.append(Pause(call: call, continuation: continuation, end: now + Nanoseconds(time)))
-            return
-        case .drain:
-            drainCalls.append(continuation)
-            return beginDrain(now)
-        case .release(let tenure):
-            if let reason = endIfLost(tenure, now) { return continuation.resume(returning: .success(.ended(reason))) }
-        case .acquire(let acquire, _, _, _): if acquire.wait != .none { warnIfHeldByThisClient(acquire.name) }
-        default: break
-        }
-        let deadline: MonotonicTime = call.request.waitsForever ? .never : now + timeout(of: call)
+        if call.prepare(in: &self, now: now) { return continuation.resume(returning: .success(())) }
+        let deadline: MonotonicTime = call.traits.waitsForever ? .never : now + timeout(of: call)
         let entry = WaitingCalls.Entry(call: call, continuation: continuation, deadline: deadline)
         // Earlier calls come first.
-        guard waitingCalls.isEmpty(WaitingCalls.Queue(call.request)), begin(entry, now) else {
+        guard waitingCalls.isEmpty(call.traits.queue), begin(entry, now) else {
             return waitingCalls.append(entry)
         }
     }
 
-    private func timeout(of call: Call) -> Nanoseconds {
+    private func timeout(of call: any RequestCall) -> Nanoseconds {
         call.timeout ?? Nanoseconds(thread.configuration.requestTimeout)
     }
 
@@ -43,7 +34,7 @@ extension ClientEngine {
         let remaining: Nanoseconds = entry.deadline == .never ? timeout(of: entry.call) : entry.deadline - now
         let handle: RequestHandle
         do throws(SubmissionError) {
-            handle = try submitRequest(of: entry.call, timeout: remaining, now)
+            handle = try entry.call.submit(to: &self, timeout: remaining, now: now)
         } catch {
             if error == .tooManyRequests || error == .tooManyLeases { return false }
             finish(entry.call, entry.continuation, .failure(LeaseholdError(error)))
@@ -77,63 +68,23 @@ extension ClientEngine {
         let (now, isDraining) = (thread.now, isDraining)
         pauses.removeAll { pause in
             guard isDraining || now >= pause.end else { return false }
-            pause.continuation.resume(returning: .success(.paused))
+            pause.continuation.resume(returning: .success(()))
             return true
         }
     }
 
     /// Resumes a caller, and reports the request.
+    /// - Parameter isChange: Whether the call has changed the state of the cluster.
     private func finish(
-        _ call: Call, _ continuation: CheckedContinuation<CallResult, Never>, _ result: CallResult
+        _ call: any RequestCall, _ continuation: CheckedContinuation<CallResult, Never>, _ result: CallResult,
+        isChange: Bool = false
     ) {
-        if let environment = thread.environment {
-            if case .success(let answer) = result, answer.isChange {
-                environment.recordProgress()
-            } else {
-                environment.recordPoll()
-            }
-        }
+        if isChange { thread.environment?.recordProgress() } else { thread.environment?.recordPoll() }
         continuation.resume(returning: result)
-        guard thread.callbackQueue.hasEventHandlers, let request = call.request.event else { return }
+        guard thread.callbackQueue.hasEventHandlers else { return }
         var error: LeaseholdError?
         if case .failure(let failure) = result { error = failure }
-        thread.callbackQueue.notify(.requestCompleted(request, Duration(thread.now - call.startedAt), error))
-    }
-
-    private mutating func submitRequest(
-        of call: Call, timeout: Nanoseconds, _ now: MonotonicTime
-    ) throws(SubmissionError) -> RequestHandle {
-        switch call.request {
-        case .acquire(let acquire, let previous, _, _):
-            return try loop.cores[0].acquire(
-                acquire, isManaged: true, resuming: previous, timeout: timeout, now: now)
-        case .release(let tenure):
-            return try tenures.release(tenure, timeout: timeout, &loop.cores[0], now: now)
-        case .update(let tenure, let value):
-            let claim = ClaimReference(id: tenure.details.claim, name: tenure.name)
-            return try loop.cores[0].update(Update(claim: claim, value: value), timeout: timeout, now: now)
-        case .transfer(let tenure, let successor):
-            let request = try tenures.transfer(tenure, to: successor, timeout: timeout, &loop.cores[0], now: now)
-            guard let request else { throw .invalid(.ended(.expired)) }
-            return request
-        case .forceEnd(let forcedEnd):
-            return try loop.cores[0].forceEnd(forcedEnd, timeout: timeout, now: now)
-        case .quota(let quota): return try loop.cores[0].setQuota(quota, timeout: timeout, now: now)
-        case .writeRecord(let write): return try loop.cores[0].writeRecord(write, timeout: timeout, now: now)
-        case .records(let request): return try loop.cores[0].getRecords(request, timeout: timeout, now: now)
-        case .get(let name, let isStale, _):
-            return try loop.cores[0].get(
-                name: name, stale: isStale, wantsRecordVersion: true, timeout: timeout, now: now)
-        case .list(let prefix, let after, let limit, let isStale):
-            return try loop.cores[0].list(
-                prefix: prefix, after: after, limit: limit, stale: isStale, wantsRecordVersions: true, timeout: timeout,
-                now: now)
-        case .check(let token, let name): return try loop.cores[0].check(token, of: name, timeout: timeout, now: now)
-        case .history(let name): return try loop.cores[0].getHistory(of: name, timeout: timeout, now: now)
-        case .queue(let name): return try loop.cores[0].getQueue(of: name, timeout: timeout, now: now)
-        case .quotas: return try loop.cores[0].getSettings(timeout: timeout, now: now)
-        case .pause, .drain: throw .invalid(.malformed)
-        }
+        thread.callbackQueue.notify(.requestCompleted(call.traits.event, Duration(thread.now - call.startedAt), error))
     }
 
     // MARK: Calls in flight
@@ -166,7 +117,7 @@ extension ClientEngine {
         }
         let slot = Int(handle.slot)
         guard slot < calls.count, let open = calls[slot], open.handle == handle else { return }
-        if call.request.continuesWhenAbandoned {
+        if open.call.traits.continuesWhenAbandoned {
             resumeAbandoned(slot)
         } else {
             loop.cores[0].abandon(handle, now: now)
@@ -185,7 +136,7 @@ extension ClientEngine {
             if pause.call.isAbandoned { pause.continuation.resume(returning: .failure(.notDone(.cancelled))) }
             return pause.call.isAbandoned
         }
-        for entry in waitingCalls.remove(where: { $0.call.isAbandoned && !$0.call.request.continuesWhenAbandoned }) {
+        for entry in waitingCalls.remove(where: { $0.call.isAbandoned && !$0.call.traits.continuesWhenAbandoned }) {
             finish(entry.call, entry.continuation, .failure(.notDone(.cancelled)))
         }
     }
@@ -206,7 +157,10 @@ extension ClientEngine {
         case .completed(let handle, let result):
             tenures.handleCompletion(of: handle, result)
             guard let open = remove(handle) else { return }
-            finish(open.call, open.continuation, callResult(for: open.call, result))
+            let callResult = callResult(for: open.call, result)
+            var isChange = false
+            if case .success = callResult, case .done(let answer) = result { isChange = answer.isChange }
+            finish(open.call, open.continuation, callResult, isChange: isChange)
         case .leaseChanged(let handle, let state): handleLeaseChange(handle, state)
         case .watchUpdated(let handle, let update): handleWatchUpdate(update, of: handle)
         case .clusterChanged(let old, let new):
@@ -215,7 +169,7 @@ extension ClientEngine {
         }
     }
 
-    private mutating func callResult(for call: Call, _ result: RequestResult) -> CallResult {
+    private mutating func callResult(for call: any RequestCall, _ result: RequestResult) -> CallResult {
         switch result {
         case .notDone(.abandoned): .failure(.notDone(call.isAbandoned ? .cancelled : .stopped))
         case .notDone(.unreachable(let code)):
@@ -228,39 +182,18 @@ extension ClientEngine {
             .failure(
                 .unknown(
                     call.isAbandoned ? .cancelled : stopDeadline != nil || call.isEndedByDrain ? .stopped : .timedOut))
-        case .done(let answer): callResult(for: call, answer)
+        case .done(let answer): call.accept(answer, in: &self)
         }
     }
+}
 
-    private mutating func callResult(for call: Call, _ answer: RequestAnswer) -> CallResult {
-        switch answer {
-        case .acquired(let acquired): handleGrant(call, acquired)
-        case .lease(let lease): .success(.lease(lease))
-        case .page(let page): .success(.page(page))
-        case .token(let token): .success(.checked(token.validity))
-        case .history(let history): .success(.history(history.tenures))
-        case .queue(let queue): .success(.queue(queue.waiters))
-        case .settings(let settings): .success(.quotas(settings.quotas))
-        case .outcome(.released(_, let reason)): .success(.ended(TenureEndReason(reason)))
-        case .records(let response): .success(.records(response.page))
-        case .outcome(.recordWritten(let version, _, _)): .success(.recordWritten(version: version))
-        case .outcome(.updated): .success(.updated)
-        case .outcome(.transferred(_, let token)): .success(.transferred(Lease.Token(token)))
-        case .outcome(.endForced(_, let status)): .success(.administered(status))
-        case .outcome(.quotaChanged): .success(.quotaChanged)
-        case .outcome(.refused(.ended(let reason))):
-            // A release succeeds if the claim has already ended.
-            if case .release = call.request {
-                .success(.ended(TenureEndReason(reason)))
-            } else {
-                .failure(.refused(.ended(TenureEndReason(reason))))
-            }
-        case .outcome(.refused(.alreadyDone)): .success(.alreadyDone)
-        case .outcome(.refused(let error)): .failure(LeaseholdError(error))
-        case .outcome, .renewed, .status, .rights, .bearerTokens, .callerStatus, .claimChanged, .leadershipTransferred,
-            .members,
-            .snapshot:
-            .failure(.refused(.malformed))
+extension RequestAnswer {
+    /// Whether a call that has succeeded with this answer has changed the state of the cluster.
+    fileprivate var isChange: Bool {
+        switch self {
+        case .outcome(.refused(.alreadyDone)): false
+        case .acquired, .outcome: true
+        default: false
         }
     }
 }

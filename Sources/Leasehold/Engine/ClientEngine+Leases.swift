@@ -6,30 +6,30 @@ internal import LeaseholdSystem
 /// Tenures: from the grant to the end. ``TenureRegistry`` decides, and the engine reports events and cancels bodies.
 extension ClientEngine {
     /// Handles the answer to an acquire.
-    mutating func handleGrant(_ call: Call, _ acquired: AcquiredClaim) -> CallResult {
-        guard case .acquire(let acquire, _, let checkInterval, let use) = call.request else {
-            return .failure(.refused(.malformed))
-        }
+    mutating func handleGrant(
+        _ acquired: AcquiredClaim, to request: AcquireRequest, of call: Call
+    ) throws(LeaseholdError) -> SharedTenure {
         let (lease, details): (LeaseHandle, HeldLease)
         switch AcquireOutcome(acquired, in: loop.cores[0]) {
         case .held(let handle, let held): (lease, details) = (handle, held)
-        case .ended(let reason): return .failure(.refused(.ended(TenureEndReason(reason))))
-        case .unknown: return .failure(.refused(.claimUnknown))
-        case .waiting: return .failure(.refused(.notSupported))
+        case .ended(let reason): throw .refused(.ended(TenureEndReason(reason)))
+        case .unknown: throw .refused(.claimUnknown)
+        case .waiting: throw .unknown(.unexpectedAnswer)
         }
         let now = thread.now
         let tenure = SharedTenure(
-            details, lease: lease, for: use, checkInterval: checkInterval, now: now, clock: thread.environment)
+            details, lease: lease, for: request.use, checkInterval: request.checkInterval, now: now,
+            clock: thread.environment)
         if let record = acquired.record { tenure.setRecord(LeaseRecord(record), version: record.version) }
         thread.callbackQueue.notify(.acquired(name: details.name, token: Lease.Token(details.token)))
         // The grant may arrive in the same turn in which the client begins to drain.
-        let isUnwanted = call.isAbandoned || isDraining && call.request.endsWhenDraining
+        let isUnwanted = call.isAbandoned || isDraining && request.traits.endsWhenDraining
         guard tenures.add(tenure, isAbandoned: isUnwanted, &loop.cores[0], now: now) else {
             releaseUnused(tenure, now)
-            return .failure(.unknown(call.isAbandoned ? .cancelled : .stopped))
+            throw .unknown(call.isAbandoned ? .cancelled : .stopped)
         }
-        if use == .unscoped, acquire.capacity == 1 { unscopedTenures[text: tenure.name] = tenure }
-        return .success(.acquired(tenure))
+        if request.use == .unscoped, request.acquire.capacity == 1 { unscopedTenures[text: tenure.name] = tenure }
+        return tenure
     }
 
     /// Warns that an acquire may wait for its own task.

@@ -10,7 +10,7 @@ struct ClientEngine: ~Copyable {
     /// A call whose request is in flight.
     struct OpenCall {
         let handle: RequestHandle
-        let call: Call
+        let call: any RequestCall
         let continuation: CheckedContinuation<CallResult, Never>
     }
 
@@ -169,6 +169,12 @@ struct ClientEngine: ~Copyable {
     private mutating func handleCommand(_ command: CommandQueue.Command, _ now: MonotonicTime) {
         switch command {
         case .submit(let call, let continuation): submit(call, continuation, now)
+        case .pause(let call, let time, let continuation):
+            pauses.append(Pause(call: call, continuation: continuation, end: now + time))
+            if call.isAbandoned { hasAbandonedWaits = true }
+        case .drain(let continuation):
+            drainCalls.append(continuation)
+            beginDrain(now)
         case .abandon(let call): abandon(call, now)
         case .workChecked(let tenure): tenures.extendRenewalLimit(of: tenure, &loop.cores[0], now: now)
         case .stop(let deadline): beginStop(deadline, now)
@@ -214,10 +220,10 @@ struct ClientEngine: ~Copyable {
             }
         }
         endPauses()
-        for entry in waitingCalls.remove(where: { $0.call.request.endsWhenDraining }) {
+        for entry in waitingCalls.remove(where: { $0.call.traits.endsWhenDraining }) {
             entry.continuation.resume(returning: .failure(.notDone(.stopped)))
         }
-        for case .some(let open) in calls where open.call.request.endsWhenDraining {
+        for case .some(let open) in calls where open.call.traits.endsWhenDraining {
             open.call.isEndedByDrain = true
             loop.cores[0].abandon(open.handle, now: now)
         }
@@ -239,7 +245,7 @@ struct ClientEngine: ~Copyable {
             !tenures.isReleasing(tenure) || now >= tenure.withValidity { validity, _ in validity.heldUntil }
         }
         guard drainedRegistrations.isEmpty else { return }
-        for call in drainCalls { call.resume(returning: .success(.drained)) }
+        for call in drainCalls { call.resume(returning: .success(())) }
         drainCalls = []
     }
 
@@ -266,7 +272,7 @@ struct ClientEngine: ~Copyable {
             case .release: if tenure.use != .registration { releaseUnused(tenure, now) }
             }
         }
-        for entry in waitingCalls.remove(where: { !$0.call.request.continuesWhenAbandoned }) {
+        for entry in waitingCalls.remove(where: { !$0.call.traits.continuesWhenAbandoned }) {
             entry.continuation.resume(returning: .failure(.notDone(.stopped)))
         }
         // Without the cluster, nothing is gained by waiting until the last lease has expired.
@@ -291,7 +297,7 @@ struct ClientEngine: ~Copyable {
         }
         isDraining = true
         endPauses()
-        for call in drainCalls { call.resume(returning: .success(.drained)) }
+        for call in drainCalls { call.resume(returning: .success(())) }
         drainCalls = []
         for tenure in tenures.shutDown() { endLostTenure(tenure, .shutDown, thread.now) }
         notifyReleaseFailures(reason)

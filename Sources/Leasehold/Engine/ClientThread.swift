@@ -27,7 +27,7 @@ final class ClientThread: Sendable {
     // MARK: Calls
 
     /// Performs a call for the application. If the task is cancelled, abandons the call and throws `CancellationError`.
-    func call(_ request: CallRequest, timeout: Duration?) async throws -> CallAnswer {
+    func call<Request: CallRequest>(_ request: Request, timeout: Duration?) async throws -> Request.Answer {
         do throws(LeaseholdError) { return try await perform(request, timeout: timeout) } catch {
             throw error.forCaller
         }
@@ -35,7 +35,8 @@ final class ClientThread: Sendable {
 
     /// Waits for some time on the client's clock, or until the client drains.
     func pause(for time: Duration) async throws(CancellationError) {
-        do throws(LeaseholdError) { _ = try await perform(.pause(time), timeout: nil) } catch {
+        let call = Call()
+        do throws(LeaseholdError) { try await wait(abandoning: call) { .pause(call, Nanoseconds(time), $0) } } catch {
             if error.forCaller is CancellationError { throw CancellationError() }
             if error.isStop { return }
             // The thread could not be started. Without a delay, callers would retry in a busy loop.
@@ -43,25 +44,43 @@ final class ClientThread: Sendable {
         }
     }
 
-    /// Makes a call and waits for its result. If the task is cancelled, the call is abandoned.
-    func perform(_ request: CallRequest, timeout: Duration?) async throws(LeaseholdError) -> CallAnswer {
-        let call = Call(request, timeout: timeout)
+    /// Drains the client, and waits until its registrations have ended, even if the task is cancelled.
+    func drain() async {
+        let isRunning = commandQueue.withLock { queue in
+            queue.isDraining = true
+            if case .running = queue.phase { return true }
+            return false
+        }
+        // If the client ends meanwhile, its registrations end too.
+        if isRunning { try? await wait(abandoning: nil) { .drain($0) } }
+    }
+
+    /// Makes a call and waits for its answer. If the task is cancelled, the call is abandoned.
+    func perform<Request: CallRequest>(
+        _ request: Request, timeout: Duration?, ignoresCancellation: Bool = false
+    ) async throws(LeaseholdError) -> Request.Answer {
+        let call = TypedCall(request, timeout: timeout)
+        try await wait(abandoning: ignoresCancellation ? nil : call) { .submit(call, $0) }
+        return try call.answer.get()
+    }
+
+    /// Queues a command, and waits for its result.
+    /// - Parameter call: The call to abandon if the task is cancelled.
+    private func wait(
+        abandoning call: Call?, for command: (CheckedContinuation<CallResult, Never>) -> CommandQueue.Command
+    ) async throws(LeaseholdError) {
         environment?.beginWait()
         defer { environment?.endWait() }
         let result = await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in submit(call, continuation) }
+            await withCheckedContinuation { continuation in
+                if let reason = submit(command(continuation)) {
+                    continuation.resume(returning: .failure(.notDone(reason)))
+                }
+            } as CallResult
         } onCancel: {
-            enqueue(.abandon(call))
+            if let call { enqueue(.abandon(call)) }
         }
-        return try result.get()
-    }
-
-    /// Makes a call and waits for its result, even if the task is cancelled.
-    func performUncancelled(_ request: CallRequest, timeout: Duration?) async throws(LeaseholdError) -> CallAnswer {
-        let call = Call(request, timeout: timeout)
-        environment?.beginWait()
-        defer { environment?.endWait() }
-        return try await withCheckedContinuation { continuation in submit(call, continuation) }.get()
+        try result.get()
     }
 
     /// Ends a tenure and releases its lease. Returns why the tenure ended. If the lease was lost before, the call does not
@@ -70,12 +89,8 @@ final class ClientThread: Sendable {
         _ tenure: SharedTenure, timeout: Duration?, ignoresCancellation: Bool = false
     ) async throws(LeaseholdError) -> TenureEndReason {
         markReleased(tenure)
-        let request = CallRequest.release(tenure)
-        let answer =
-            ignoresCancellation
-            ? try await performUncancelled(request, timeout: timeout) : try await perform(request, timeout: timeout)
-        guard case .ended(let reason) = answer else { return .released }
-        return reason
+        return try await perform(
+            ReleaseRequest(tenure: tenure), timeout: timeout, ignoresCancellation: ignoresCancellation)
     }
 
     /// Ends a tenure that this client releases, unless its deadline has passed. The request follows.
@@ -97,20 +112,21 @@ final class ClientThread: Sendable {
     /// Reports that the work under a lease continues.
     func reportWorkCheck(_ tenure: SharedTenure) { enqueue(.workChecked(tenure)) }
 
-    private func submit(_ call: Call, _ continuation: CheckedContinuation<CallResult, Never>) {
-        let reason =
-            start()
+    /// Queues the command of a call. Returns the reason if that fails.
+    private func submit(_ command: CommandQueue.Command) -> LeaseholdError.NotDoneReason? {
+        start()
             ?? commandQueue.withLock { queue -> LeaseholdError.NotDoneReason? in
                 if let reason = queue.unavailableReason { return reason }
-                // A release is always accepted. The acquire of its lease has made room for it.
-                guard queue.commands.count < CommandQueue.maxCommands || call.request.continuesWhenAbandoned else {
-                    return .clientLimitReached
+                if queue.commands.count >= CommandQueue.maxCommands {
+                    // A release is always accepted. The acquire of its lease has made room for it.
+                    guard case .submit(let call, _) = command, call.traits.continuesWhenAbandoned else {
+                        return .clientLimitReached
+                    }
                 }
                 queue.callCount += 1
-                queue.enqueue(.submit(call, continuation))
+                queue.enqueue(command)
                 return nil
             }
-        if let reason { continuation.resume(returning: .failure(.notDone(reason))) }
     }
 
     /// Queues a command without a result.
@@ -165,7 +181,8 @@ final class ClientThread: Sendable {
     private func resume(_ unhandled: CommandQueue.Unhandled, _ reason: LeaseholdError.NotDoneReason) {
         for command in unhandled.commands {
             switch command {
-            case .submit(_, let continuation): continuation.resume(returning: .failure(.notDone(reason)))
+            case .submit(_, let continuation), .pause(_, _, let continuation), .drain(let continuation):
+                continuation.resume(returning: .failure(.notDone(reason)))
             case .watch(let subscription): subscription.finish(nil)
             case .unwatch, .abandon, .workChecked, .leaseDropped, .stop, .clientUnreferenced: break
             }
@@ -193,15 +210,6 @@ final class ClientThread: Sendable {
 
     /// Whether the client was drained or stopped.
     var isDraining: Bool { commandQueue.withLock { queue in queue.isDraining } }
-
-    /// Marks the client as draining. Returns whether its thread has to end anything.
-    func beginDrain() -> Bool {
-        commandQueue.withLock { queue in
-            queue.isDraining = true
-            if case .running = queue.phase { return true }
-            return false
-        }
-    }
 
     /// Stops the client within a time. A client that was never used ends at once.
     func stop(within limit: Duration) {

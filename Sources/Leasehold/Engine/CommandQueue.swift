@@ -4,7 +4,11 @@ internal import LeaseholdSystem
 /// Commands from callers to the client's thread.
 struct CommandQueue {
     enum Command: Sendable {
-        case submit(Call, CheckedContinuation<CallResult, Never>)
+        case submit(any RequestCall, CheckedContinuation<CallResult, Never>)
+        /// Waits for this time on the client's clock, or until the client drains.
+        case pause(Call, Nanoseconds, CheckedContinuation<CallResult, Never>)
+        /// Drains the client, and waits until its registrations have ended.
+        case drain(CheckedContinuation<CallResult, Never>)
         /// The task of a call was cancelled.
         case abandon(Call)
         /// The work under a lease continues.

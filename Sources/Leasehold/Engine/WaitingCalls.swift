@@ -7,18 +7,10 @@ internal import LeaseholdBase
 struct WaitingCalls {
     enum Queue: Int, CaseIterable {
         case releases, others, acquires
-
-        init(_ request: CallRequest) {
-            switch request {
-            case .release: self = .releases
-            case .acquire: self = .acquires
-            default: self = .others
-            }
-        }
     }
 
     struct Entry {
-        let call: Call
+        let call: any RequestCall
         let continuation: CheckedContinuation<CallResult, Never>
         /// When the call fails if it is still waiting.
         let deadline: MonotonicTime
@@ -35,7 +27,7 @@ struct WaitingCalls {
     func isEmpty(_ queue: Queue) -> Bool { queues[queue.rawValue].entries.count == queues[queue.rawValue].first }
 
     mutating func append(_ entry: Entry) {
-        queues[Queue(entry.call.request).rawValue].entries.append(entry)
+        queues[entry.call.traits.queue.rawValue].entries.append(entry)
         count += 1
         nextDeadline = min(nextDeadline, entry.deadline)
     }

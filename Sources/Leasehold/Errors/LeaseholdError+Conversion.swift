@@ -36,8 +36,14 @@ extension LeaseholdError {
         case .denied(let principal, let right, let name, let readable):
             self = .notDone(.denied(Self.describeDenial(of: right, to: principal, name: name, readable: readable)))
         // `alreadyDone` answers only an acquire with a period, which handles it as a result.
-        case .alreadyDone, .requestReused, .malformed, .settingInvalid: self = .refused(.malformed)
+        case .alreadyDone: self = .unknown(.unexpectedAnswer)
+        case .requestReused, .malformed, .settingInvalid: self = .refused(.malformed)
         }
+    }
+
+    /// Converts an answer other than the success of its request. Only a refusal shows that nothing was changed.
+    init(unexpected answer: RequestAnswer) {
+        if case .outcome(.refused(let error)) = answer { self.init(error) } else { self = .unknown(.unexpectedAnswer) }
     }
 
     /// Returns the phrase for a refusal. The command line and the HTTP interface use it too.

@@ -17,7 +17,9 @@ extension LeaseholdError {
                 .notSupported, .malformed, .recordTooLong, .versionMismatch, .versionRequired, .nameReserved:
                 false
             }
-        case .notDone(.stopped), .notDone(.system), .notDone(.leaseLost), .notDone(.deadlock), .unknown(.stopped): false
+        case .notDone(.stopped), .notDone(.system), .notDone(.leaseLost), .notDone(.deadlock), .unknown(.stopped),
+            .unknown(.unexpectedAnswer):
+            false
         case .notDone, .unknown: true
         }
     }

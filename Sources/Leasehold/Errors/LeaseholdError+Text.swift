@@ -25,6 +25,7 @@ extension LeaseholdError: CustomStringConvertible {
         switch self {
         case .refused(let refusal): refusal.code
         case .notDone(let reason): reason.code
+        case .unknown(.unexpectedAnswer): "internal"
         case .unknown: "outcome_unknown"
         }
     }
@@ -151,6 +152,7 @@ extension LeaseholdError.OutcomeUnknownReason: CustomStringConvertible {
         case .timedOut: "no answer arrived in time"
         case .cancelled: "the task was cancelled"
         case .stopped: "the client was stopped"
+        case .unexpectedAnswer: "the cluster sent an answer of the wrong type"
         }
     }
 }

@@ -115,5 +115,8 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case cancelled
         /// The client was stopped.
         case stopped
+        /// A node sent an answer that does not fit the request. This is a bug, and has the code `internal`. If the
+        /// request was an acquire, its lease is not renewed, and expires after its TTL.
+        case unexpectedAnswer
     }
 }

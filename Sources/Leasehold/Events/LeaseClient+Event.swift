@@ -85,32 +85,15 @@ extension LeaseClient {
             case error
         }
 
-        /// The kind of a request.
-        public enum Request: String, Hashable, Sendable, CaseIterable {
-            /// `acquire`, `withLease`, `withPermit`, `lead` or `register` has asked for a lease.
-            case acquire
-            /// A lease was released.
-            case release
-            /// The value of a lease was changed.
-            case update
-            /// A lease was transferred.
-            case transfer
-            /// A lease was read, with `get` or `members(of:)`.
-            case get
-            /// Leases were listed.
-            case list
-            /// A token was checked.
-            case check
-            /// The past tenures of a lease were read.
-            case history
-            /// The queue of a lease was read.
-            case waiters
-            /// An administrator ended a claim.
-            case administer
-            /// A quota was set, or all were read.
-            case quota
-            /// A record was read, saved or deleted.
-            case record
+        /// The kind of a request. Later versions may add more.
+        public struct Request: Hashable, Sendable, CustomStringConvertible {
+            /// A stable name for logs and metrics, such as `acquire`.
+            public let rawValue: String
+
+            /// The same as ``rawValue``.
+            public var description: String { rawValue }
+
+            init(_ name: String) { rawValue = name }
         }
     }
 }

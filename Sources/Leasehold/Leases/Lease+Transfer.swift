@@ -1,5 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 
 extension Lease {
     /// Transfers the lease to a claim in its queue, ahead of all others. The new holder gets it like any other grant.
@@ -23,8 +24,32 @@ extension Lease {
     public func transfer(to claim: ClaimID, timeout: Duration? = nil) async throws -> Token {
         if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }
         let successor = LeaseholdBase.ClaimID(claim.rawValue)
-        let answer = try await thread.call(.transfer(tenure, to: successor), timeout: timeout)
-        guard case .transferred(let token) = answer else { throw LeaseholdError.refused(.malformed) }
-        return token
+        return try await thread.call(TransferRequest(tenure: tenure, successor: successor), timeout: timeout)
     }
+}
+
+private struct TransferRequest: CallRequest {
+    let tenure: SharedTenure
+    let successor: ClaimID
+
+    var traits: CallTraits { CallTraits(event: .transfer, continuesWhenAbandoned: true) }
+
+    func submit(
+        to engine: inout ClientEngine, timeout: Nanoseconds, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        let request = try engine.tenures.transfer(
+            tenure, to: successor, timeout: timeout, &engine.loop.cores[0], now: now)
+        guard let request else { throw .invalid(.ended(.expired)) }
+        return request
+    }
+
+    func convert(_ answer: RequestAnswer, of _: Call, in _: inout ClientEngine) throws(LeaseholdError) -> Lease.Token {
+        guard case .outcome(.transferred(_, let token)) = answer else { throw LeaseholdError(unexpected: answer) }
+        return Lease.Token(token)
+    }
+}
+
+extension LeaseClient.Event.Request {
+    /// A lease was transferred.
+    public static let transfer = Self("transfer")
 }

@@ -1,4 +1,6 @@
+internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 internal import LeaseholdSystem
 
 /// A lease that this client was granted: one tenure, from the grant to its end.
@@ -136,7 +138,7 @@ public final class Lease: Sendable {
     ///   lost.
     public func update(value: some Sequence<UInt8>, timeout: Duration? = nil) async throws {
         if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }
-        _ = try await thread.call(.update(tenure, [UInt8](value)), timeout: timeout)
+        try await thread.call(CoreRequest.update(tenure, [UInt8](value)), timeout: timeout)
     }
 
     /// Releases the lease, so that others need not wait until it expires. Any task may call this, also repeatedly.
@@ -155,4 +157,49 @@ public final class Lease: Sendable {
 extension Lease: CustomStringConvertible {
     /// The name and the token.
     public var description: String { "lease '\(name)' with token \(token)" }
+}
+
+extension CoreRequest<Void> {
+    static func update(_ tenure: SharedTenure, _ value: [UInt8]) -> Self {
+        let update = Update(claim: ClaimReference(id: tenure.details.claim, name: tenure.name), value: value)
+        return Self(.update) { core, timeout, now throws(SubmissionError) in
+            try core.update(update, timeout: timeout, now: now)
+        } answer: {
+            if case .outcome(.updated) = $0 { () } else { nil }
+        }
+    }
+}
+
+/// Its answer is why the tenure has ended.
+struct ReleaseRequest: CallRequest {
+    let tenure: SharedTenure
+
+    var traits: CallTraits { CallTraits(event: .release, queue: .releases, continuesWhenAbandoned: true) }
+
+    func prepare(in engine: inout ClientEngine, now: MonotonicTime) -> TenureEndReason? {
+        engine.endIfLost(tenure, now)
+    }
+
+    func submit(
+        to engine: inout ClientEngine, timeout: Nanoseconds, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        try engine.tenures.release(tenure, timeout: timeout, &engine.loop.cores[0], now: now)
+    }
+
+    func convert(_ answer: RequestAnswer, of _: Call, in _: inout ClientEngine) throws(LeaseholdError)
+        -> TenureEndReason
+    {
+        switch answer {
+        // A release succeeds if the claim has already ended.
+        case .outcome(.released(_, let reason)), .outcome(.refused(.ended(let reason))): TenureEndReason(reason)
+        default: throw LeaseholdError(unexpected: answer)
+        }
+    }
+}
+
+extension LeaseClient.Event.Request {
+    /// A lease was released.
+    public static let release = Self("release")
+    /// The value of a lease was changed.
+    public static let update = Self("update")
 }

@@ -75,7 +75,7 @@ public final class Registration: Sendable {
             return state.tenure
         }
         guard let tenure, case .held = tenure.status else { return }
-        _ = try await client.thread.call(.update(tenure, value), timeout: timeout)
+        try await client.thread.call(CoreRequest.update(tenure, value), timeout: timeout)
         confirm(value)
     }
 
@@ -138,7 +138,7 @@ public final class Registration: Sendable {
             let (value, confirmed) = state.withLock { state in (state.options.value, state.confirmedValue) }
             if value == confirmed { return }
             do throws(LeaseholdError) {
-                _ = try await client.thread.perform(.update(tenure, value), timeout: timeout)
+                try await client.thread.perform(CoreRequest.update(tenure, value), timeout: timeout)
                 confirm(value)
             } catch {
                 if error.forCaller is CancellationError { throw CancellationError() }

@@ -1,6 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdWire
 
 /// A tenure that has ended: who held a lease, when, and why it ended.
 public struct PastTenure: Hashable, Sendable {
@@ -83,10 +84,12 @@ extension LeaseClient {
     ///   - name: The name of the lease.
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
     public func history(of name: String, timeout: Duration? = nil) async throws -> [PastTenure] {
-        guard case .history(let tenures) = try await thread.call(.history(name: name), timeout: timeout) else {
-            throw LeaseholdError.refused(.malformed)
+        let request = CoreRequest<[TenureView]>(.history) { core, timeout, now throws(SubmissionError) in
+            try core.getHistory(of: name, timeout: timeout, now: now)
+        } answer: {
+            if case .history(let history) = $0 { history.tenures } else { nil }
         }
-        return tenures.map { PastTenure($0) }
+        return try await thread.call(request, timeout: timeout).map { PastTenure($0) }
     }
 
     /// Reads the queue of a lease, the next holder first. At most 1,000 claims.
@@ -98,9 +101,18 @@ extension LeaseClient {
     ///   - name: The name of the lease.
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
     public func waiters(for name: String, timeout: Duration? = nil) async throws -> [LeaseWaiter] {
-        guard case .queue(let waiters) = try await thread.call(.queue(name: name), timeout: timeout) else {
-            throw LeaseholdError.refused(.malformed)
+        let request = CoreRequest<[QueueView.Waiter]>(.waiters) { core, timeout, now throws(SubmissionError) in
+            try core.getQueue(of: name, timeout: timeout, now: now)
+        } answer: {
+            if case .queue(let queue) = $0 { queue.waiters } else { nil }
         }
-        return waiters.map { LeaseWaiter($0) }
+        return try await thread.call(request, timeout: timeout).map { LeaseWaiter($0) }
     }
+}
+
+extension LeaseClient.Event.Request {
+    /// The past tenures of a lease were read.
+    public static let history = Self("history")
+    /// The queue of a lease was read.
+    public static let waiters = Self("waiters")
 }

@@ -1,5 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdWire
 
 /// Whether a token belongs to a current holder.
 public enum TokenStatus: Hashable, Sendable {
@@ -33,8 +35,16 @@ extension LeaseClient {
     public func check(
         _ token: Lease.Token, of name: String, timeout: Duration? = nil
     ) async throws -> TokenStatus {
-        let answer = try await thread.call(.check(FencingToken(token.rawValue), name: name), timeout: timeout)
-        guard case .checked(let status) = answer else { throw LeaseholdError.refused(.malformed) }
-        return TokenStatus(status)
+        let request = CoreRequest<TokenValidity>(.check) { core, timeout, now throws(SubmissionError) in
+            try core.check(FencingToken(token.rawValue), of: name, timeout: timeout, now: now)
+        } answer: {
+            if case .token(let response) = $0 { response.validity } else { nil }
+        }
+        return TokenStatus(try await thread.call(request, timeout: timeout))
     }
+}
+
+extension LeaseClient.Event.Request {
+    /// A token was checked.
+    public static let check = Self("check")
 }

@@ -1,5 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 /// Records of leases that this client does not hold.
@@ -12,12 +13,14 @@ extension LeaseClient {
     public func record(
         _ name: String, consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws -> LeaseRecord? {
-        var request = RecordsRequest(name: name)
-        request.isStale = consistency == .stale
-        guard case .records(let page) = try await thread.call(.records(request), timeout: timeout) else {
-            throw LeaseholdError.refused(.malformed)
+        var read = RecordsRequest(name: name)
+        read.isStale = consistency == .stale
+        let request = CoreRequest<RecordPage>(.record) { [read] core, timeout, now throws(SubmissionError) in
+            try core.getRecords(read, timeout: timeout, now: now)
+        } answer: {
+            if case .records(let response) = $0 { response.page } else { nil }
         }
-        return page.records.first.map { LeaseRecord($0) }
+        return try await thread.call(request, timeout: timeout).records.first.map { LeaseRecord($0) }
     }
 
     /// Writes the record of a lease that nobody holds, if it still has the version that the caller has read.
@@ -50,9 +53,16 @@ extension LeaseClient {
 extension ClientThread {
     /// Writes a record, and returns its version.
     func write(_ write: RecordWrite, timeout: Duration?) async throws -> UInt64 {
-        guard case .recordWritten(let version) = try await call(.writeRecord(write), timeout: timeout) else {
-            throw LeaseholdError.refused(.malformed)
+        let request = CoreRequest<UInt64>(.record) { core, timeout, now throws(SubmissionError) in
+            try core.writeRecord(write, timeout: timeout, now: now)
+        } answer: {
+            if case .outcome(.recordWritten(let version, _, _)) = $0 { version } else { nil }
         }
-        return version
+        return try await call(request, timeout: timeout)
     }
+}
+
+extension LeaseClient.Event.Request {
+    /// A record was read, saved or deleted.
+    public static let record = Self("record")
 }

@@ -61,10 +61,9 @@ struct HolderReader {
     private mutating func read() async throws(LeaseholdError) -> Update? {
         while !Task.isCancelled, !client.isDraining {
             do throws(LeaseholdError) {
-                let answer = try await client.thread.perform(
-                    .get(name: name, isStale: false, endsWhenDraining: true), timeout: nil)
-                guard case .lease(let lease) = answer else { throw .refused(.malformed) }
-                let observed = ObservedHolders(lease)
+                var request = CoreRequest.get(name, .linearizable)
+                request.traits.endsWhenDraining = true
+                let observed = ObservedHolders(try await client.thread.perform(request, timeout: nil))
                 let subscription = Subscription(
                     .name(name), after: WatchPosition(observed.position), reportsStaleness: true)
                 (self.observed, isStale) = (observed, false)
@@ -73,6 +72,7 @@ struct HolderReader {
             } catch {
                 switch error {
                 case .notDone(.stopped), .notDone(.cancelled): return nil
+                case .unknown(.unexpectedAnswer): throw error
                 // These errors arrive after the timeout, so that no delay is needed.
                 case .notDone(.unreachable), .notDone(.unavailable), .notDone(.clientLimitReached), .unknown: continue
                 case .refused, .notDone: throw error

@@ -52,7 +52,7 @@ extension APIRoute {
         if hasJSONBody { members.append(("requestBody", requestBody)) }
         if method == .put { members.append(("requestBody", .object([("content", Self.recordContent)]))) }
         let error = JSON.object([
-            ("description", .string("Nothing was done, unless the code is outcome_unknown")),
+            ("description", .string("Nothing was done, unless the code is outcome_unknown or internal")),
             ("content", Self.content("application/json", .object([("$ref", .string("#/components/schemas/Error"))]))),
         ])
         let waiting = JSON.object([

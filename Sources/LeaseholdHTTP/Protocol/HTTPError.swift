@@ -28,10 +28,7 @@ package struct HTTPError: Error, Sendable {
     package static func unauthenticated(_ message: String) -> HTTPError {
         HTTPError(.unauthorized, "unauthenticated", message)
     }
-    /// The type of the cluster's answer does not match the request.
-    static var unexpectedAnswer: HTTPError {
-        HTTPError(.internalError, "internal", "the cluster sent an answer of the wrong type")
-    }
+    static var unexpectedAnswer: HTTPError { HTTPError(ErrorReport.unexpectedAnswer) }
     /// The resource exists, but supports only other methods.
     static func methodNotAllowed(_ path: String, allowing methods: [HTTPMethod]) -> HTTPError {
         var error = HTTPError(.methodNotAllowed, "method_not_allowed", "\(path) does not support this method")

@@ -105,6 +105,11 @@ extension ErrorReport {
                 + "\(command)")
     }
 
+    /// The answer does not fit the request, so its outcome is unknown.
+    package static var unexpectedAnswer: ErrorReport {
+        ErrorReport("internal", "the cluster sent an answer of the wrong type: the request may have taken effect")
+    }
+
     /// The client rejected the request before sending it.
     package init(_ error: SubmissionError, describe: MessageFormatter) {
         switch error {

@@ -97,7 +97,7 @@ extension ClientSession {
             return report
         case .ended(let reason, _), .ending(let reason, _, _): throw CommandError.ended(reason)
         case .unknown: throw CommandError(.claimUnknown)
-        case .waiting: throw CommandError(.notSupported)
+        case .waiting: throw CommandError(ErrorReport.unexpectedAnswer)
         }
     }
 

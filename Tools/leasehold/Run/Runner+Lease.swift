@@ -99,7 +99,7 @@ extension Runner {
             case .held(let handle, let lease): return .held(handle, lease, acquired.record)
             case .ended(let reason): throw CommandError.lostBeforeStart(plan.acquire.name, reason)
             case .unknown: throw CommandError.lostBeforeStart(plan.acquire.name, .claimUnknown)
-            case .waiting: throw CommandError(.notSupported)
+            case .waiting: throw CommandError(ErrorReport.unexpectedAnswer)
             }
         case .done(.outcome(.refused(.alreadyDone(let completion)))): return .alreadyDone(completion)
         case .done(let answer): throw ClientSession.unexpectedAnswerError(answer)

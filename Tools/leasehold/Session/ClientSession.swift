@@ -3,6 +3,7 @@ internal import LeaseModel
 internal import Leasehold
 package import LeaseholdBase
 package import LeaseholdClientCore
+internal import LeaseholdReports
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
@@ -137,10 +138,10 @@ package struct ClientSession: ~Copyable {
         Array(loop.cores[coreIndex].renewedClaims[range])
     }
 
-    /// The error for an answer of the wrong type.
+    /// The error for a refusal, or for an answer of the wrong type.
     package static func unexpectedAnswerError(_ answer: RequestAnswer) -> CommandError {
         if case .outcome(let outcome) = answer, case .refused(let error) = outcome { return CommandError(error) }
-        return CommandError(.internal, "the cluster sent an answer of the wrong type")
+        return CommandError(ErrorReport.unexpectedAnswer)
     }
 
     /// Waits a moment until the client has cancelled acquires with an unknown outcome. Returns false if some are left.

@@ -1,0 +1,31 @@
+import LeaseModel
+import LeaseholdBase
+import LeaseholdClientCore
+import Testing
+
+@testable import Leasehold
+
+/// Answers that do not fit their request.
+struct UnexpectedAnswerTests {
+    /// The node releases the lease, but the call expects the answer to an update. A refusal would deny the release.
+    @Test func answerOfTheWrongTypeIsAnUnknownOutcome() async throws {
+        let client = try SharedNode.client()
+        let lease = try await client.acquire("unexpected/release", ttl: .seconds(15))
+        let claim = ClaimReference(id: lease.tenure.details.claim, name: lease.name)
+        let request = CoreRequest<Void>(.update) { core, timeout, now throws(SubmissionError) in
+            try core.release(claim, timeout: timeout, now: now)
+        } answer: {
+            if case .outcome(.updated) = $0 { () } else { nil }
+        }
+        let error = await #expect(throws: LeaseholdError.self) { try await client.thread.call(request, timeout: nil) }
+        #expect(error == .unknown(.unexpectedAnswer))
+        #expect(error?.code == "internal" && error?.isTransient == false)
+        #expect(try await client.get(lease.name).isHeld == false)
+        await client.stop()
+    }
+
+    @Test func onlyARefusalPromisesThatNothingWasChanged() {
+        #expect(LeaseholdError(unexpected: .outcome(.refused(.claimUnknown))) == .refused(.claimUnknown))
+        #expect(LeaseholdError(unexpected: .claimChanged) == .unknown(.unexpectedAnswer))
+    }
+}

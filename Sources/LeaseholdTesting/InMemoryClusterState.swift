@@ -65,8 +65,7 @@ struct InMemoryClusterState: @unchecked Sendable {
         configuration.eventLogBytes = 1 << 20
         replica = try Replica.open(
             configuration, disk: &disk, seed: 1, now: TimeReading(monotonic: now, wall: WallTime(now.rawValue)))
-        // The third entry raises the command level. From then on, the cluster supports all features.
-        while !(replica.isLeader && replica.appliedIndex >= LogIndex(3)) { advance(to: replica.deadline) }
+        while !(replica.isLeader && replica.appliedIndex >= LogIndex(2)) { advance(to: replica.deadline) }
     }
 
     // MARK: Time

@@ -3,12 +3,9 @@ import LeaseStateMachine
 import LeaseholdBase
 
 extension FuzzTarget {
-    /// A state at the newest level, with claims, requests, quotas, rights and records.
+    /// A state with claims, requests, quotas, rights and records.
     static let state: TestLog = {
         var log = TestLog.varied
-        for level in 2...Settings.knownLevel {
-            log.apply(Settings.raiseLevel(to: level, newestSeen: log.machine.logTime))
-        }
         let rules = [
             RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
             RightsRule(principal: "*", right: .manage, prefix: ""),
@@ -78,7 +75,7 @@ extension FuzzTarget {
     /// Snapshots of the state.
     static let snapshots = FuzzTarget(
         name: "snapshots",
-        seeds: { [state.machine.snapshotBytes(), TestLog().machine.snapshotBytes(), LevelOneSnapshot.bytes] },
+        seeds: { [state.machine.snapshotBytes(), TestLog().machine.snapshotBytes()] },
         run: { input in
             var loader = SnapshotLoader(hashSeed: 3)
             let middle = input.count / 2

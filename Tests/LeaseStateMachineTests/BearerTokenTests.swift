@@ -6,9 +6,7 @@ import Testing
 /// Bearer tokens in the replicated state.
 @Suite struct BearerTokenTests {
     private func log() -> TestLog {
-        var settings = Settings.initial
-        settings.level = Settings.rightsLevel
-        return TestLog(settings: settings)
+        return TestLog()
     }
 
     private func hash(_ last: UInt8) throws -> BearerTokenHash {

@@ -7,12 +7,6 @@ import Testing
 struct CompletionTests {
     private static let hour = Nanoseconds.seconds(3_600)
 
-    private func log(level: UInt64 = Settings.completionLevel) -> TestLog {
-        var settings = Settings.initial
-        settings.level = level
-        return TestLog(settings: settings)
-    }
-
     private func done(_ claim: UInt64, token: UInt64? = nil, by holder: String) -> Completion {
         Completion(
             claimID: ClaimID(claim), token: FencingToken(token ?? claim), holder: holder, startedAt: .zero,
@@ -21,7 +15,7 @@ struct CompletionTests {
     }
 
     @Test func successSatisfiesCurrentWaitersAndLaterAcquires() {
-        var log = log()
+        var log = TestLog()
         #expect(log.acquireWithOptions("a", 1, oncePer: Self.hour) == granted(1))
         #expect(log.acquireWithOptions("a", 2, oncePer: Self.hour) == queued(2, at: 1))
         #expect(log.acquireWithOptions("a", 3, oncePer: Self.hour) == queued(3, at: 2))
@@ -35,7 +29,7 @@ struct CompletionTests {
     }
 
     @Test func failedWorkIsRepeatedByTheNextHolder() {
-        var log = log()
+        var log = TestLog()
         log.acquireWithOptions("a", 1, oncePer: Self.hour)
         log.acquireWithOptions("a", 2, ttl: .seconds(60), oncePer: Self.hour)
         log.acquireWithOptions("a", 3, ttl: .seconds(60), oncePer: Self.hour)
@@ -50,7 +44,7 @@ struct CompletionTests {
     }
 
     @Test func successCountsForThreeQuartersOfThePeriod() {
-        var log = log()
+        var log = TestLog()
         log.now = .seconds(100)
         log.acquireWithOptions("a", 1, ttl: .seconds(2_000), oncePer: Self.hour)
         log.pulse(after: .seconds(900))
@@ -67,7 +61,7 @@ struct CompletionTests {
 
     /// A failed machine must not cost the run of the next period. The machine that took over acquired at the same time.
     @Test func failoverDoesNotSkipTheNextRun() {
-        var log = log()
+        var log = TestLog()
         log.acquireWithOptions("a", 1, ttl: .seconds(15), oncePer: .seconds(60))
         log.acquireWithOptions("a", 2, ttl: .seconds(80), oncePer: .seconds(60))
         log.pulse(after: .seconds(20))
@@ -83,7 +77,7 @@ struct CompletionTests {
     /// A job takes longer than its period. Every period's run happens, though late, and waiting processes do not pile
     /// up.
     @Test func longRunOnlySatisfiesAcquiresOfItsOwnPeriod() {
-        var log = log()
+        var log = TestLog()
         log.acquireWithOptions("a", 1, ttl: .seconds(80_000), oncePer: Self.hour)
         log.now = .seconds(1)
         log.acquireWithOptions("a", 2, ttl: .seconds(80_000), oncePer: Self.hour)
@@ -98,7 +92,7 @@ struct CompletionTests {
     }
 
     @Test func shorterOfTwoPeriodsApplies() {
-        var log = log()
+        var log = TestLog()
         log.acquireWithOptions("a", 1, oncePer: Self.hour)
         log.complete(1, 1)
         log.now = .seconds(46)
@@ -110,7 +104,7 @@ struct CompletionTests {
     }
 
     @Test func acquireWithoutAPeriodIgnoresSuccesses() {
-        var log = log()
+        var log = TestLog()
         log.acquireWithOptions("a", 1, oncePer: Self.hour)
         log.acquireWithOptions("a", 2)
         log.complete(1, 1)
@@ -121,7 +115,7 @@ struct CompletionTests {
     }
 
     @Test func retriedCompletionGetsTheFirstOutcome() {
-        var log = log()
+        var log = TestLog()
         log.acquireWithOptions("a", 1, oncePer: Self.hour)
         let command = Command.complete(log.header(1), ClaimReference(id: ClaimID(1), name: "a"))
         let first = log.apply(command)
@@ -133,7 +127,7 @@ struct CompletionTests {
     }
 
     @Test func snapshotPreservesPeriodsAndSuccesses() throws {
-        var log = log()
+        var log = TestLog()
         log.acquireWithOptions("a", 1, oncePer: Self.hour)
         log.complete(1, 1)
         log.now = .seconds(5)
@@ -154,30 +148,8 @@ struct CompletionTests {
         #expect(log.violations == [])
     }
 
-    /// Older versions must refuse the new commands. A version that ignored the period would grant the lease to every
-    /// client.
-    @Test func completionsRequireTheirLevel() throws {
-        var log = log(level: 1)
-        let acquire = Command.acquire(
-            log.header(), Acquire(name: "a", holder: "h", ttl: .seconds(9), oncePer: Self.hour))
-        let commands = [
-            acquire, .complete(log.header(), ClaimReference(id: ClaimID(1))), .endQuarantine(log.header()),
-        ]
-        for command in commands {
-            let bytes = command.bytes
-            #expect((10...12).contains(bytes[1]), "a kind that older versions do not know")
-            let view = try CommandView(bytes.span.bytes)
-            #expect(view.validationError(under: log.machine.settings) == .notSupported)
-            #expect(log.apply(command) == .refused(.notSupported))
-        }
-        var bytes = acquire.bytes
-        bytes.overwrite(uint64: 0, at: 38)
-        #expect(throws: ByteDecodingError.invalid) { _ = try CommandView(bytes.span.bytes).kind }
-        #expect(log.machine.claimCount == 0 && log.violations == [])
-    }
-
     @Test func periodIsLimitedAndRequiresCapacityOne() {
-        var log = log()
+        var log = TestLog()
         for (period, capacity) in [(59, 1), (86_401, 1), (60, 2)] as [(Int64, UInt32)] {
             #expect(
                 log.acquireWithOptions("a", 1, capacity: capacity, oncePer: .seconds(period)) == .refused(.malformed))
@@ -186,40 +158,23 @@ struct CompletionTests {
     }
 }
 
-/// Snapshots of earlier versions.
-struct EarlierSnapshotTests {
-    @Test func snapshotOfLevelOneRoundTrips() throws {
-        let machine = try StateMachine(snapshot: LevelOneSnapshot.bytes)
-        #expect(machine.violations() == [] && machine.digest.description == LevelOneSnapshot.digest)
-        #expect(machine.settings.level == 1 && machine.leaseCount == 18 && machine.tenureCount == 5)
-        #expect(machine.suggestedQuarantine == nil)
-        // Until the level is raised, nodes with the earlier version must be able to read new snapshots.
-        #expect(machine.snapshotBytes() == LevelOneSnapshot.bytes)
+/// The quarantine after a restore.
+struct QuarantineTests {
+    private func log() -> TestLog {
+        var log = TestLog()
+        log.pulse(after: .zero)
+        return log
     }
 
-    @Test func raisingTheLevelStartsTrackingTheLongestHoldTime() throws {
+    @Test func longHoldTimeIsForgottenAfterTwoWindows() {
         var log = TestLog()
-        log.machine = try StateMachine(snapshot: LevelOneSnapshot.bytes)
-        log.index = log.machine.appliedIndex.rawValue
-        log.now = log.machine.logTime - .zero
-        log.apply(bytes: Settings.raiseLevel(to: 2, newestSeen: log.machine.logTime).bytes)
-        // Nothing is known about ended claims. They may have had the longest TTL that the settings allow.
-        #expect(log.machine.suggestedQuarantine == .seconds(86_400))
+        log.acquire("old", ttl: .seconds(86_400))
         log.pulse(after: .seconds(31 * 86_400))
         log.acquire("new", 30, ttl: .seconds(20))
         #expect(log.machine.suggestedQuarantine == .seconds(86_400))
         log.pulse(after: .seconds(31 * 86_400))
         log.acquire("newer", 31, ttl: .seconds(7))
         #expect(log.machine.suggestedQuarantine == .seconds(20) && log.violations == [])
-    }
-}
-
-/// The quarantine after a restore.
-struct QuarantineTests {
-    private func log() -> TestLog {
-        var log = TestLog()
-        log.apply(bytes: Settings.raiseLevel(to: 2, newestSeen: .zero).bytes)
-        return log
     }
 
     @Test func suggestedQuarantineCoversTTLLockDelayAndGracePeriod() {
@@ -278,7 +233,7 @@ struct QuarantineTests {
             old.acquireWithOptions("longest", 9, ttl: .seconds(31))
             for _ in 0..<20 { turn(&old) }
             var new = old
-            let proposal = try #require(new.machine.suggestedQuarantine)
+            let proposal = new.machine.suggestedQuarantine
             for _ in 0..<20 { turn(&old) }
             // Deadlines are in log time, which never runs faster than real time. Clients of the old cluster stop
             // relying on their leases by then.

@@ -23,12 +23,14 @@ struct ComplexityTests {
             let ttl = Nanoseconds.seconds(member > count ? 1 : 100)
             log.join("s", member, ttl: ttl, lockDelay: .seconds(1_000))
         }
+        // A command that names a claim records the expirations of its lease. This one does nothing else.
+        let claim = ClaimReference(id: ClaimID(1), name: "other")
         // The claims with higher IDs expire first, so the others belong in front of them.
         log.now = .seconds(1)
-        let first = seconds { log.applyAlone(.renew([Renewal(claimID: ClaimID(1))])) }
+        let first = seconds { log.applyAlone(.release(log.header(), claim)) }
         #expect(log.output.events.count == Int(count))
         log.now = .seconds(101)
-        let second = seconds { log.applyAlone(.renew([Renewal(claimID: ClaimID(1))])) }
+        let second = seconds { log.applyAlone(.release(log.header(), claim)) }
         #expect(log.output.events.count == Int(count) && log.machine.claimCount == 0)
         #expect(second < 5 * first, "\(second) s, but \(first) s without earlier lock-delays")
     }

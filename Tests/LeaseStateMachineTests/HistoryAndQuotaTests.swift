@@ -43,10 +43,8 @@ struct HistoryAndQuotaTests {
         #expect([first, second] == past && reader.remaining == 0)
     }
 
-    @Test(arguments: [2, 3] as [UInt64]) func historyNamesVerifiedPrincipalsFromLevelThreeOn(level: UInt64) throws {
-        var settings = Settings.initial
-        settings.level = level
-        var log = TestLog(settings: settings)
+    @Test func historyNamesVerifiedPrincipals() throws {
+        var log = TestLog()
         var (worker, admin) = (log.header(1), log.header(2))
         (worker.principal, admin.principal) = ("client/worker", "admin/ana")
         log.apply(.acquire(worker, Acquire(name: "a", holder: "h", ttl: .seconds(10))))
@@ -54,9 +52,7 @@ struct HistoryAndQuotaTests {
             .forceEnd(
                 admin, ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: .revokedNow, by: "Ana", note: "why")))
         let tenure = try #require(history(log, "a").first)
-        #expect(tenure.principal == (level == 3 ? "client/worker" : ""))
-        let verified = EndNote(by: "admin/ana", note: "Ana: why")
-        #expect(tenure.note == (level == 3 ? verified : EndNote(by: "Ana", note: "why")))
+        #expect(tenure.principal == "client/worker" && tenure.note == EndNote(by: "admin/ana", note: "Ana: why"))
         let copy = try StateMachine(snapshot: log.machine.snapshotBytes())
         #expect(copy.history(ofLeaseNamed: Array("a".utf8).span.bytes) == [tenure] && copy.digest == log.machine.digest)
         #expect(log.violations == [])
@@ -125,7 +121,7 @@ struct HistoryAndQuotaTests {
         var log = TestLog(settings: settings)
         func acquire(_ name: String, _ client: UInt64, as principal: String) -> Outcome? {
             var header = log.header(client)
-            header.principal = principal
+            header.principal = "client/\(principal)"
             return log.apply(.acquire(header, Acquire(name: name, holder: "h", ttl: .seconds(10), wait: .forever)))
         }
         #expect(acquire("a", 1, as: "p") == granted(1))

@@ -7,7 +7,6 @@ import Testing
 struct HostileClientTests {
     private func log(_ change: (inout Settings) -> Void = { _ in }) -> TestLog {
         var settings = Settings.initial
-        settings.level = Settings.rightsLevel
         change(&settings)
         return TestLog(settings: settings)
     }
@@ -85,8 +84,8 @@ struct HostileClientTests {
         }
     }
 
-    @Test func claimThatIsNotAppliedYetCannotBeRevokedAtOlderLevels() throws {
-        var log = log { $0.level = Settings.completionLevel }
+    @Test func revokingAnUnknownClaimNeedsTheRightToAllLeases() throws {
+        var log = log()
         let end = ForcedEnd(claim: ClaimReference(id: ClaimID(9)), mode: .revokedNow, by: "eve")
         let bytes = Command.forceEnd(log.header(of: "client/a"), end).bytes
         let error = log.machine.authorizationError(for: try CommandView(bytes.span.bytes))

@@ -57,6 +57,11 @@ struct LevelTests {
         #expect(log.machine.settings == .initial)
     }
 
+    @Test func snapshotInAnOlderFormatIsRefused() {
+        let error = #expect(throws: SnapshotError.self) { try StateMachine(snapshot: OlderSnapshot.bytes) }
+        #expect(error?.description.contains("it was written before the first release") == true)
+    }
+
     @Test func snapshotOfAnUnsupportedLevelIsRefused() throws {
         var log = log(knowing: 3)
         _ = log.acquire("jobs/a")

@@ -150,7 +150,6 @@ struct LimitTests {
     @Test func principalUsesAQuarterOfTheStoredRequests() throws {
         for limitsInstances in [true, false] {
             var settings = Settings.initial
-            settings.level = Settings.rightsLevel
             if limitsInstances { settings.instances = 8 } else { settings.requests = 8 }
             var log = TestLog(settings: settings)
             func acquire(_ name: String, _ client: UInt64, _ principal: String) -> Outcome? {

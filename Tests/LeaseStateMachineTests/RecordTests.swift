@@ -4,13 +4,7 @@ import LeaseholdBase
 import Testing
 
 struct RecordTests {
-    private static let settings = {
-        var settings = Settings.initial
-        settings.level = 4
-        return settings
-    }()
-
-    private var log = TestLog(settings: settings)
+    private var log = TestLog()
 
     @discardableResult private mutating func write(
         _ name: String = "a", _ content: [UInt8]? = [1], version: UInt64? = nil,
@@ -116,14 +110,6 @@ struct RecordTests {
         #expect(log.acquire(name) == .refused(.nameReserved))
     }
 
-    @Test mutating func olderLevelsHaveNoRecordsAndNoReservedNames() {
-        var settings = Settings.initial
-        settings.level = 3
-        log = TestLog(settings: settings)
-        #expect(log.acquire("consul/a") == granted(1))
-        #expect(write(version: 0) == .refused(.notSupported))
-    }
-
     @Test mutating func leaseObjectNamesAnExpiredHolderButNotARevokedOne() {
         write("k8s/n/a", version: 0, .acquire(holder: "one", ttl: .seconds(10)))
         log.pulse(after: .seconds(10))
@@ -152,7 +138,7 @@ struct RecordTests {
     }
 
     @Test mutating func requestsWithAKeyDoNotUseUpTheInstances() {
-        var settings = Self.settings
+        var settings = Settings.initial
         settings.instances = 1
         log = TestLog(settings: settings)
         for instance in UInt64(10)...11 {

@@ -95,7 +95,6 @@ struct RightsTests {
 
     private func log(expirationsPerEntry: UInt64 = 500) -> TestLog {
         var settings = Settings.initial
-        settings.level = Settings.rightsLevel
         settings.expirationsPerEntry = expirationsPerEntry
         return TestLog(settings: settings)
     }

@@ -84,9 +84,7 @@ struct SnapshotTests {
     private func error(
         changing kind: UInt8, at position: Int = 0, _ change: (inout [UInt8]) -> Void
     ) -> SnapshotError? {
-        var log = TestLog.varied
-        log.apply(bytes: Settings.raiseLevel(to: Settings.knownLevel, newestSeen: log.machine.logTime).bytes)
-        var parts = SnapshotBytes(log.machine.snapshotBytes())
+        var parts = SnapshotBytes(TestLog.varied.machine.snapshotBytes())
         var left = position
         for index in parts.chunks.indices {
             var records = SnapshotBytes.records(parts.chunks[index].payload)
@@ -144,7 +142,7 @@ struct SnapshotTests {
         let success = [UInt8](repeating: 0, count: 48) + [1, 1, 65, 65]
         for record in [SnapshotBytes.record(9, tenure), SnapshotBytes.record(11, success)] {
             var parts = SnapshotBytes(StateMachine().snapshotBytes())
-            let chunk = SnapshotBytes.Chunk(format: 3, section: 6, flags: 0, payload: record)
+            let chunk = SnapshotBytes.Chunk(format: 4, section: 6, flags: 0, payload: record)
             parts.chunks.insert(chunk, at: parts.chunks.count - 1)
             #expect(throws: SnapshotError.self) { try StateMachine(snapshot: parts.bytes) }
         }
@@ -165,7 +163,7 @@ struct SnapshotTests {
             }
         }
         var parts = SnapshotBytes(TestLog.varied.machine.snapshotBytes())
-        let chunk = SnapshotBytes.Chunk(format: 3, section: 77, flags: 1, payload: [1, 2, 3])
+        let chunk = SnapshotBytes.Chunk(format: 4, section: 77, flags: 1, payload: [1, 2, 3])
         parts.chunks.insert(chunk, at: 3)
         #expect(throws: Never.self) { try StateMachine(snapshot: parts.bytes) }
         parts.chunks[3].flags = 0
@@ -175,14 +173,14 @@ struct SnapshotTests {
         }
         parts.chunks.remove(at: 3)
         offset = self.offset(of: 2, parts)
-        for (format, advice) in [(2, "it was written before the first release"), (4, "use a later version of it")] {
+        for (format, advice) in [(3, "it was written before the first release"), (5, "use a later version of it")] {
             parts.chunks[2].format = UInt8(format)
-            reason = "format \(format), and this program reads formats 3 to 3: \(advice)"
+            reason = "format \(format), and this program reads formats 4 to 4: \(advice)"
             #expect(throws: SnapshotError.unsupported(section: "settings", offset: offset, reason: reason)) {
                 try StateMachine(snapshot: parts.bytes)
             }
         }
-        parts.chunks[2].format = 3
+        parts.chunks[2].format = 4
         parts.chunks.swapAt(2, 3)
         #expect(throws: SnapshotError.self) { try StateMachine(snapshot: parts.bytes) }
     }

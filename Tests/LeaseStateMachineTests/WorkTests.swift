@@ -9,9 +9,7 @@ struct WorkTests {
         var log = TestLog()
 
         init() {
-            var settings = Settings.initial
-            settings.level = Settings.knownLevel
-            log = TestLog(settings: settings)
+            log = TestLog()
             log.checksInvariants = false
         }
 

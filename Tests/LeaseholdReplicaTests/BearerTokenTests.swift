@@ -10,13 +10,9 @@ import Testing
 @Suite struct BearerTokenTests {
     private let administrator = ConnectionID(slot: 3, generation: 1)
 
-    /// A node whose cluster supports bearer tokens, with an administrator.
+    /// A node with an administrator.
     private func node() throws -> SingleNode {
-        var node = try SingleNode { $0.knownLevel = Settings.rightsLevel }
-        for _ in 0..<200 where node.replica.machine.settings.level < Settings.rightsLevel {
-            node.time += 10_000_000
-            node.runTurn()
-        }
+        var node = try SingleNode()
         node.client = administrator
         node.connectClient(as: try #require(Principal("admin/ana")))
         return node

@@ -17,12 +17,7 @@ struct FloodTests {
 
         init(_ configure: (inout AdmissionLimits) -> Void = { _ in }) throws {
             node = try SingleNode(journalBytesMax: 64 << 20) {
-                $0.knownLevel = Settings.knownLevel
                 configure(&$0.admissionLimits)
-            }
-            for _ in 0..<400 where node.replica.machine.settings.level < Settings.knownLevel {
-                node.time += 10_000_000
-                node.runTurn()
             }
             for principal in Self.principals {
                 node.client = connection(of: principal)

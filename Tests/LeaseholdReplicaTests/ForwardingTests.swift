@@ -22,8 +22,8 @@ struct ForwardingTests {
         let link = ConnectionID(slot: 20, generation: 1)
         var sent: [Sent] = []
 
-        init(features: FeatureSet = .current, level: UInt64 = 1) throws {
-            follower = try ScriptedFollower(level: level)
+        init(features: FeatureSet = .current) throws {
+            follower = try ScriptedFollower()
             connect(link, features: features)
             follower.sendHeartbeat()
         }

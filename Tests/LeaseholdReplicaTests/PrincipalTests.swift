@@ -80,22 +80,6 @@ struct PrincipalTests {
         }
     }
 
-    @Test(arguments: [1, Settings.rightsLevel]) func keyOfAPrincipalWaitsForTheLevelOfRights(level: UInt64) throws {
-        var node = try SingleNode { $0.knownLevel = level }
-        node.client = ConnectionID(slot: 3, generation: 1)
-        node.connectClient(as: worker)
-        let header = RequestHeader(
-            request: RequestID(instance: ClientInstance(9), sequence: .keyed), lowestUnanswered: .keyed,
-            newestSeen: node.replica.appliedLogTime, principal: "client/worker")
-        let command = Command.acquire(header, Acquire(name: "jobs/a", holder: "a:1", ttl: .seconds(9)))
-        let response = try respond(&node, to: command)
-        guard level == Settings.rightsLevel else { return #expect(try response.refusal().code == .notReady) }
-        guard case .acquired = try response.outcome().0 else {
-            Issue.record("the key is refused although requests are stored by principal")
-            return
-        }
-    }
-
     @Test func welcomeTellsTheClientItsPrincipal() throws {
         var node = try SingleNode()
         let connection = ConnectionID(slot: 3, generation: 1)

@@ -12,13 +12,9 @@ struct RightsTests {
         admin: ConnectionID(slot: 3, generation: 1), worker: ConnectionID(slot: 4, generation: 1)
     )
 
-    /// A node whose cluster supports rights, with an administrator and a client. The client's frames are collected.
+    /// A node with an administrator and a client. The client's frames are collected.
     private func node() throws -> SingleNode {
-        var node = try SingleNode { $0.knownLevel = Settings.rightsLevel }
-        for _ in 0..<200 where node.replica.machine.settings.level < Settings.rightsLevel {
-            node.time += 10_000_000
-            node.runTurn()
-        }
+        var node = try SingleNode()
         for (connection, name) in [(connections.admin, "admin/ana"), (connections.worker, "client/worker")] {
             node.client = connection
             node.connectClient(as: try #require(Principal(name)))
@@ -84,7 +80,6 @@ struct RightsTests {
             id: NodeID(1),
             listed: [ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")])
         configuration.hasSmallTokens = true
-        configuration.knownLevel = Settings.rightsLevel
         node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
         node.connectClient(as: try #require(Principal("client/worker")))
         #expect(!node.replica.isLeader)
@@ -178,7 +173,7 @@ struct RightsTests {
 
     /// A follower that lacks one entry, and whose rules deny the watch that its client has asked for.
     private func followerWithDeniedWatch() throws -> ForwardingTests.Scene {
-        var scene = try ForwardingTests.Scene(level: Settings.rightsLevel)
+        var scene = try ForwardingTests.Scene()
         commit(readRule("other/"), at: &scene.follower, sequence: 1)
         scene.follower.node.client = connections.worker
         scene.follower.node.connectClient(as: try #require(Principal("client/worker")))

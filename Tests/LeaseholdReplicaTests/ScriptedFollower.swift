@@ -20,18 +20,13 @@ struct ScriptedFollower {
     let term: Term
     var round: UInt64 = 0
 
-    /// Creates a follower whose cluster supports the commands of a level.
-    init(level: UInt64 = 1) throws {
-        node = try SingleNode { $0.knownLevel = level }
-        for _ in 0..<200 where node.replica.machine.settings.level < level {
-            node.time += 10_000_000
-            node.runTurn()
-        }
+    init() throws {
+        node = try SingleNode()
         let member = Member(
             id: leader.node, peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4",
             incarnation: leader.incarnation)
         var body: [UInt8] = []
-        MembershipChangeRequest(.addLearner(member), supportedLevel: level).encode(into: &body)
+        MembershipChangeRequest(.addLearner(member), supportedLevel: Settings.knownLevel).encode(into: &body)
         #expect(try node.request(.changeMembers, body)?.header.kind == .members)
         ahead = node
         for number in 1...40 as ClosedRange<UInt64> {
@@ -40,7 +35,7 @@ struct ScriptedFollower {
         snapshot = try ahead.beginDownload(atLeast: ahead.replica.appliedIndex)
         bytes = try ahead.downloadAll(snapshot)
         term = node.replica.raft.term.next
-        node.connectPeer(leader, over: connection, levels: CommandLevels(supported: level, active: level))
+        node.connectPeer(leader, over: connection)
         node.runTurn()
         sendHeartbeat()
     }

@@ -45,8 +45,6 @@ struct SingleNode {
             listed: [ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")])
         configuration.hasSmallTokens = true
         configuration.journalBytesMax = journalBytesMax
-        // Most tests do not expect the entry that raises the command level.
-        configuration.knownLevel = 1
         configure(&configuration)
         replica = try Replica.open(
             configuration, disk: &self.disk, seed: 7,

@@ -102,8 +102,6 @@ final class Intruder: SimulatedProcess {
         let claim = claims.isEmpty ? nil : claims[random.integer(in: 0...claims.count - 1)]
         let reference = claim.map { ClaimReference(id: $0.tracked.claim, name: $0.name) }
         let principal = identities.principal(ofClient: victim.number).description
-        // Below this level, all principals share their request IDs.
-        let mayShareRequests = world.checks.claims.level < Settings.rightsLevel
         switch random.below(14) {
         case 0: return .cancel(header(as: principal), Cancel(target: next, name: ""))
         case 9: return reference.map { .release(header(as: principal), $0) }
@@ -112,11 +110,11 @@ final class Intruder: SimulatedProcess {
             // One item of several is forged.
             let own = Renewal(claimID: ClaimID(1 << 50), principal: Self.principal)
             return .renew([own, Renewal(claimID: Self.forgedClaim, principal: principal), own])
-        case 13 where !mayShareRequests:
+        case 13:
             // The victim's next request gets the same ID.
             return .acquire(header(next), Acquire(name: "intruder-\(attackCount % 4)", holder: "x", ttl: .seconds(2)))
-        case 1 where !mayShareRequests: return .cancel(header(), Cancel(target: next, name: ""))
-        case 2 where !mayShareRequests:
+        case 1: return .cancel(header(), Cancel(target: next, name: ""))
+        case 2:
             let far = RequestID(instance: instance, sequence: next.sequence + random.below(1_000))
             return .release(header(far), ClaimReference(id: ClaimID(1 << 50)))
         case 6: return .settings(header(), [SettingChange(.ttlMaximum, 1_000_000_000)])

@@ -29,7 +29,7 @@ extension SimulatedClient {
     /// Whether the current operation concerns records. Nodes below level 4 would refuse it.
     func usesRecords(_ world: World) -> Bool {
         var random = randomSource(.records, operationCount)
-        return world.plan.records.map { world.checks.claims.level >= 4 && random.below(100) < $0.share } ?? false
+        return world.plan.records.map { random.below(100) < $0.share } ?? false
     }
 
     func performRecordOperation(_ world: World, _ now: MonotonicTime) {

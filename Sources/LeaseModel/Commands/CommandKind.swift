@@ -29,4 +29,7 @@ package enum CommandKind: UInt8, Sendable, CaseIterable {
     case changeBearerTokens = 14
     /// Writes or deletes a record.
     case writeRecord = 15
+
+    /// The lowest level of a cluster that accepts the command.
+    var level: UInt64 { 1 }
 }

@@ -12,9 +12,9 @@ extension CommandView {
         -> LeaseError?
     {
         if kind != .renew, !hasValidHeader { return .malformed }
-        if requiredLevel > settings.level { return .notSupported }
+        if kind.level > settings.level { return .notSupported }
         switch kind {
-        case .acquire: return acquireValidationError(under: settings) ?? reservationError(under: settings)
+        case .acquire: return acquireValidationError(under: settings) ?? reservationError
         case .writeRecord: return recordValidationError(under: settings)
         case .renew: return itemCount <= Limits.claimsPerRenewal ? nil : .malformed
         case .release, .complete: return Self.validationError(forOptionalName: name)
@@ -52,19 +52,8 @@ extension CommandView {
             else { return .malformed }
             if case .broken(let grace) = endMode, grace > Limits.ttl.upperBound { return .malformed }
             return Self.validationError(forOptionalName: name)
-        case .transfer: return Self.validationError(forOptionalName: name) ?? reservationError(under: settings)
+        case .transfer: return Self.validationError(forOptionalName: name) ?? reservationError
         case .quota: return Self.validationError(forName: name)
-        }
-    }
-
-    /// The lowest command level at which this command is allowed.
-    private var requiredLevel: UInt64 {
-        switch kind {
-        case .acquire: oncePer > 0 ? Settings.completionLevel : 1
-        case .complete, .endQuarantine: Settings.completionLevel
-        case .changeRights, .changeBearerTokens: Settings.rightsLevel
-        case .writeRecord: Settings.recordLevel
-        case .renew, .release, .cancel, .update, .settings, .forceEnd, .transfer, .quota: 1
         }
     }
 
@@ -93,8 +82,8 @@ extension CommandView {
         return .ttlOutOfRange(minimum: settings.ttlMinimum, maximum: settings.ttlMaximum)
     }
 
-    private func reservationError(under settings: Settings) -> LeaseError? {
-        settings.level >= Settings.recordLevel && ReservedNamespace(of: name) != nil ? .nameReserved : nil
+    private var reservationError: LeaseError? {
+        ReservedNamespace(of: name) != nil ? .nameReserved : nil
     }
 
     private func recordValidationError(under settings: Settings) -> LeaseError? {

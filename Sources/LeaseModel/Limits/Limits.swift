@@ -68,7 +68,7 @@ package enum Limits {
     /// How many queue positions one entry counts for all claims that it renews.
     package static let queuePositionsPerEntry = 20_000
     /// After an entry has recorded this many expirations of the leases that it accesses, it leaves further leases to
-    /// later entries. Applies from ``Settings/rightsLevel`` on.
+    /// later entries.
     package static let expirationsOnAccessPerEntry = 2_000
     /// A view of a lease ends with the holder that exceeds this size, so that a view with long values fits into a
     /// frame.

@@ -7,26 +7,14 @@ package import LeaseholdBase
 /// advertises the highest level that it supports. Once every member, learners included, supports the next level, the
 /// leader raises it with a command. Until then, new commands are refused with ``LeaseError/notSupported``.
 ///
-/// | Level | Adds |
-/// |---|---|
-/// | 1 | everything of the first version |
-/// | 2 | ``Acquire/oncePer``, ``Command/complete(_:_:)``, ``Command/endQuarantine(_:)``, ``StateMachine/longestHold`` |
-/// | 3 | request IDs that belong to a principal, shares of principals, limited expirations in renewals, principals in
-/// the history, ``Command/changeRights(_:_:)``, ``Command/changeBearerTokens(_:_:)`` |
-/// | 4 | ``Command/writeRecord(_:_:)``, ``ReservedNamespace``, a separate limit for requests with a key |
+/// Level 1 is the only one so far. Tests and the simulator give nodes a higher, artificial one.
 ///
 /// A node stops when it meets a level that it does not support, in the log or in a snapshot: applying the entry would
 /// make its state diverge. So nodes can be upgraded one by one, in any order. A member that is down for good holds the
 /// level back until it is removed. After the level has been raised, nodes cannot be downgraded.
 extension Settings {
     /// The highest level that this build supports.
-    package static let knownLevel: UInt64 = 4
-    /// The level that introduced recorded successes and the early end of a quarantine.
-    package static let completionLevel: UInt64 = 2
-    /// The level from which on a principal cannot affect the requests of another one.
-    package static let rightsLevel: UInt64 = 3
-    /// The level that introduced records and sessions.
-    package static let recordLevel: UInt64 = 4
+    package static let knownLevel: UInt64 = 1
 
     /// Returns the command with which a leader raises the level. The request ID follows from the level, so repeating
     /// the command has no effect.

@@ -35,8 +35,6 @@ package indirect enum EndNote: Hashable, Sendable {
 ///     transferred    the successor, no label, empty
 ///     succeeded      0, no label, "succeeded"
 ///     already done   the claim that did the work, its label, token 8, started 8, ended 8
-///
-/// Older versions read the last two as one of the first two.
 extension EndNote? {
     private static let headerBytes = 9
 

@@ -19,8 +19,7 @@ package struct TenureView: Hashable, Sendable {
     package var reason: EndReason
     /// Who ended the tenure and why, or which claim received the lease.
     package var note: EndNote?
-    /// The verified identity of the holder. Empty without one, and for tenures that ended below
-    /// ``Settings/rightsLevel``.
+    /// The verified identity of the holder. Empty without one.
     package var principal: String
 
     /// Creates a value from its fields.

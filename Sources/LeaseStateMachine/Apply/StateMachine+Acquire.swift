@@ -97,7 +97,7 @@ extension StateMachine {
         var claim = ClaimRecord(
             id: ClaimID(appliedIndex.rawValue), deadline: logTime + ttl, ttl: ttl, request: command.request)
         var details = ClaimDetails(lockDelay: Nanoseconds(Int64(clamping: command.lockDelay)))
-        longestHold?.record(
+        longestHold.record(
             LongestHold.holdTime(ttl: ttl, lockDelay: details.lockDelay, capacity: command.capacity), at: logTime)
         if command.oncePer > 0 {
             details.oncePer = Nanoseconds(Int64(clamping: command.oncePer))

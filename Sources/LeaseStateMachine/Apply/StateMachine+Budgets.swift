@@ -105,7 +105,7 @@ extension StateMachine {
 
     /// The budget may be that of another client. The error describes the service only if the principal may read it.
     private mutating func budgetExceededError(forService name: RawSpan, readBy principal: RawSpan) -> LeaseError {
-        guard settings.level < Settings.rightsLevel || rights.allows(principal, .read, name) else {
+        guard rights.allows(principal, .read, name) else {
             return .budgetExceeded(service: "", available: 0, expected: 0)
         }
         let availability = claimStore.availability(ofServiceNamed: name)

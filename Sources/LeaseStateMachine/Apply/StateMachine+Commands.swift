@@ -66,7 +66,6 @@ extension StateMachine {
     /// Whether a renewal may record the expirations of its lease. One entry renews claims of thousands of leases, and
     /// each can have thousands of expired claims. Recording them all would stall every node (trap 50).
     private mutating func reserveExpirationWork(forRenewalOf slot: UInt32) -> Bool {
-        guard settings.level >= Settings.rightsLevel else { return true }
         claimsOfRenewedLeases += UInt64(claimStore.claimCount(ofLease: claimStore.claims[slot].lease))
         return claimsOfRenewedLeases <= settings.expirationsPerEntry && !hasReachedExpirationLimit
     }

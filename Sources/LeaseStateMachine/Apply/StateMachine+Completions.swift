@@ -37,7 +37,7 @@ extension StateMachine {
         if previous == nil, exceedsShare(count + 1, of: UInt64(Limits.completions), for: principal) { return }
         marks.hit(.completionRecorded)
         completionStore.record(
-            slot, of: claimStore, for: settings.level >= Settings.rightsLevel ? principal : RawSpan(),
+            slot, of: claimStore, for: principal,
             at: EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime))
     }
 

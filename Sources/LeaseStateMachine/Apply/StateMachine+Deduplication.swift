@@ -18,7 +18,7 @@ extension StateMachine {
         #if PLANTED_BUGS
         if planted(.requestsWithoutPrincipal) { return false }
         #endif
-        return settings.level >= Settings.rightsLevel
+        return true
     }
 
     /// Looks up a command by its request ID (trap 24), and refuses malformed and outdated requests.
@@ -34,13 +34,12 @@ extension StateMachine {
         }
         let id = command.request
         let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
-        if principal.byteCount > 0, command.newestSeen < identityFloor { return .answered(.refused(.requestExpired)) }
         let instance = requestStore.instance(id.instance, of: principal)
         if let instance, id.sequence < requestStore.instances[instance].lowestUnanswered {
             marks.hit(.requestBelowLowestUnanswered)
             return .answered(.refused(.requestExpired))
         }
-        let isKeyed = command.lowestUnanswered >= .keyed && settings.level >= Settings.recordLevel
+        let isKeyed = command.lowestUnanswered >= .keyed
         // Otherwise instances could move from one limit to the other without end.
         if isKeyed, let instance, requestStore.instances[instance].lowestUnanswered < .keyed {
             return .answered(.refused(.requestReused))
@@ -90,11 +89,8 @@ extension StateMachine {
 
     /// Whether a new client instance of a principal can be stored.
     func hasRoomForInstance(of principal: RawSpan, reserve: UInt64 = 0) -> Bool {
-        var (total, own) = (UInt64(requestStore.instances.count), requestStore.instanceCount(of: principal))
-        if settings.level >= Settings.recordLevel {
-            total -= requestStore.keyedCount
-            own -= requestStore.keyedCount(of: principal)
-        }
+        let total = UInt64(requestStore.instances.count) - requestStore.keyedCount
+        let own = requestStore.instanceCount(of: principal) - requestStore.keyedCount(of: principal)
         return total < settings.instances + reserve && own < Limits.principalShare(of: settings.instances) + reserve
     }
 

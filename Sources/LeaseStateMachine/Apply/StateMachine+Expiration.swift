@@ -48,8 +48,7 @@ extension StateMachine {
             toAdd: slot, of: claimStore, perLease: settings.tenuresPerLease, total: settings.tenures)
         guard settings.tenuresPerLease > 0, settings.tenures > 0 else { return }
         let stamp = EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime)
-        historyStore.add(
-            slot, of: claimStore, endedAt: stamp, reason, note, withPrincipal: settings.level >= Settings.rightsLevel)
+        historyStore.add(slot, of: claimStore, endedAt: stamp, reason, note)
     }
 
     /// Ends an expired claim, with the administrator's reason if there is one. A waiter that only reached the end of
@@ -114,9 +113,7 @@ extension StateMachine {
     }
 
     /// Whether this entry must leave the expirations of further leases to later entries.
-    var hasReachedExpirationLimit: Bool {
-        expirationsOnAccess >= Limits.expirationsOnAccessPerEntry && settings.level >= Settings.rightsLevel
-    }
+    var hasReachedExpirationLimit: Bool { expirationsOnAccess >= Limits.expirationsOnAccessPerEntry }
 
     /// Records due expirations before a limit refuses a command, because expired claims count until they are recorded.
     /// Returns whether any were due; the caller then starts over, as any state may have changed.

@@ -32,18 +32,16 @@ extension StateMachine {
             claimStore.setForcedEnd(of: slot, reason: reason, note: note)
             output.recordScheduledEnd(reason, slot, of: claimStore, note: note)
             claimStore.extendDeadline(of: slot, to: logTime + grace)
-            longestHold?.record(grace + claimStore.details(ofClaim: slot).lockDelay, at: logTime)
+            longestHold.record(grace + claimStore.details(ofClaim: slot).lockDelay, at: logTime)
         }
         return .endForced(claim: id, status(ofLive: slot))
     }
 
-    /// Who ends the claim, and why. From ``Settings/rightsLevel`` on, that is the verified principal, if there is one.
+    /// Who ends the claim, and why. That is the verified principal, if there is one.
     /// The name that the administrator has given is not verified, and becomes part of the note.
     private func endNote(of command: borrowing CommandView) -> EndNote {
         let (name, note) = (Text.string(command.holder), Text.string(command.note))
-        guard settings.level >= Settings.rightsLevel, command.principal.byteCount > 0 else {
-            return EndNote(by: name, note: note)
-        }
+        guard command.principal.byteCount > 0 else { return EndNote(by: name, note: note) }
         let isRepeated = command.holder.hasSameBytes(as: command.principal)
         let texts = [isRepeated ? "" : name, note].filter { !$0.isEmpty }
         return EndNote(by: Text.string(command.principal), note: texts.joined(separator: ": "))

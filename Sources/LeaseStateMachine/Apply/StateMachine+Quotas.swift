@@ -60,8 +60,7 @@ extension StateMachine {
 
     /// Whether an amount is more than one principal may use of a limit that all clients share.
     func exceedsShare(_ amount: Int, of limit: UInt64, for principal: RawSpan) -> Bool {
-        principal.byteCount > 0 && settings.level >= Settings.rightsLevel
-            && UInt64(amount) > Limits.principalShare(of: limit)
+        principal.byteCount > 0 && UInt64(amount) > Limits.principalShare(of: limit)
     }
 
     /// Returns the error if the quota of the principal or of a name prefix is reached, or nil.

@@ -51,12 +51,8 @@ extension StateMachine {
     private func authorizationError(forClaimOf command: borrowing CommandView, _ right: Right) -> LeaseError? {
         if command.name.byteCount > 0 { return authorizationError(for: command.principal, right, name: command.name) }
         guard let slot = claimStore.claim(command.claimID) else {
-            // The claim may be in an entry that is not applied yet. Below the rights level, apply does not check again,
-            // so the check happens here. Those levels have no rules, so the name does not matter.
             // A forced end can find the ended claims of other principals, so it needs the right to all leases.
-            let isOfAnyPrincipal = command.kind == .forceEnd && settings.level >= Settings.recordLevel
-            guard settings.level < Settings.rightsLevel || isOfAnyPrincipal else { return nil }
-            return authorizationError(for: command.principal, right, name: RawSpan())
+            return command.kind == .forceEnd ? authorizationError(for: command.principal, right, name: RawSpan()) : nil
         }
         let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
         let error = authorizationError(for: command.principal, right, name: name)

@@ -47,11 +47,8 @@ package struct StateMachine: Sendable {
     /// Requests of clients that had last seen an earlier log time are refused, because their outcomes may already have
     /// been removed. Never decreases, even if the retention grows.
     var retentionFloor: LogTime = .zero
-    /// Requests of clients with an identity that had last seen an earlier log time are refused. They may have been
-    /// executed before requests were stored by principal, below ``Settings/rightsLevel``.
-    var identityFloor: LogTime = .zero
-    /// The longest recent hold times. Nil below ``Settings/completionLevel``, because older versions do not track them.
-    var longestHold: LongestHold?
+    /// The longest recent hold times.
+    var longestHold = LongestHold()
 
     /// The covered branches. Not part of the replicated state.
     package internal(set) var marks = MarkSet<StateMachineMark>()
@@ -114,7 +111,6 @@ package struct StateMachine: Sendable {
         quotaStore = QuotaStore(hash: SeededHash(seed: hashSeed ^ 4))
         completionStore = CompletionStore(hash: SeededHash(seed: hashSeed ^ 5))
         recordStore = RecordStore(hash: SeededHash(seed: hashSeed ^ 6))
-        if settings.level >= Settings.completionLevel { longestHold = LongestHold() }
     }
 
     /// The log time at which the next deadline, wait, lock-delay, grace period or TTL of a record ends, or zero if a
@@ -159,16 +155,11 @@ package struct StateMachine: Sendable {
         position.add(appliedIndex.rawValue)
         position.add(logTime.rawValue)
         position.add(retentionFloor.rawValue)
-        if restoredThrough.rawValue > 0 {
-            position.add(restoredThrough.rawValue)
-            position.add(quarantineUntil.rawValue)
-        }
-        if let longestHold {
-            position.add(UInt64(bitPattern: longestHold.current.rawValue))
-            position.add(UInt64(bitPattern: longestHold.previous.rawValue))
-            position.add(longestHold.since.rawValue)
-        }
-        if identityFloor > .zero { position.add(identityFloor.rawValue) }
+        position.add(restoredThrough.rawValue)
+        position.add(quarantineUntil.rawValue)
+        position.add(UInt64(bitPattern: longestHold.current.rawValue))
+        position.add(UInt64(bitPattern: longestHold.previous.rawValue))
+        position.add(longestHold.since.rawValue)
         let stores = claimStore.digest &+ requestStore.digest &+ endedClaimStore.digest &+ historyStore.digest
         let others = quotaStore.digest &+ completionStore.digest &+ rights.digest &+ bearerTokens.digest
         return Digest(stores &+ others &+ recordStore.digest &+ position.value &+ hash(of: settings))
@@ -255,7 +246,7 @@ package struct StateMachine: Sendable {
         // Checked first, because an unknown setting must stop the node instead of being refused.
         let changed = command.kind == .settings ? try settings.applying(command, knownLevel: knownLevel) : settings
         if let error = command.validationError(under: settings, knownLevel: knownLevel) { return .refused(error) }
-        if settings.level >= Settings.rightsLevel, !skipsAuthorization, let error = authorizationError(for: command) {
+        if !skipsAuthorization, let error = authorizationError(for: command) {
             marks.hit(.commandDenied)
             return .refused(error)
         }
@@ -265,11 +256,7 @@ package struct StateMachine: Sendable {
         case .cancel: return cancel(command, into: &output)
         case .update: return update(command, into: &output)
         case .settings:
-            if settings.level < Settings.rightsLevel, changed?.level ?? 0 >= Settings.rightsLevel {
-                identityFloor = logTime
-            }
             settings = changed ?? settings
-            if longestHold == nil, settings.level >= Settings.completionLevel { beginTrackingLongestHold() }
             return .settingsChanged
         case .forceEnd: return forceEnd(command, into: &output)
         case .transfer: return transfer(command, into: &output)

@@ -169,7 +169,7 @@ extension StateMachine {
         let (lockDelay, capacity) = (
             claimStore.details(ofClaim: slot).lockDelay, claimStore.leases[claim.lease].capacity
         )
-        longestHold?.record(LongestHold.holdTime(ttl: ttl, lockDelay: lockDelay, capacity: capacity), at: logTime)
+        longestHold.record(LongestHold.holdTime(ttl: ttl, lockDelay: lockDelay, capacity: capacity), at: logTime)
     }
 
     /// Makes a record in a reserved namespace name the holder of a claim.

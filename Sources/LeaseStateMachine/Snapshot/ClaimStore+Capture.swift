@@ -143,6 +143,8 @@ extension ClaimStore {
             let details = details[claim.details]
             bytes.append(uint64: UInt64(bitPattern: details.lockDelay.rawValue))
             bytes.append(uint64: details.waitDeadline.rawValue)
+            bytes.append(uint64: UInt64(bitPattern: details.oncePer.rawValue))
+            bytes.append(uint64: details.requestedAt.rawValue)
             bytes.append(details.forcedEndReason)
             bytes.append(uint16: details.noteLength)
             bytes.append(bytes: texts.bytes(details.noteSlot, length: Int(details.noteLength)))
@@ -157,10 +159,6 @@ extension ClaimStore {
         }
         bytes.append(bytes: texts.bytes(claim.textSlot, length: Int(claim.holderLength) + Int(claim.principalLength)))
         bytes.append(bytes: value(ofClaim: slot))
-        if claim.details != noSlot, details[claim.details].oncePer > .zero {
-            bytes.append(uint64: UInt64(bitPattern: details[claim.details].oncePer.rawValue))
-            bytes.append(uint64: details[claim.details].requestedAt.rawValue)
-        }
         SnapshotFormat.endRecord(start, in: &bytes)
         return claim.next
     }

@@ -8,11 +8,8 @@ struct HistoryCapture: Sendable {
     private let completionStore: CompletionStore
     private var nextTenure: UInt32
     private var nextCompletion: UInt32
-    /// Whether the principals of holders are written.
-    private let hasPrincipals: Bool
 
-    init(_ historyStore: HistoryStore, _ completionStore: CompletionStore, withPrincipals hasPrincipals: Bool) {
-        self.hasPrincipals = hasPrincipals
+    init(_ historyStore: HistoryStore, _ completionStore: CompletionStore) {
         self.historyStore = historyStore
         self.completionStore = completionStore
         nextTenure = historyStore.earliest
@@ -55,10 +52,8 @@ struct HistoryCapture: Sendable {
         bytes.append(bytes: historyStore.name(tenure.history))
         bytes.append(bytes: historyStore.holder(slot))
         bytes.append(bytes: historyStore.note(slot))
-        if hasPrincipals {
-            bytes.append(tenure.principalLength)
-            bytes.append(bytes: historyStore.principal(slot))
-        }
+        bytes.append(tenure.principalLength)
+        bytes.append(bytes: historyStore.principal(slot))
         SnapshotFormat.endRecord(start, in: &bytes)
     }
 
@@ -76,10 +71,8 @@ struct HistoryCapture: Sendable {
         bytes.append(completion.holderLength)
         bytes.append(bytes: completionStore.name(slot))
         bytes.append(bytes: completionStore.holder(slot))
-        if hasPrincipals {
-            bytes.append(completion.principalLength)
-            bytes.append(bytes: completionStore.principal(slot))
-        }
+        bytes.append(completion.principalLength)
+        bytes.append(bytes: completionStore.principal(slot))
         SnapshotFormat.endRecord(start, in: &bytes)
     }
 }
@@ -96,8 +89,7 @@ extension SnapshotLoader {
         let name = try body.slice(nameBytes)
         let holder = try body.slice(holderBytes)
         let note = try body.slice(noteBytes)
-        let hasPrincipal = machine.settings.level >= Settings.rightsLevel
-        let principal = hasPrincipal ? try body.slice(Int(try body.byte())) : RawSpan()
+        let principal = try body.slice(Int(try body.byte()))
         guard canHaveIssued(token, to: claimID), grantedAt <= endedAt, endedAt <= machine.logTime else {
             throw SnapshotRecordError("invalid claim or time of a tenure")
         }
@@ -120,8 +112,7 @@ extension SnapshotLoader {
         let (nameBytes, holderBytes) = (Int(try body.byte()), Int(try body.byte()))
         let name = try body.slice(nameBytes)
         let holder = try body.slice(holderBytes)
-        let hasPrincipal = machine.settings.level >= Settings.rightsLevel
-        let principal = hasPrincipal ? try body.slice(Int(try body.byte())) : RawSpan()
+        let principal = try body.slice(Int(try body.byte()))
         guard canHaveIssued(token, to: claimID), requestedAt <= machine.logTime, Limits.oncePer.contains(period),
             machine.completionStore.count < Limits.completions
         else { throw SnapshotRecordError("invalid claim, period or time of a success") }

@@ -9,8 +9,6 @@ internal import LeaseholdBase
 /// Memory: about 40 bytes for each saved instance, and 40 to 600 bytes for each of its requests.
 struct RequestCapture: Sendable {
     fileprivate(set) var isActive = false
-    /// Whether the principals of instances are written.
-    fileprivate var hasPrincipals = false
     /// Increases with every snapshot. An instance with this number has been written or saved, or is newer than the
     /// snapshot.
     fileprivate(set) var number: UInt32 = 0
@@ -29,10 +27,9 @@ struct RequestCapture: Sendable {
 
 extension RequestStore {
     /// Starts to save whatever changes from now on.
-    mutating func beginCapture(withPrincipals hasPrincipals: Bool) {
+    mutating func beginCapture() {
         endCapture()
         capture.isActive = true
-        capture.hasPrincipals = hasPrincipals
         capture.number += 1
         capture.lastContactNumber = lastContactNumber
         capture.cursor = leastRecent
@@ -63,11 +60,9 @@ extension RequestStore {
         bytes.append(uint64: record.instance.rawValue)
         bytes.append(uint64: record.lowestUnanswered.rawValue)
         bytes.append(uint64: record.lastContact.rawValue)
-        if capture.hasPrincipals {
-            let principal = principal(of: instance)
-            bytes.append(UInt8(truncatingIfNeeded: principal.byteCount))
-            bytes.append(bytes: principal)
-        }
+        let principal = principal(of: instance)
+        bytes.append(UInt8(truncatingIfNeeded: principal.byteCount))
+        bytes.append(bytes: principal)
         SnapshotFormat.endRecord(start, in: &bytes)
         guard record.requestCount > 1 else {
             if record.requestCount == 1 { encode(request: record.firstRequest, into: &bytes) }

@@ -24,9 +24,8 @@ internal import LeaseholdBase
 /// errors, and higher ones are skipped. A number after a field is its size in bytes:
 ///
 ///     position   index 8, log time 8, retention floor 8, wall-clock time 8, digest 16, restored through 8,
-///                quarantine until 8, counts of leases 8, claims 8, instances 8, requests 8, ended claims 8, tenures 8;
-///                from level 2 on also longest hold time 8, that of the previous window 8, start of the window 8;
-///                from level 3 on also the log time at which that level was reached 8
+///                quarantine until 8, counts of leases 8, claims 8, instances 8, requests 8, ended claims 8, tenures 8,
+///                longest hold time 8, that of the previous window 8, start of the window 8
 ///     setting    key 2, value 8; all settings in the order of their keys
 ///     quota      limit 8, whether existing claims are still being counted 1, name length 1, last name counted,
 ///                prefix length 1, prefix; in the byte order of prefixes, after the settings
@@ -40,25 +39,25 @@ internal import LeaseholdBase
 ///                deadline), instance 8, sequence 8, granted 8 in log time and 8 in wall-clock time, label length 1,
 ///                principal length 1, value length 2, whether details follow 1, details, label, principal, value;
 ///                in the order of IDs.
-///                Details: lock-delay 8, wait deadline 8, reason of a forced end 1, note length 2, note, budget kind 1
-///                (zero for none), and with a budget amount 4, member 8, service length 2, service.
-///                With a period, after the value: period 8, time of the acquire 8
-///     instance   instance 8, lowest unanswered 8, last contact 8; from level 3 on also principal length 1,
-///                principal; least recent first, each followed by its requests
+///                Details: lock-delay 8, wait deadline 8, period 8 (zero for none), time of its acquire 8, reason of a
+///                forced end 1, note length 2, note, budget kind 1 (zero for none), and with a budget amount 4,
+///                member 8, service length 2, service
+///     instance   instance 8, lowest unanswered 8, last contact 8, principal length 1, principal; least recent first,
+///                each followed by its requests
 ///     request    sequence 8, content hash 8, claim 8, kind 1, answer length 2, answer; in the order of sequences
 ///     ended      id 8, ended 8, name tag 4, principal tag 4, reason 1, note with its length; oldest first
 ///     tenure     claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in wall-clock time,
-///                reason 1, name length 1, label length 1, note length 2, name, label, note; from level 3 on also
+///                reason 1, name length 1, label length 1, note length 2, name, label, note,
 ///                principal length 1, principal; in the order of recording
 ///     completion claim 8, token 8, acquired 8, period 8, started 8 and ended 8 in wall-clock time, name length 1,
-///                label length 1, name, label; from level 3 on also principal length 1, principal; after the
+///                label length 1, name, label, principal length 1, principal; after the
 ///                tenures, in the order of recording
 ///     record     ``StoredRecord``, expiration 8, session 8, whether it is deleted with the session 1, creator with a
 ///                two-byte length; after the completions, in the byte order of names
 ///     end        total size of all payloads before this record 8, checksum of their checksums 4
 enum SnapshotFormat {
     /// The format version that this build reads and writes. No released version wrote an earlier one.
-    static let format: UInt8 = 3
+    static let format: UInt8 = 4
     /// The size of a chunk's header.
     static let chunkHeaderBytes = 20
     /// The size of a record's header.

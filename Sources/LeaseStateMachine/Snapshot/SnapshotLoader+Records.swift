@@ -64,9 +64,7 @@ extension SnapshotLoader {
         machine.quarantineUntil = LogTime(try body.uint64())
         var counts: [Int] = []
         for _ in 0..<6 { counts.append(Int(clamping: try body.uint64())) }
-        if body.remaining > 0 { machine.longestHold = try readLongestHold(&body) }
-        if body.remaining > 0 { machine.identityFloor = LogTime(try body.uint64()) }
-        guard machine.identityFloor <= machine.logTime else { throw SnapshotRecordError("invalid time of a raise") }
+        machine.longestHold = try readLongestHold(&body)
         guard machine.retentionFloor <= machine.logTime else {
             throw SnapshotRecordError("retention floor is in the future")
         }
@@ -147,6 +145,7 @@ extension SnapshotLoader {
 
     @_lifetime(body: copy body)
     private mutating func readClaim(_ body: inout ByteReader) throws {
+        guard lease != noSlot else { throw SnapshotRecordError("claim without a lease") }
         let id = ClaimID(try body.uint64())
         let token = FencingToken(try body.uint64())
         let deadline = LogTime(try body.uint64())
@@ -160,15 +159,13 @@ extension SnapshotLoader {
         let principalBytes = Int(try body.byte())
         let valueBytes = Int(try body.uint16())
         let hasDetails = try body.byte() > 0
-        var details = hasDetails ? try readDetails(&body) : ClaimDetails()
+        let details = hasDetails ? try readDetails(&body) : ClaimDetails()
         let kind = hasDetails ? try body.byte() : 0
         let budget = kind > 0 ? try PackedBudgetRule(kind, &body) : nil
         let service = budget == nil ? RawSpan() : try body.slice(Int(try body.uint16()))
         let holder = try body.slice(holderBytes)
         let principal = try body.slice(principalBytes)
         let value = try body.slice(valueBytes)
-        guard lease != noSlot else { throw SnapshotRecordError("claim without a lease") }
-        if hasDetails, body.remaining > 0 { try readPeriod(&body, into: &details) }
         guard !hasDetails || !details.isEmpty || budget != nil else {
             throw SnapshotRecordError("claim with empty details")
         }
@@ -204,6 +201,7 @@ extension SnapshotLoader {
     private mutating func readDetails(_ body: inout ByteReader) throws -> ClaimDetails {
         var details = ClaimDetails(
             lockDelay: Nanoseconds(Int64(clamping: try body.uint64())), waitDeadline: LogTime(try body.uint64()))
+        try readPeriod(&body, into: &details)
         details.forcedEndReason = try body.byte()
         let note = try body.slice(Int(try body.uint16()))
         guard details.lockDelay <= Limits.ttl.upperBound, note.byteCount <= Limits.storedNoteBytes,
@@ -220,6 +218,7 @@ extension SnapshotLoader {
     private func readPeriod(_ body: inout ByteReader, into details: inout ClaimDetails) throws {
         details.oncePer = Nanoseconds(Int64(clamping: try body.uint64()))
         details.requestedAt = LogTime(try body.uint64())
+        if details.oncePer == .zero, details.requestedAt == .zero { return }
         guard Limits.oncePer.contains(details.oncePer), details.requestedAt <= machine.logTime,
             machine.claimStore.leases[lease].capacity == 1
         else { throw SnapshotRecordError("invalid period of a claim") }
@@ -232,8 +231,7 @@ extension SnapshotLoader {
         let number = ClientInstance(try body.uint64())
         let lowestUnanswered = RequestSequence(try body.uint64())
         let lastContact = LogTime(try body.uint64())
-        let hasPrincipal = machine.settings.level >= Settings.rightsLevel
-        let principal = hasPrincipal ? try body.slice(Int(try body.byte())) : RawSpan()
+        let principal = try body.slice(Int(try body.byte()))
         let mostRecent = machine.requestStore.mostRecent
         guard number.rawValue > 0, machine.requestStore.instance(number, of: principal) == nil,
             principal.isPrintableText

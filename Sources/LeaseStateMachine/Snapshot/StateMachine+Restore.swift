@@ -134,15 +134,6 @@ extension StateMachine {
         return .quarantineEnded(remaining: remaining)
     }
 
-    /// Starts to track the longest hold time, after the level was raised. The live claims are known. If others have
-    /// ended, the longest TTL that the settings allow is assumed for them.
-    mutating func beginTrackingLongestHold() {
-        var hold = LongestHold(since: logTime)
-        let isComplete = retentionFloor == .zero && endedClaimStore.count == 0
-        hold.record(max(isComplete ? .zero : settings.ttlMaximum, longestLiveHold), at: logTime)
-        longestHold = hold
-    }
-
     /// The longest hold time among the live claims.
     /// - Complexity: O(claims).
     private var longestLiveHold: Nanoseconds {
@@ -157,9 +148,8 @@ extension StateMachine {
 
     /// A safe quarantine for restoring this state: the longest hold time of any lease requested in the last 30 days,
     /// which is its TTL plus its lock-delay. It is too short only if a client requested a longer one after the backup.
-    /// Nil if the state is from an older version, which did not track hold times.
     /// - Complexity: O(claims).
-    package var suggestedQuarantine: Nanoseconds? {
-        longestHold.map { min(max($0.longest, longestLiveHold), Limits.ttl.upperBound) }
+    package var suggestedQuarantine: Nanoseconds {
+        min(max(longestHold.longest, longestLiveHold), Limits.ttl.upperBound)
     }
 }

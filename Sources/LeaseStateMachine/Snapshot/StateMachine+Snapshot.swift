@@ -17,15 +17,14 @@ extension StateMachine {
     /// Uses smaller chunks, for tests.
     package mutating func beginSnapshot(chunkBytes: Int) {
         claimStore.beginCapture(at: appliedIndex)
-        requestStore.beginCapture(withPrincipals: settings.level >= Settings.rightsLevel)
+        requestStore.beginCapture()
         endedClaimStore.beginCapture()
         var chunks = SnapshotChunkWriter(chunkBytes: min(chunkBytes, SnapshotFormat.chunkBytes))
         writePosition(into: &chunks)
         snapshotProgress = SnapshotProgress(
             index: appliedIndex, logTime: logTime, wallTime: wallTime, chunks: chunks,
             bearerTokens: BearerTokenCapture(bearerTokens),
-            history: HistoryCapture(
-                historyStore, completionStore, withPrincipals: settings.level >= Settings.rightsLevel),
+            history: HistoryCapture(historyStore, completionStore),
             records: RecordCapture(recordStore))
         marks.hit(.snapshotBegun)
     }
@@ -101,12 +100,9 @@ extension StateMachine {
         for count in [leaseCount, claimCount, instanceCount, requestCount, endedClaimCount, tenureCount] {
             bytes.append(uint64: UInt64(count))
         }
-        if let longestHold {
-            bytes.append(uint64: UInt64(bitPattern: longestHold.current.rawValue))
-            bytes.append(uint64: UInt64(bitPattern: longestHold.previous.rawValue))
-            bytes.append(uint64: longestHold.since.rawValue)
-        }
-        if settings.level >= Settings.rightsLevel { bytes.append(uint64: identityFloor.rawValue) }
+        bytes.append(uint64: UInt64(bitPattern: longestHold.current.rawValue))
+        bytes.append(uint64: UInt64(bitPattern: longestHold.previous.rawValue))
+        bytes.append(uint64: longestHold.since.rawValue)
         SnapshotFormat.endRecord(start, in: &bytes)
         unsafe chunks.add(bytes.span.bytes, to: .position)
         bytes.removeAll(keepingCapacity: true)

@@ -47,11 +47,8 @@ extension ClaimStore {
             hash.add(budget.rule.member.rawValue)
             hash.add(budgetStore.name(budget.service))
         }
-        // Claims without a period keep the digest that older versions compute.
-        if details.oncePer > .zero {
-            hash.add(UInt64(bitPattern: details.oncePer.rawValue))
-            hash.add(details.requestedAt.rawValue)
-        }
+        hash.add(UInt64(bitPattern: details.oncePer.rawValue))
+        hash.add(details.requestedAt.rawValue)
         return hash.value
     }
 

@@ -79,7 +79,7 @@ struct CompletionStore: Sendable {
         texts.bytes(completions[slot].holderSlot, length: Int(completions[slot].holderLength))
     }
 
-    /// Empty without an identity, and for successes from below ``Settings/rightsLevel``.
+    /// Empty without an identity.
     @_lifetime(borrow self)
     func principal(_ slot: UInt32) -> RawSpan {
         texts.bytes(completions[slot].principalSlot, length: Int(completions[slot].principalLength))

@@ -104,10 +104,9 @@ struct HistoryStore: Sendable {
     }
 
     /// Records the tenure of an ending claim. It ends at the claim's deadline if the expiration was recorded later.
-    /// - Parameter hasPrincipal: Whether to record the identity of the holder.
     mutating func add(
         _ claim: UInt32, of claimStore: borrowing ClaimStore, endedAt stamp: EntryStamp, _ reason: EndReason,
-        _ note: EndNote?, withPrincipal hasPrincipal: Bool
+        _ note: EndNote?
     ) {
         let record = claimStore.claims[claim]
         var noteBytes: [UInt8] = []
@@ -118,7 +117,7 @@ struct HistoryStore: Sendable {
             endedAtWallTime: stamp.wallTime, history: noSlot, reason: reason)
         unsafe add(
             tenure, named: claimStore.name(ofLease: record.lease), holder: claimStore.holder(ofClaim: claim),
-            principal: hasPrincipal ? claimStore.principal(ofClaim: claim) : RawSpan(), note: noteBytes.span.bytes)
+            principal: claimStore.principal(ofClaim: claim), note: noteBytes.span.bytes)
     }
 
     /// Appends a tenure. The store fills in the fields of the record that refer to texts, the history and neighbors.

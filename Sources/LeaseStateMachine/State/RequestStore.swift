@@ -18,7 +18,7 @@ struct InstanceRecord: BitwiseCopyable, Sendable {
     var contactNumber: UInt64 = 0
     /// The number of the last snapshot for which the instance needs no further saving.
     var captureNumber: UInt32 = 0
-    /// The principal that the instance belongs to. None without an identity, and below ``Settings/rightsLevel``.
+    /// The principal that the instance belongs to. None without an identity.
     var principal = noSlot
 }
 

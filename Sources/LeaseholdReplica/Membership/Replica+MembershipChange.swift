@@ -63,8 +63,7 @@ extension Replica {
         }
         // Renewals that arrived earlier precede it in the log.
         proposeRenewalBatch(now: now)
-        // Older programs cannot read who has requested a change.
-        let principal = machine.settings.level >= Settings.rightsLevel ? pending.principal.description : ""
+        let principal = pending.principal.description
         let result = raft.proposeMembershipChange(
             pending.change, isForced: pending.isForced, heardSince: pending.requestedAt, requestedBy: principal,
             now: now)

@@ -39,9 +39,7 @@ extension Replica {
         let changesRights = view.kind == .changeRights
         if !isVerified(view, for: principal) {
             refuseRequest(requester, with: foreignPrincipalRefusal(for: principal))
-        } else if changesRights, machine.settings.level >= Settings.rightsLevel,
-            let error = machine.authorizationError(for: view)
-        {
+        } else if changesRights, let error = machine.authorizationError(for: view) {
             // Validating a list of rules takes milliseconds, so the right is checked first.
             refuseInvalidRequest(requester, with: error)
         } else if let error = view.validationError(under: machine.settings, knownLevel: configuration.knownLevel) {
@@ -53,8 +51,6 @@ extension Replica {
         } else if view.request.instance >= .clusterTiming {
             // Higher instances are reserved for the cluster's own commands.
             refuseInvalidRequest(requester, with: .malformed)
-        } else if let refusal = earlyKeyRefusal(for: view) {
-            refuseRequest(requester, with: refusal)
         } else if view.hasOverlongName {
             // Renewals are never refused for lack of disk space, so nobody may use them to fill the journal.
             refuseInvalidRequest(requester, with: .nameInvalid)
@@ -161,18 +157,6 @@ extension Replica {
             ? "the command names a principal, but this connection has no verified identity"
             : "the command names another principal than \(own), the verified identity of this connection"
         return Refusal(.denied, message: message)
-    }
-
-    /// Refuses the idempotency key of a principal until requests are stored by principal.
-    ///
-    /// A key that was stored before would not be found afterwards. Unlike a request ID, it does not tell when it was
-    /// first sent, so its repetition would be executed again.
-    private func earlyKeyRefusal(for command: borrowing CommandView) -> Refusal? {
-        guard machine.settings.level < Settings.rightsLevel, command.lowestUnanswered >= .keyed,
-            command.principal.byteCount > 0
-        else { return nil }
-        let message = "a client with an identity can use idempotency keys once all members have been connected"
-        return Refusal(.notReady, retryAfter: retryDelay, message: message)
     }
 
     /// The refusal of a command that may add a claim or a record, if the disks are low.

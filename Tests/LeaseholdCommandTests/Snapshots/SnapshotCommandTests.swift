@@ -43,9 +43,7 @@ struct SnapshotCommandTests {
         let membership = try #require(
             Membership(
                 clusterID: cluster, members: members, voters: [NodeID(1), NodeID(2)], learners: [NodeID(3)]))
-        var settings = Settings.initial
-        if !rules.isEmpty { settings.level = Settings.rightsLevel }
-        var machine = StateMachine(settings: settings)
+        var machine = StateMachine()
         var output = ApplyOutput()
         for number in 1...2 as ClosedRange<UInt64> {
             let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(number))
@@ -118,14 +116,14 @@ struct SnapshotCommandTests {
         for part in [
             #""cluster": "00000000000000070000000000000008", "last": 3, "last_term": 4, "log_time_ms": 5, "#,
             #"5, "wall_time_ms": 1750000000000, "quarantine_ms": 0, "leases": 2, "claims": 2, "clients": 1, "#,
-            #"1, "proposed_quarantine_ms": 86400000, "digest": "\#(backup.machine.digest)", "joint": false, "members": [{"id": 1, "voter": true, "#,
+            #"1, "proposed_quarantine_ms": 60000, "digest": "\#(backup.machine.digest)", "joint": false, "members": [{"id": 1, "voter": true, "#,
             #"true, "peer_address": "10.0.0.1:7501", "client_address": "10.0.0.1:7401", "#,
             #", "incarnation": "0000000000000001"}, "#,
         ] { #expect(json.contains(part)) }
         #expect(json.hasSuffix(#""client_address": "10.0.0.3:7401", "incarnation": "0000000000000003"}]}"#))
         #expect(json.contains(#"{"id": 3, "voter": false, "#))
         #expect(report.table.contains("as of        2025-06-15 15:06:40 UTC\n"))
-        #expect(report.table.contains("if restored  a quarantine of 24h: "))
+        #expect(report.table.contains("if restored  a quarantine of 1m is enough"))
         #expect(report.table.contains(" 3  no     10.0.0.3:7501"))
     }
 
@@ -164,7 +162,7 @@ struct SnapshotCommandTests {
         #expect(
             json.hasSuffix(
                 #""old_cluster": "00000000000000070000000000000008", "old_last": 3, "old_wall_time_ms": 1750000000000, "#
-                    + #""proposed_quarantine_ms": 86400000, "rules": [], "blocked": [], "tokens": []}"#))
+                    + #""proposed_quarantine_ms": 60000, "rules": [], "blocked": [], "tokens": []}"#))
         #expect(restored.table.contains("quarantine   no leases for the first 24h\n"))
         let serve = """
             leasehold serve --id 1 --data \(scratch("deep/1")) --listen-client 127.0.0.1:7801 \

@@ -18,12 +18,7 @@ struct AuditTests {
         -> SingleNode
     {
         var node = try SingleNode(on: disk) {
-            $0.knownLevel = Settings.rightsLevel
             $0.auditPosition = position
-        }
-        for _ in 0..<200 where node.replica.machine.settings.level < Settings.rightsLevel {
-            node.time += 10_000_000
-            node.runTurn()
         }
         for (connection, name) in [(connections.admin, "admin/ana"), (connections.worker, "client/worker")] {
             node.client = connection
@@ -102,8 +97,7 @@ struct AuditTests {
         #expect(
             takeLines(&node)
                 == [
-                    #"{"action":"add_member","subject":"1","note":"127.0.0.1:1","outcome":"voter"}"#,
-                    #"{"action":"set","subject":"level","outcome":"3"}"#,
+                    #"{"action":"add_member","subject":"1","note":"127.0.0.1:1","outcome":"voter"}"#
                 ])
         try send(&node, as: "admin/ana", 1) { .settings($0, [SettingChange(.ttlMinimum, 2_000_000_000)]) }
         let rules = ["a", "b"].map { RightsRule(principal: "client/\($0)", right: .hold, prefix: "jobs/") }
@@ -119,7 +113,7 @@ struct AuditTests {
         let second = Member(
             id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
         var body: [UInt8] = []
-        MembershipChangeRequest(.addLearner(second), supportedLevel: Settings.rightsLevel).encode(into: &body)
+        MembershipChangeRequest(.addLearner(second), supportedLevel: Settings.knownLevel).encode(into: &body)
         #expect(try node.request(.changeMembers, body)?.header.kind == .members)
         let start = #"{"principal":"admin/ana","action":"#
         #expect(
@@ -162,7 +156,7 @@ struct AuditTests {
             try send(&node, as: "client/worker", number * 3 + 2) { .release($0, ClaimReference(id: ClaimID(claim))) }
         }
         let all = lines(node)
-        #expect(all.count > 10)
+        #expect(all.count == 10)
         for count in 0...all.count {
             let file = all.prefix(count).map { $0 + "\n" }.joined() + (count % 2 == 0 ? "" : #"{"index":"#)
             let position = try #require(AuditPosition(endOfFile: Array(file.utf8), isWholeFile: true))

@@ -216,7 +216,6 @@ struct LogReplayTests {
             header.principal = principal
             return header
         }
-        fixture.commit(Settings.raiseLevel(to: Settings.knownLevel, newestSeen: fixture.logTime))
         fixture.commit(.settings(header(1, ""), [SettingChange(.endedClaims, 1)]))
         fixture.wait(1)
         fixture.pulse()

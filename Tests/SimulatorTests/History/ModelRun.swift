@@ -48,7 +48,6 @@ struct ModelRun {
         settings.claimsPerPrincipal = random.chance(1, in: 8) ? 1 + random.below(5) : 100
         settings.tenuresPerLease = random.below(5)
         settings.tenures = random.below(12)
-        settings.level = random.chance(1, in: 8) ? 1 : random.chance(1, in: 4) ? 2 : Settings.knownLevel
         first = StateMachine(settings: settings, hashSeed: seed)
         second = StateMachine(settings: settings, hashSeed: ~seed &* 7919)
         model.settings = settings

@@ -10,7 +10,6 @@ from client import tls_context
 from cluster import Cluster
 from command_line import CommandLine
 from proof import boot_time, expect, expect_equal, say, wait_for
-from scenarios.rights import wait_for_rights
 from scenarios.security import add, create, log_lines
 from scenarios.tokens import WRONG, refusal
 
@@ -24,7 +23,6 @@ def audit(stage):
     cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
     worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=worker_identity)
-    wait_for_rights(admin)
     leases(admin, worker)
     leader = cluster.leader()
     leader.kill()

@@ -17,7 +17,6 @@ from scenarios.attacks import Impostor
 from scenarios.forgeries import AUTHORITY, concatenate, issue, reason, signer, uris
 from scenarios.http import API, Caller, metrics_of, reachable
 from scenarios.python_client import environment
-from scenarios.rights import wait_for_rights
 from scenarios.security import add, create, log_lines, reload_files
 from scenarios.tokens import new_token
 
@@ -73,7 +72,6 @@ def company_certificates(stage):
     cluster = Cluster(stage, "company", nodes=1, identity=admin, http=True, tls=folder)
     node = cluster.start()
     line = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=admin)
-    wait_for_rights(line)
     layouts(company, node, folder, line)
     bad_renewals(company, node, folder, line, f"{certs}/node-1")
     public_authority(company, node, folder, line)

@@ -19,7 +19,7 @@ from command_line import CommandLine
 from proof import Timeout, boot_time, expect, expect_equal, milliseconds, say, wait_for
 from scenarios.exhaustion import WATCHES_PER_CONNECTION, WATCHES_PER_NODE, ask_together
 from scenarios.http import Caller, metrics_of, start_gateway
-from scenarios.rights import set_rules, wait_for_rights
+from scenarios.rights import set_rules
 from scenarios.security import create
 from scenarios.tokens import WRONG, new_token
 
@@ -92,7 +92,6 @@ def consul(stage):
         cluster.start()
         first, second, _ = [node.http_address for node in cluster.running]
         admin = CommandLine(stage.binary, cluster.endpoints)
-        wait_for_rights(admin)
         sessions(Agent(first))
         # These checks mostly wait, and each has its own keys.
         waiting = [pool.submit(check, first, second) for check in (expiration, renewal, destruction)]
@@ -504,7 +503,6 @@ def rights(stage):
     cluster = Cluster(stage, "rights", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}")
     address = cluster.start().http_address
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     set_rules(stage, admin, "client/app* hold consul-session/\nclient/* hold consul/app/\n")
     owner, other, keys_only = (
         Agent(address, trust, new_token(admin, f"client/{name}")[1]) for name in ("app-1", "app-2", "web"))

@@ -15,7 +15,7 @@ from cluster import Cluster
 from command_line import CommandLine
 from proof import Contradiction, expect, expect_equal, say, wait_for
 from scenarios.http import API, Caller
-from scenarios.rights import set_rules, wait_for_rights
+from scenarios.rights import set_rules
 from scenarios.security import add, create
 
 #: No rule names client/nobody.
@@ -47,7 +47,6 @@ def start_cluster(stage):
         stage, "exhausted", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}", election_timeout="2s")
     cluster.start(before=["env", "OPENSSL_CONF=/dev/null", "prlimit", f"--nofile={DESCRIPTORS}"])
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     set_rules(stage, admin, RULES)
     cluster.agree()
     return cluster

@@ -14,7 +14,6 @@ from client import Connection, ConnectionRefusedByNode, tls_context
 from cluster import Cluster
 from command_line import CommandLine
 from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.rights import wait_for_rights
 from scenarios.security import add, create
 from scenarios.tokens import WRONG, new_token, refusal
 
@@ -35,7 +34,6 @@ def floods(stage):
     cluster.nodes[1].start(before=["prlimit", f"--nofile={DESCRIPTORS}"])
     node = cluster.ready()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     wasteful_records(node, greedy)
     slow_hello(node, modest)
     full_handshake_slots(node, modest)

@@ -13,7 +13,7 @@ from proof import boot_time, expect, expect_equal, say, wait_for
 from scenarios.http import API, Caller, metrics_of, queue_length, reachable
 from scenarios.http_mistakes import refused
 from scenarios.kubernetes import LeaseCaller
-from scenarios.rights import set_rules, wait_for_rights
+from scenarios.rights import set_rules
 from scenarios.security import add, create, unfinished_handshakes
 from scenarios.tokens import WRONG, new_token
 
@@ -34,7 +34,6 @@ def http_identities(stage):
     leader = cluster.start()
     node = next(other for other in cluster.running if other is not leader)
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     set_rules(stage, admin, RULES + "client/temporary hold jobs/\n")
     address, (_, secret) = node.http_address, new_token(admin)
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -302,7 +301,6 @@ def without_tls(stage):
     cluster = Cluster(stage, "plain", nodes=1, http=True)
     node = cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS="")
-    wait_for_rights(admin)
     idle_longest(stage, node, admin)
     caller = Caller(node.http_address, token=new_token(admin)[1])
     expect_equal(caller.ask("POST", API + "acquire", {"name": "a"}, Host="any.example")[0], 200, "status with a token")

@@ -11,7 +11,6 @@ from cluster import Cluster
 from command_line import CommandLine
 from proof import Timeout, boot_time, expect, expect_equal, milliseconds, say, wait_for
 from scenarios.http import API, Caller, metrics_of, queue_length, start_gateway
-from scenarios.rights import wait_for_rights
 
 
 class Library:
@@ -48,7 +47,6 @@ def http_libraries(stage):
     cluster = Cluster(stage, "libraries", http=True)
     leader = cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints)
-    wait_for_rights(admin)
     one, two = [node.http_address for node in cluster.running if node is not leader]
     with concurrent.futures.ThreadPoolExecutor() as pool:
         checks = (request_ids, cancellation, held_renewal, ghost_waiter, limited_wait)

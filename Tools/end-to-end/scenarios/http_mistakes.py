@@ -14,7 +14,6 @@ from cluster import Cluster
 from command_line import CommandLine
 from proof import Contradiction, expect, expect_equal, say, wait_for
 from scenarios.http import API, Caller
-from scenarios.rights import wait_for_rights
 from scenarios.security import add, create, sign
 from scenarios.tokens import WRONG, new_token
 
@@ -40,7 +39,6 @@ def over_loopback(stage):
     plain = Cluster(stage, "plain", nodes=1, http=True, http_host="listed.example")
     plain.nodes[1].start(before=["env", "LEASE_OPENSSL=/nowhere"])
     node, plain_address = secure.start(), plain.ready().http_address
-    wait_for_rights(CommandLine(stage.binary, secure.endpoints, LEASE_TLS=secure.identity))
     wrong_protocols(node.http_address, secure.identity)
     wrong_certificates(stage, node, folder)
     foreign_origins(Caller(node.http_address, tls=secure.identity), f"https://{node.http_address}")
@@ -214,7 +212,6 @@ def over_network(stage):
         port = cluster.nodes[1].http_address.split(":")[1]
         node = cluster.start(listen_http=f"0.0.0.0:{port}", insecure=True)
         admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS="")
-        wait_for_rights(admin)
         _, secret = new_token(admin)
         remote, body = Caller(f"{network.ADDRESS}:{port}"), {"name": "remote"}
         for fields in ({"Authorization": f"Bearer {secret}"}, {"X_Consul_Token": secret}):

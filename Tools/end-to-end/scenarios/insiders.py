@@ -7,7 +7,6 @@ from client import Connection, ConnectionRefusedByNode
 from cluster import Cluster
 from command_line import CommandLine
 from proof import expect, expect_equal, say, wait_for
-from scenarios.rights import wait_for_rights
 from scenarios.security import add, create
 
 VICTIM, ATTACKER = b"client/victim", b"client/eve"
@@ -22,7 +21,6 @@ def insiders(stage):
     cluster = Cluster(stage, "inside", identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}", election_timeout="2s")
     leader = cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     # While no lease is held, the log of the cluster does not grow by itself.
     foreign_principals(leader, attacker)
     foreign_principals(Cluster(stage, "plain", nodes=1).start(), None)
@@ -34,7 +32,6 @@ def insiders(stage):
 
 def foreign_principals(leader, identity):
     """A command that names another principal never reaches the log."""
-    wait_for_rights(CommandLine(leader.cluster.binary, leader.client_address, LEASE_TLS=identity or ""))
     connection = Connection(leader.client_address, tls=identity)
     own = [(claim, b"", ATTACKER if identity else b"") for claim in range(1, 50)]
     last = leader.status(5)["last"]

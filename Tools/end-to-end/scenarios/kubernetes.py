@@ -15,7 +15,7 @@ from command_line import CommandLine
 from packages import install
 from proof import Timeout, boot_time, expect, expect_equal, say, wait_for
 from scenarios.http import Caller, events_of, start_gateway
-from scenarios.rights import set_rules, wait_for_rights
+from scenarios.rights import set_rules
 from scenarios.security import create
 from scenarios.tokens import WRONG, new_token
 
@@ -106,7 +106,6 @@ def kubernetes(stage):
     leader = cluster.start()
     address = next(node.http_address for node in cluster.running if node is not leader)
     admin = CommandLine(stage.binary, cluster.endpoints)
-    wait_for_rights(admin)
     # These checks wait for deadlines, so they run next to the others.
     with concurrent.futures.ThreadPoolExecutor(6) as pool:
         waiting = [pool.submit(successor_waits, address, admin, way) for way in ("expire", "vacate", "delete", "revoke")]
@@ -559,7 +558,6 @@ def with_rights(stage, program_folder):
     cluster = Cluster(stage, "secure", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-1")
     address = cluster.start().http_address
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     set_rules(stage, admin, "client/worker* hold k8s/default/\nclient/reader read k8s/default/\n")
     secrets = [new_token(admin, f"client/{name}")[1] for name in ("worker-1", "worker-2", "reader")]
     worker, rival, reader = (LeaseCaller(address, tls=trust, token=secret) for secret in secrets)

@@ -16,7 +16,6 @@ from proof import boot_time, expect, expect_equal, say
 from scenarios.http import events_of
 from scenarios.kubernetes import (
     KUBECTL, PYTHON_PACKAGE, Kubectl, LeaseCaller, holders, new_lease, released, renewed, version_of)
-from scenarios.rights import wait_for_rights
 
 #: In seconds.
 BOOKMARK_INTERVAL, IDLE_TIME, HEARTBEAT_INTERVAL = 60, 120, 10
@@ -50,7 +49,6 @@ def kubernetes_timing(stage):
     leader = cluster.start()
     follower = next(node for node in cluster.running if node is not leader)
     admin = CommandLine(stage.binary, cluster.endpoints)
-    wait_for_rights(admin)
     lagging_node(leader.http_address, follower)
     kubectl = Kubectl(stage, program, f"http://{follower.http_address}")
     environment = kubectl.environment | {"PYTHONPATH": modules}

@@ -11,7 +11,6 @@ from proof import Timeout, expect, expect_equal, say, wait_for
 from scenarios import browser_security
 from scenarios.http import API, Caller
 from scenarios.proxies import PREFIX, Proxy
-from scenarios.rights import wait_for_rights
 from scenarios.security import create
 from scenarios.tokens import new_token
 
@@ -56,7 +55,6 @@ def login(stage, browser):
     cluster = Cluster(stage, "secure", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-1")
     node = cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     page = new_page(browser, ignore_https_errors=True)
     page.goto(f"https://{node.http_address}/")
     _, secret = new_token(admin)

@@ -12,7 +12,6 @@ from cluster import Cluster, free_base
 from command_line import CommandLine
 from proof import expect, expect_equal, say, wait_for
 from scenarios.http import Caller, metrics_of
-from scenarios.rights import wait_for_rights
 from scenarios.security import create
 from scenarios.tokens import new_token
 
@@ -32,7 +31,6 @@ def monitoring(stage):
     cluster = Cluster(stage, "scraped", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}")
     cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     query = start_prometheus(cluster, pathlib.Path(folder), new_token(admin, "client/prometheus")[1])
     counted_once(cluster)
     documented(cluster)

@@ -7,10 +7,8 @@ import sys
 import packages
 import processes
 from cluster import Cluster
-from command_line import CommandLine
 from proof import expect, say
 from scenarios.http import API, Caller
-from scenarios.rights import wait_for_rights
 
 PACKAGES = ["schemathesis==4.32.5"]
 
@@ -58,7 +56,6 @@ def openapi(stage):
     folder = packages.install("schemathesis", PACKAGES)
     cluster = Cluster(stage, "openapi", http=True)
     address = cluster.start().http_address
-    wait_for_rights(CommandLine(stage.binary, cluster.endpoints))
     caller = Caller(address)
     caller.ask("PUT", API + "records/known", "content", If_Match="0")
     caller.post("release", name="known", claim=caller.post("acquire", name="known")["claim"])

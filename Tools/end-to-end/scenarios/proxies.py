@@ -21,7 +21,6 @@ from proof import boot_time, expect, expect_equal, say, wait_for
 from scenarios.commands import TOP
 from scenarios.http import API, Caller, queue_length, reachable
 from scenarios.kubernetes import GROUP, LONG, LeaseCaller, new_lease, released, renewed
-from scenarios.rights import wait_for_rights
 from scenarios.security import add, create
 from scenarios.tokens import new_token
 
@@ -92,7 +91,6 @@ def proxies(stage):
             tls=f"{certificates}/node-{{id}}", listen_http="10.0.0.{id}:7601")
         cluster.start()
         admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-        wait_for_rights(admin)
         folder, token = proxy_folder(stage, certificates), new_token(admin)[1]
         start_gateway_of_page(stage, cluster, folder)
         both = [Proxy(stage, program, 8440 + number, folder, token) for number, program in enumerate(("haproxy", "nginx"))]

@@ -18,7 +18,7 @@ from cluster import Cluster, free_base
 from command_line import CommandLine
 from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
 from scenarios.http import API, Caller, metrics_of, queue_length
-from scenarios.rights import set_rules, wait_for_rights
+from scenarios.rights import set_rules
 from scenarios.security import create
 from scenarios.tokens import new_token
 
@@ -263,7 +263,6 @@ def start_tls_node(stage):
 def start_identities(stage, plain_endpoint):
     cluster, folder, endpoint = start_tls_node(stage)
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     set_rules(stage, admin, "client/worker hold python/\n")
     token = pathlib.Path(stage.directory, "token")
     token.write_text(new_token(admin)[1])

@@ -12,8 +12,6 @@ from proof import boot_time, expect, expect_equal, say, wait_for
 from scenarios.commands import check_documented
 from scenarios.security import add, create
 
-#: The level of commands that introduced rights.
-RIGHTS_LEVEL = 3
 RULES = """
 # principal      right  names that begin with
 client/worker    hold   jobs/
@@ -32,7 +30,6 @@ def rights(stage):
     cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
     worker, web = (CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity) for identity in identities.values())
-    wait_for_rights(admin)
     without_rules(worker, web)
     billing = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=company)
     billing.failure(77, "denied", "get", "billing/a")
@@ -58,13 +55,6 @@ def rights(stage):
     invalid_commands(stage, cluster, admin)
     failover(stage, cluster, admin, worker)
     restored(stage, cluster, admin, folder)
-
-
-def wait_for_rights(admin):
-    """Waits until a new cluster has raised its level of commands."""
-    wait_for(
-        lambda: all(node["level"] >= RIGHTS_LEVEL for node in admin.value(None, "status")["nodes"]), 10,
-        "the level that introduced rights")
 
 
 def foreign_identity(stage, folder):

@@ -7,11 +7,6 @@ from command_line import CommandLine
 from proof import expect, expect_equal, say, wait_for
 
 
-def wait_for_level(line, level):
-    """Waits until the cluster uses at least this command level. Until then, it refuses newer commands."""
-    wait_for(lambda: all(node["level"] >= level for node in line.value(None, "status")["nodes"]), 10, f"command level {level}")
-
-
 class Host:
     """A machine whose cron starts the same jobs as the others."""
 
@@ -37,7 +32,6 @@ def schedule(stage):
     cluster = Cluster(stage, "schedule")
     cluster.start()
     line = CommandLine(stage.binary, cluster.endpoints)
-    wait_for_level(line, 2)
     first, second, third = (Host(cluster, name) for name in ("first", "second", "third"))
     ran = f"{stage.directory}/ran"
 
@@ -93,7 +87,6 @@ def quarantine(stage):
     old = Cluster(stage, "old", nodes=1)
     old.start()
     line = CommandLine(stage.binary, old.endpoints)
-    wait_for_level(line, 2)
     line.value(None, "acquire", "jobs/a", "--ttl", "90s")
     file = f"{stage.directory}/leases.snapshot"
     saved = line.value(None, "snapshot", "save", file)
@@ -108,7 +101,6 @@ def quarantine(stage):
     expect_equal(restored["quarantine_ms"], 120_000, "quarantine of the restored cluster")
     node.start()
     new.ready()
-    wait_for_level(line, 2)
     refused = line.failure(69, "quarantined", "acquire", "jobs/b", "--ttl", "5s", keys=["remaining_ms"])
     expect(100_000 < refused["remaining_ms"] <= 120_000, f"unexpected remaining quarantine: {refused}")
     expect(100_000 < line.value(None, "status")["quarantine_ms"] <= 120_000, "status shows no quarantine")

@@ -9,7 +9,6 @@ from cluster import Cluster, free_base
 from command_line import CommandLine
 from proof import expect, expect_equal, say, wait_for
 from scenarios.commands import TOP, Dev
-from scenarios.rights import wait_for_rights
 
 PAGE = TOP / "Sources/Leasehold/Leasehold.docc/Security.md"
 
@@ -51,7 +50,6 @@ def new_cluster(stage):
         expect(found, f"unexpected command that starts a node: {serve}")
         node.start(tls=machine + found[1])
     cluster.ready()
-    wait_for_rights(CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity))
     script = "".join(block(command) for command in ("export LEASE_TLS", "rights set", "token create", "--bearer-token-file"))
     shell(stage, script, LEASE_ENDPOINTS=cluster.endpoints)
     worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=f"{stage.directory}/certs/client-worker")

@@ -16,7 +16,7 @@ from proof import expect, expect_equal, say, wait_for
 from scenarios.commands import check_documented
 from scenarios.http import API, Caller
 from scenarios.insiders import MINUTE, greet
-from scenarios.rights import wait_for_rights, watch
+from scenarios.rights import watch
 from scenarios.security import create
 
 #: No node knows this token.
@@ -34,7 +34,6 @@ def tokens(stage):
         audit=f"{stage.directory}/tokens/{{id}}.audit")
     cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wait_for_rights(admin)
     identifier, secret = new_token(admin)
     worker = client(stage, cluster, trust, secret)
     claim = identified(cluster, admin, worker, trust, secret)
@@ -272,7 +271,6 @@ def over_network(stage):
     cluster.ready()
     expect(" warning unprotected " in node.said(), "the node does not warn that it is unprotected")
     anonymous = CommandLine(stage.binary, node.client_address)
-    wait_for_rights(anonymous)
     _, secret = new_token(anonymous)
     worker = client(stage, cluster, "", secret)
     worker.value(None, "acquire", "jobs/local")

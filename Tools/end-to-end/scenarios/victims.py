@@ -28,7 +28,7 @@ from scenarios.http import API, Caller
 from scenarios.kubernetes import LeaseCaller, new_lease, renewed
 from scenarios.kubernetes_electors import SOURCES
 from scenarios.python_client import environment
-from scenarios.rights import set_rules, wait_for_rights
+from scenarios.rights import set_rules
 from scenarios.security import add, create
 
 #: No rule names client/nobody.
@@ -193,7 +193,6 @@ class Site:
         self.directory = stage.directory
         self.cluster.start()
         self.admin = CommandLine(stage.binary, self.cluster.endpoints, LEASE_TLS=self.cluster.identity)
-        wait_for_rights(self.admin)
         set_rules(stage, self.admin, RULES)
         self.admin.table("settings", "set", "value-bytes", str(32 << 20))
         transfer, claims = prepare_tenant(self.cluster, certs) if has_tenant else ([], [])

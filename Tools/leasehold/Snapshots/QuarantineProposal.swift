@@ -6,15 +6,14 @@ package import LeaseholdReplica
 
 /// The proposed quarantine for a cluster that is restored from a backup.
 package struct QuarantineProposal {
-    /// The longest time for which a lease was blocked without a renewal; nil if the backup comes from an older version.
-    private let longest: Nanoseconds?
+    /// The longest time for which a lease was blocked without a renewal.
+    private let longest: Nanoseconds
 
     /// Reads the proposal from a backup.
     package init(_ backup: borrowing Backup) { longest = backup.machine.suggestedQuarantine }
 
     /// The proposed duration: whole minutes, at most 24 hours.
     package var duration: Nanoseconds {
-        guard let longest else { return Limits.ttl.upperBound }
         let minute = Nanoseconds.seconds(60)
         let minutes = max(1, (longest.rawValue + minute.rawValue - 1) / minute.rawValue)
         return min(minute * minutes, Limits.ttl.upperBound)
@@ -22,9 +21,7 @@ package struct QuarantineProposal {
 
     /// A short description.
     package var summary: String {
-        longest == nil
-            ? "a quarantine of 24h: this backup does not record how long leases live"
-            : "a quarantine of \(formatDuration(duration)) is enough, unless clients have requested longer leases since"
+        "a quarantine of \(formatDuration(duration)) is enough, unless clients have requested longer leases since"
     }
 
     /// The risk of a shorter quarantine.
@@ -38,7 +35,7 @@ package struct QuarantineProposal {
     package var advice: String {
         """
         A quarantine of \(formatDuration(duration)) may be enough. In the 30 days before the backup, the longest TTL that clients have
-        requested was \(longest.map(formatDuration) ?? "24h"), including lock-delays. If a client has requested a longer one since, or
+        requested was \(formatDuration(longest)), including lock-delays. If a client has requested a longer one since, or
         an operator has used a longer break --grace, two clients may hold the same lease.
         To use the proposal, restore with --quarantine \(formatDuration(duration)), or start the node, wait that long, and run:
           leasehold quarantine end --force

@@ -91,7 +91,7 @@ struct BackupCheck {
     /// A holder from before the backup may still consider itself the holder, but for no longer than the proposed
     /// quarantine: a renewal extends a claim by its TTL at most.
     private func checkQuarantineProposal(_ world: World) {
-        guard let proposal = backup.machine.suggestedQuarantine else { return }
+        let proposal = backup.machine.suggestedQuarantine
         for (name, tracked) in world.checks.claims.activeClaims
         where tracked.claim.rawValue <= backup.header.lastIndex.rawValue {
             // A lease with unlimited capacity excludes nobody.

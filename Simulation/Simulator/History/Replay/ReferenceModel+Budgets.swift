@@ -28,7 +28,7 @@ extension ReferenceModel {
 
     /// The error if the budget is exhausted.
     func budgetError(for budget: BudgetRule, readBy principal: String) -> LeaseError {
-        if settings.level >= 3, !rights.allows(principal, .read, budget.service) {
+        if !rights.allows(principal, .read, budget.service) {
             return .budgetExceeded(service: "", available: 0, expected: 0)
         }
         let service = serviceStatus(of: budget.service)

@@ -57,7 +57,6 @@ extension ReferenceModel {
 
     /// Errors that do not depend on the state.
     func validationError(of acquire: Acquire) -> LeaseError? {
-        if acquire.oncePer != nil, settings.level < 2 { return .notSupported }
         guard !acquire.name.isEmpty, isValid(name: acquire.name) else { return .nameInvalid }
         guard (1...Limits.holderBytes).contains(acquire.holder.utf8.count), acquire.holder.isPrintable else {
             return .holderInvalid
@@ -131,7 +130,7 @@ extension ReferenceModel {
     mutating func renew(_ item: Renewal) -> ClaimStatus {
         if let claim = claims.first(where: { $0.id == item.claimID }) {
             claimsOfRenewedLeases += claimCount(of: claim.name)
-            if settings.level < 3 || claimsOfRenewedLeases <= settings.expirationsPerEntry {
+            if claimsOfRenewedLeases <= settings.expirationsPerEntry {
                 expireAndGrant(claim.name)
             } else if !isAlive(claim), claim.principal == item.principal, item.name.isEmpty || item.name == claim.name {
                 // The end is recorded later.
@@ -175,7 +174,6 @@ extension ReferenceModel {
     /// Ends the claim after successful work. Clients that wait to do the same work once per period learn that it is
     /// done.
     mutating func complete(_ claim: ClaimReference, _ header: RequestHeader) -> Outcome {
-        guard settings.level >= 2 else { return .refused(.notSupported) }
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: claim.id)
         guard let offset = activeClaimIndex(claim.id, claim.name, header.principal), let grant = claims[offset].grant,
@@ -221,7 +219,7 @@ extension ReferenceModel {
         guard cancel.target != header.request, cancel.target.instance.rawValue > 0, cancel.target.sequence.rawValue > 0
         else { return .refused(.malformed) }
         guard isValid(name: cancel.name) else { return .refused(.nameInvalid) }
-        let principal = owner(header)
+        let principal = header.principal
         switch requestRecord(for: cancel.target, principal) {
         case .undone: return .cancelled(.remembered)
         case .answered: return .cancelled(.nothing)
@@ -230,7 +228,7 @@ extension ReferenceModel {
         }
         let target = claims.first {
             $0.name == cancel.name && $0.request == cancel.target
-                && (settings.level < 3 || $0.principal == header.principal)
+                && $0.principal == header.principal
         }
         if let claim = target {
             return cancelClaim(claim.id, cancel.name, header.principal)

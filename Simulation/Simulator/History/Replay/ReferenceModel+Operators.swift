@@ -14,7 +14,7 @@ extension ReferenceModel {
         let (id, name) = (forcedEnd.claim.id, forcedEnd.claim.name)
         guard isValid(name: name) else { return .refused(.nameInvalid) }
         var note = EndNote(by: forcedEnd.by, note: forcedEnd.note)
-        if settings.level >= 3, !header.principal.isEmpty {
+        if !header.principal.isEmpty {
             // A verified name takes the place of the given one.
             let given = forcedEnd.by == header.principal ? "" : forcedEnd.by
             let separator = given.isEmpty || forcedEnd.note.isEmpty ? "" : ": "

@@ -100,7 +100,7 @@ extension ReferenceModel {
                 claimID: claim.id, token: grant.token, holder: claim.holder,
                 logTimes: grant.at..<min(claim.deadline, logTime),
                 grantedAt: grant.wallTime, endedAt: wallTime, reason: reason, note: note,
-                principal: settings.level >= 3 ? claim.principal : ""), of: claim.name)
+                principal: claim.principal), of: claim.name)
         if !records.isEmpty { updateRecords(afterEndOf: claim, reason) }
         let isInvoluntary = [.expired, .revoked, .broken, .restored].contains(reason) && !freesSlot
         let from = min(claim.deadline, logTime)

@@ -20,7 +20,7 @@ extension ReferenceModel {
 
     /// Whether claims of a lease can only be made together with its record.
     func isReserved(_ name: String) -> Bool {
-        settings.level >= 4 && (name.hasPrefix("k8s/") || name.hasPrefix("consul/"))
+        name.hasPrefix("k8s/") || name.hasPrefix("consul/")
     }
 
     // MARK: Writes
@@ -51,7 +51,6 @@ extension ReferenceModel {
 
     /// Errors that do not depend on the state.
     func validationError(of write: RecordWrite) -> LeaseError? {
-        guard settings.level >= 4 else { return .notSupported }
         guard !write.name.isEmpty, isValid(name: write.name) else { return .nameInvalid }
         guard write.content?.count ?? 0 <= Limits.recordBytes else { return .recordTooLong }
         let (isObject, isKey) = (write.name.hasPrefix("k8s/"), write.name.hasPrefix("consul/"))

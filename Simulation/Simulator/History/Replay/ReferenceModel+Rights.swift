@@ -14,7 +14,7 @@ extension ReferenceModel {
 
     /// Why a command is denied, or nil.
     private func denial(of command: Command) -> LeaseError? {
-        guard settings.level >= 3, let header = command.header else { return nil }
+        guard let header = command.header else { return nil }
         let who = header.principal
         if who.isEmpty, header.request.instance.rawValue >= .max - 1 { return nil }
         func need(_ right: Right, _ name: String) -> LeaseError? {
@@ -37,7 +37,7 @@ extension ReferenceModel {
         case .forceEnd(_, let end):
             // The answer would reveal how a claim on any lease has ended, so it needs the right to all leases.
             let isUnknown = end.claim.name.isEmpty && !claims.contains { $0.id == end.claim.id }
-            return isUnknown && settings.level >= 4 ? need(.manage, "") : need(.manage, end.claim)
+            return isUnknown ? need(.manage, "") : need(.manage, end.claim)
         case .writeRecord(_, let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil
         case .quota(_, let quota): return need(.manage, quota.prefix)
         case .settings, .endQuarantine, .changeBearerTokens: return need(.administer, "")
@@ -57,7 +57,7 @@ extension ReferenceModel {
 
     /// How much of a limit one principal may use.
     func share(of limit: UInt64, for principal: String) -> Int {
-        Int(principal.isEmpty || settings.level < 3 ? limit : max(1, limit / 4))
+        Int(principal.isEmpty ? limit : max(1, limit / 4))
     }
 
     /// The note of claims whose owners have lost their right.
@@ -67,7 +67,6 @@ extension ReferenceModel {
 
     /// Replaces the rules, or changes who is blocked.
     mutating func changeRights(_ change: RightsChange) -> Outcome {
-        guard settings.level >= 3 else { return .refused(.notSupported) }
         switch change {
         case .setRules(let list, let version):
             guard version == rights.version else { return .rightsUnchanged(version: rights.version) }
@@ -80,7 +79,6 @@ extension ReferenceModel {
 
     /// Creates or revokes a bearer token.
     mutating func changeBearerTokens(_ change: BearerTokenChange) -> Outcome {
-        guard settings.level >= 3 else { return .refused(.notSupported) }
         switch change {
         case .create(let hash, let principal, _):
             guard principal.hasPrefix("client/") else { return .refused(.malformed) }

@@ -168,8 +168,6 @@ struct ReferenceModel {
     var revokedWaiters = 0
     /// Requests that were executed without space to remember them. If repeated, they are not a first execution.
     private var executedWithoutRecord: Set<OwnedRequest> = []
-    /// When requests were first remembered for each principal. Those that are older may have been executed before.
-    private var principalsSince = LogTime.zero
     /// Older records may be removed.
     private var retentionStart = LogTime.zero
     /// The last claim of the old cluster if the state was restored from a backup.
@@ -256,13 +254,10 @@ struct ReferenceModel {
             request.sequence - header.lowestUnanswered < Limits.sequenceWindow
         else { return Result(outcome: .refused(.malformed)) }
         guard header.newestSeen >= retentionStart else { return Result(outcome: .refused(.requestExpired)) }
-        let principal = owner(header)
-        guard principal.isEmpty || header.newestSeen >= principalsSince else {
-            return Result(outcome: .refused(.requestExpired))
-        }
+        let principal = header.principal
         let known = instance(request.instance, principal)
         if let known, request.sequence < known.lowestUnanswered { return Result(outcome: .refused(.requestExpired)) }
-        let isKeyed = settings.level >= 4 && header.lowestUnanswered >= .keyed
+        let isKeyed = header.lowestUnanswered >= .keyed
         if isKeyed, let known, known.lowestUnanswered < .keyed { return Result(outcome: .refused(.requestReused)) }
         let memory = self.requestRecord(for: request, principal)
         if let memory {
@@ -330,16 +325,12 @@ struct ReferenceModel {
     }
 
     private mutating func endQuarantine() -> Outcome {
-        guard settings.level >= 2 else { return .refused(.notSupported) }
         let remaining = max(.zero, quarantineEnd - logTime)
         quarantineEnd = min(quarantineEnd, logTime)
         return .quarantineEnded(remaining: remaining)
     }
 
     // MARK: Clients
-
-    /// The principal whose requests a command can affect. At older command levels, all requests have the same owner.
-    func owner(_ header: RequestHeader) -> String { settings.level >= 3 ? header.principal : "" }
 
     /// The record of a client instance.
     func instance(_ number: ClientInstance, _ principal: String) -> Instance? {
@@ -354,7 +345,7 @@ struct ReferenceModel {
     /// quarter of the space.
     func hasInstanceCapacity(of principal: String, isKeyed: Bool = false, reserve: UInt64 = 0) -> Bool {
         // Requests with a key are counted separately, and have no reserve.
-        let instances = instances.filter { settings.level < 4 || ($0.lowestUnanswered >= .keyed) == isKeyed }
+        let instances = instances.filter { ($0.lowestUnanswered >= .keyed) == isKeyed }
         let limit = isKeyed ? min(settings.instances, Limits.keyedRequests) : settings.instances
         let reserve = isKeyed ? 0 : reserve
         return UInt64(instances.count) < limit + reserve
@@ -407,7 +398,6 @@ struct ReferenceModel {
             changed[key] = change.value
         }
         guard changed.ttlMinimum <= changed.ttlMaximum else { return .refused(.settingInvalid) }
-        if settings.level < 3, changed.level >= 3 { principalsSince = logTime }
         settings = changed
         return .settingsChanged
     }

@@ -1,8 +1,5 @@
-/// A snapshot written by the last version that only knew level 1. It contains every kind of record of that version.
-enum LevelOneSnapshot {
-    /// The digest that the version computed.
-    static let digest = "b635013c637b29a16672f3f339f17ad8"
-
+/// A snapshot in format 3, which was never released.
+enum OlderSnapshot {
     /// The snapshot's bytes in hexadecimal.
     static var bytes: [UInt8] {
         let digits = hexadecimal.filter { !$0.isWhitespace }.utf8.map { $0 > 96 ? $0 - 87 : $0 - 48 }

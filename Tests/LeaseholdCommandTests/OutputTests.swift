@@ -68,7 +68,7 @@ struct OutputTests {
 
     @Test func everyErrorCodeIsDocumentedWithItsExitStatus() throws {
         let top = #filePath.split(separator: "/").dropLast(3).joined(separator: "/")
-        let page = "/\(top)/Sources/Leasehold/Leasehold.docc/ErrorCodes.md"
+        let page = "/\(top)/Tools/manual/reference/error-codes.md"
         let text = String(decoding: try FileSystem.readAll(page), as: UTF8.self)
         for code in CommandErrorCode.allCases {
             #expect(text.contains("\n| `\(code.rawValue)` | \(code.exitStatus) |"), "\(code.rawValue)")

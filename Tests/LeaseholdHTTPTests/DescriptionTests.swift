@@ -15,7 +15,7 @@ import Testing
 
     @Test func everyErrorCodeIsDocumentedWithItsStatus() throws {
         let page = URL(filePath: #filePath).deletingLastPathComponent()
-            .appending(path: "../../Sources/Leasehold/Leasehold.docc/HTTPInterface.md")
+            .appending(path: "../../Tools/manual/clients/http.md")
         let text = try String(contentsOf: page, encoding: .utf8)
         for (code, status) in HTTPStatus.errorCodes {
             #expect(text.contains("| `\(code)` | \(status.rawValue) |"), "\(code)")

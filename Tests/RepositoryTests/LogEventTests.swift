@@ -19,7 +19,7 @@ struct LogEventTests {
     }
 
     @Test func pageListsExactlyTheLoggedEvents() throws {
-        let page = try MarkdownPage("Sources/Leasehold/Leasehold.docc/LogEvents.md")
+        let page = try MarkdownPage("Tools/manual/reference/log-events.md")
         let listed = Set(page.rows.flatMap { MarkdownPage.codes(in: $0[0]) })
         // The level of this event depends on the reason, so that no literal level stands before its name.
         let logged = Set(try Self.loggedEvents().keys).union(["join_failed"])
@@ -29,7 +29,7 @@ struct LogEventTests {
     }
 
     @Test func pageHasTheLevelOfEachWarningAndError() throws {
-        let page = try MarkdownPage("Sources/Leasehold/Leasehold.docc/LogEvents.md")
+        let page = try MarkdownPage("Tools/manual/reference/log-events.md")
         let logged = try Self.loggedEvents()
         for row in page.rows where row.count == 4 {
             for event in MarkdownPage.codes(in: row[0]) {

@@ -220,7 +220,7 @@ def unknown_outcome(line, dev):
 
 def documented_keys():
     """The JSON keys of each command in the documentation."""
-    page = open(f"{TOP}/Sources/Leasehold/Leasehold.docc/JSONOutput.md", encoding="utf-8").read()
+    page = open(f"{TOP}/Tools/manual/reference/json-output.md", encoding="utf-8").read()
     keys_of = {}
     for row in re.findall(r"^\| `.*$", page[:page.index("\n## Values\n")], re.MULTILINE):
         _, names, keys, *_ = row.split("|")

@@ -17,7 +17,7 @@ from scenarios.tokens import new_token
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FILES = ROOT / "Tools/monitoring"
-PAGE = ROOT / "Sources/Leasehold/Leasehold.docc/Metrics.md"
+PAGE = ROOT / "Tools/manual/operate/metrics.md"
 
 
 def monitoring(stage):

@@ -24,7 +24,7 @@ from scenarios.kubernetes import GROUP, LONG, LeaseCaller, new_lease, released, 
 from scenarios.security import add, create
 from scenarios.tokens import new_token
 
-PAGE = TOP / "Sources/Leasehold/Leasehold.docc/BehindAProxy.md"
+PAGE = TOP / "Tools/manual/deploy/behind-a-proxy.md"
 HOST, PREFIX = "leases.example.com", "/locks"
 #: What `nginx.conf` has around the block of the page. It keeps all files in one folder.
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}

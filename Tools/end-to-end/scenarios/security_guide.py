@@ -10,7 +10,7 @@ from command_line import CommandLine
 from proof import expect, expect_equal, say, wait_for
 from scenarios.commands import TOP, Dev
 
-PAGE = TOP / "Sources/Leasehold/Leasehold.docc/Security.md"
+PAGE = TOP / "Tools/manual/deploy/security.md"
 
 
 def security_guide(stage):

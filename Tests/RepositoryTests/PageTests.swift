@@ -30,8 +30,8 @@ struct PageTests {
         let folder = "Sources/Leasehold/Leasehold.docc"
         let start = try Repository.text("\(folder)/Leasehold.md")
         for file in try Repository.files(below: folder, endings: ["md"]) where !file.hasSuffix("/Leasehold.md") {
-            let name = file.dropFirst(folder.count + 1).dropLast(3)
-            #expect(start.contains("- <doc:\(name)>"), "\(name)")
+            let name = file.dropFirst(folder.count + 1)
+            #expect(start.contains("](\(name))\n"), "\(name)")
         }
     }
 }

@@ -14,7 +14,8 @@ internal import LeaseholdSystem
 /// }
 /// ```
 /// Use one resource for one lease name: tokens of different names cannot be compared. State that outlives the process,
-/// such as a table or a file, has to store the highest token in the same transaction as the data: see <doc:Fencing>.
+/// such as a table or a file, has to store the highest token in the same transaction as the data. The
+/// manual shows how, in "Protect a resource with fencing tokens".
 public final class FencedResource<State: Sendable>: Sendable {
     private struct Fenced: Sendable {
         var state: State

@@ -48,6 +48,7 @@ struct DocumentationTests {
         }
         let printing =
             try ["README.md"] + Self.files(below: "Sources/Leasehold", ".md")
+            + Self.files(below: "Tools/manual", ".md")
             + Self.files(below: "Sources/Leasehold", ".swift")
             + Self.files(below: "Sources/LeaseholdTesting", ".swift")
         var count = 0

@@ -1,0 +1,45 @@
+# Tools/documentation builds this site. The navigation comes from the tables in Tools/manual/README.md.
+site_name: Leasehold
+site_description: A lease store with fencing tokens
+site_url: !ENV [SITE_URL, ""]
+docs_dir: ../manual
+site_dir: ../../.build/documentation
+use_directory_urls: false
+strict: true
+hooks: [hooks.py]
+extra_css: [style.css]
+
+plugins:
+  - search:
+      # Not at hyphens and underscores, so that a search finds `--expect-cluster` and `disk_low` as they are written.
+      separator: '[\s,.:;=()\[\]"/]+|--'
+
+validation:
+  absolute_links: warn
+  anchors: warn
+  omitted_files: ignore
+  unrecognized_links: warn
+
+theme:
+  name: material
+  # Fonts would come from another server.
+  font: false
+  icon:
+    logo: material/key-variant
+  features: [content.code.copy, navigation.footer, navigation.tabs, search.highlight]
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      toggle: {icon: material/weather-night, name: Use dark colors}
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      toggle: {icon: material/weather-sunny, name: Use light colors}
+
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - sane_lists
+  - toc:
+      permalink: true
+      # The same anchors as on a repository host.
+      slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}

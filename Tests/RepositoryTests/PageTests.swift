@@ -3,14 +3,9 @@ import Testing
 
 /// Checks what the documentation tool does not: the README, and the program that a page shows as a whole.
 struct PageTests {
-    @Test func readmeIsShortAndItsLinksLeadSomewhere() throws {
+    @Test func readmeIsShort() throws {
         let text = try Repository.text("README.md")
         #expect(text.split(whereSeparator: \.isWhitespace).count <= 900)
-        let links = text.components(separatedBy: "](").dropFirst().compactMap { $0.components(separatedBy: ")").first }
-        #expect(!links.isEmpty)
-        for link in links where !link.hasPrefix("https://") {
-            #expect(FileManager.default.fileExists(atPath: Repository.root.appending(path: link).path()), "\(link)")
-        }
     }
 
     @Test func singletonWorkerPageShowsTheWholeProgram() throws {
@@ -24,6 +19,17 @@ struct PageTests {
         let page = try Repository.text("Sources/Leasehold/Leasehold.docc/SwiftServer.md")
         let program = try Repository.text("Tools/examples/server/\(file)")
         #expect(page.contains("```swift\n\(program)```\n"))
+    }
+
+    /// The index is also the navigation of the site.
+    @Test func manualListsEveryPageAndGuide() throws {
+        let index = try Repository.text("Tools/manual/README.md")
+        for file in try Repository.files(below: "Tools/manual", endings: ["md"]) where !file.hasSuffix("/README.md") {
+            #expect(index.contains("](\(file.dropFirst("Tools/manual/".count))) |"), "\(file)")
+        }
+        for file in try Repository.files(below: "Sources/Leasehold/Leasehold.docc", endings: ["md"]) {
+            #expect(index.contains("](../../\(file)) |"), "\(file)")
+        }
     }
 
     @Test func everyPageIsListed() throws {

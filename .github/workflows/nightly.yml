@@ -1,0 +1,38 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    container:
+      image: swift:6.3-bookworm
+      # End-to-end tests create network namespaces, mount small file systems, and keep data in /dev/shm.
+      options: --privileged --init --shm-size 4g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Install the programs that the tests run
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends binutils bzip2 chromium curl default-jdk-headless gcc haproxy iproute2 \
+            libnss3-tools nftables nginx-light openssl postgresql procps prometheus python3-dev python3-pip strace
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: Tools/nightly nightly
+      - name: Keep the logs, replay files and findings
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: nightly
+          path: nightly

@@ -12,7 +12,9 @@ from mkdocs.structure.files import File
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MANUAL = TOP / "Tools/manual"
 #: The site has DocC's version of this page, which leads to all symbols.
-API_PAGE, API_URL = TOP / "Sources/Leasehold/Leasehold.docc/Leasehold.md", "api/documentation/leasehold/index.html"
+API_PAGE, API_URL = TOP / "Sources/Leasehold/Leasehold.docc/Leasehold.md", "api.html"
+#: MkDocs accepts only links to files, and DocC's pages work only at the address of their folder.
+API_REDIRECT = '<!doctype html><title>API reference</title><meta http-equiv="refresh" content="0; url=api/documentation/leasehold/">'
 #: Code, which stays as it is, or the path of a relative link.
 CODE_OR_LINK = re.compile(r"```.*?```|``[^`]+``|`[^`]*`|\]\((?![a-z]+:)(?P<path>[^)#\s]+)", re.DOTALL)
 
@@ -50,8 +52,9 @@ def on_config(config):
 
 
 def on_files(files, config):
-    files.append(File.generated(config, "style.css", abs_src_path=str(TOP / "Tools/site/style.css")))
-    files.append(File.generated(config, API_URL, content="Run Tools/documentation without --manual to build this page."))
+    for name in ("style.css", "search.js"):
+        files.append(File.generated(config, name, abs_src_path=str(TOP / "Tools/site" / name)))
+    files.append(File.generated(config, API_URL, content=API_REDIRECT))
     unread = sorted(MANUAL.rglob("*.md"))
     origins.update({site_path(path): path for path in unread})
     while unread:

@@ -8,11 +8,12 @@ use_directory_urls: false
 strict: true
 hooks: [hooks.py]
 extra_css: [style.css]
+extra_javascript: [search.js]
 
 plugins:
   - search:
-      # Not at hyphens and underscores, so that a search finds `--expect-cluster` and `disk_low` as they are written.
-      separator: '[\s,.:;=()\[\]"/]+|--'
+      # Also at punctuation, so that a search finds `withLease` in `client.withLease(`.
+      separator: '[\s,.:;=()\[\]"/-]+'
 
 validation:
   absolute_links: warn

@@ -25,6 +25,20 @@ struct CallTests {
         await client.stop()
     }
 
+    @Test func registrationIsReportedWithItsClaim() async throws {
+        let recorder = EventRecorder()
+        let client = try SharedNode.client(eventHandler: recorder)
+        let claim = try await client.register("calls/service", value: [], ttl: .seconds(15)) { member in
+            try await member.waitUntilRegistered()
+            return try #require(member.claimID)
+        }
+        await client.stop()
+        await client.flushEvents()
+        let events = recorder.events.filter { $0.level == .info }
+        #expect(events.map(\.name) == ["lease_acquired", "member_registered", "lease_released"])
+        #expect(events.compactMap { $0.metadata["claim"] } == ["\(claim)"])
+    }
+
     @Test func refusedAcquireNamesTheHolder() async throws {
         let (first, second) = (try SharedNode.client(), try SharedNode.client())
         let lease = try await first.acquire("calls/held", ttl: .seconds(15))

@@ -19,6 +19,17 @@ struct CallbackQueueTests {
         #expect(first.withLock { $0 })
     }
 
+    @Test func flushWaitsForAllEarlierEvents() async {
+        let recorder = EventRecorder()
+        let queue = CallbackQueue(eventHandlers: [recorder])
+        await queue.flush()
+        for count in 1...100 {
+            queue.notify(.eventsDropped(count))
+            await queue.flush()
+            #expect(recorder.events.count == count)
+        }
+    }
+
     @Test func nextCallRetriesToStartTheThread() {
         func canStart(_ queue: CommandQueue) -> Bool {
             if case .notStarted = queue.phase { return true }

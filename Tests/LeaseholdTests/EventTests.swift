@@ -23,6 +23,7 @@ struct EventTests {
         .requestCompleted(.get, .microseconds(1_250), nil), .connected(address: "n1:7401"),
         .disconnected(address: "n1:7401"), .connectFailed(address: "n1:7401"), .clusterChanged(from: "1", to: "2"),
         .eventsDropped(3), .waitingForOwnLease(name: "jobs/a", token: token),
+        .registered(name: "services/a", claimID: Lease.ClaimID(rawValue: 7), token: token, remaining: .seconds(9)),
     ]
 
     /// The table of the documentation lists each name with its level.

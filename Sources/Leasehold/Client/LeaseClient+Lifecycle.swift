@@ -67,4 +67,10 @@ extension LeaseClient {
             thread.stop(within: .zero)
         }
     }
+
+    /// Waits until the event handlers have handled all events so far. It cannot be cancelled.
+    ///
+    /// ``stop(within:)`` does not wait for handlers, because they may block. Call this after it, so that a process that
+    /// exits does not lose its last events, such as a failed release.
+    public func flushEvents() async { await thread.callbackQueue.flush() }
 }

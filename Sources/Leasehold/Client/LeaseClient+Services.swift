@@ -6,7 +6,8 @@ extension LeaseClient {
     ///
     /// The body starts at once, also while the cluster cannot be reached. The member is registered in the background,
     /// again after every loss, and its registration is renewed. An outage of the cluster, or a pause of the process,
-    /// does not cancel the body. A member that has died disappears after its TTL.
+    /// does not cancel the body. A member that has died disappears after its TTL. Each registration is reported as
+    /// ``Event/registered(name:claimID:token:remaining:)``.
     ///
     /// If the cluster refuses the first registration for a reason that a retry does not change, the body is cancelled,
     /// and the call throws the refusal. Examples are a TTL that is out of range, and a name that is used with another

@@ -23,6 +23,11 @@ final class CallbackQueue: Sendable {
         for handler in handlers { handler.enqueue(event) }
     }
 
+    /// Waits until each handler has handled the events that were queued so far.
+    func flush() async {
+        for handler in handlers { await withCheckedContinuation { handler.enqueueFlush($0) } }
+    }
+
     /// Queues the cancellation of a body. It is never dropped: there is at most one for each lease.
     func run(_ cancellation: @escaping @Sendable () -> Void) {
         let mustStart = cancellations.withLock { queue in
@@ -58,6 +63,8 @@ private final class EventQueue: Sendable {
         var events: [LeaseClient.Event] = []
         /// Events dropped since the last one that was queued.
         var droppedCount = 0
+        /// Tasks that wait until the queued events are handled.
+        var flushes: [CheckedContinuation<Void, Never>] = []
         var hasThread = false
         /// No further event follows.
         var isFinished = false
@@ -88,18 +95,35 @@ private final class EventQueue: Sendable {
         do throws(SystemError) {
             // The thread retains only the state, so that the queue can end.
             _ = try SystemThread(name: "lease-events") { [handler, state] in Self.handleEvents(state, with: handler) }
-        } catch { state.withLock { state in state.hasThread = false } }  // The next event tries again.
+        } catch {
+            // The next event tries again.
+            let flushes = state.withLock { state in
+                defer { (state.hasThread, state.flushes) = (false, []) }
+                return state.flushes
+            }
+            for flush in flushes { flush.resume() }
+        }
+    }
+
+    /// Resumes a task after the events that were queued so far.
+    func enqueueFlush(_ flush: CheckedContinuation<Void, Never>) {
+        let hasThread = state.withLockAndNotify { state in
+            if state.hasThread { state.flushes.append(flush) }
+            return state.hasThread
+        }
+        if !hasThread { flush.resume() }
     }
 
     private static func handleEvents(_ state: Monitor<State>, with handler: any LeaseClient.EventHandler) {
         while true {
-            let events = state.wait { state -> [LeaseClient.Event]? in
-                if state.events.isEmpty { return state.isFinished ? [] : nil }
-                defer { state.events.removeAll() }
-                return state.events
+            let taken = state.wait { state -> State? in
+                guard !state.events.isEmpty || !state.flushes.isEmpty || state.isFinished else { return nil }
+                defer { (state.events, state.flushes) = ([], []) }
+                return state
             }
-            guard !events.isEmpty else { return }
-            for event in events { handler.handle(event) }
+            for event in taken.events { handler.handle(event) }
+            for flush in taken.flushes { flush.resume() }
+            if taken.isFinished { return }
         }
     }
 }

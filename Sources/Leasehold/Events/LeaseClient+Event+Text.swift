@@ -5,6 +5,7 @@ extension LeaseClient.Event: CustomStringConvertible {
     public var name: String {
         switch self {
         case .acquired: "lease_acquired"
+        case .registered: "member_registered"
         case .acquireFailed: "acquire_failed"
         case .renewed: "lease_renewed"
         case .atRisk: "lease_at_risk"
@@ -29,7 +30,7 @@ extension LeaseClient.Event: CustomStringConvertible {
         switch self {
         case .renewed, .requestCompleted: .trace
         case .connected, .disconnected, .connectFailed: .debug
-        case .acquired: .info
+        case .acquired, .registered: .info
         case .lost(let loss):
             switch loss.reason {
             case .released, .transferred: .info
@@ -48,6 +49,7 @@ extension LeaseClient.Event: CustomStringConvertible {
     private var sentence: String {
         switch self {
         case .acquired(let name, let token): "acquired lease '\(name)' with token \(token)"
+        case .registered(let name, let claim, _, _): "registered under '\(name)' as claim \(claim)"
         case .acquireFailed(let name, let error, let delay):
             "could not acquire lease '\(name)', trying again in \(delay): \(error)"
         case .renewed(let name, _, let remaining): "renewed lease '\(name)' for \(remaining)"
@@ -82,6 +84,8 @@ extension LeaseClient.Event: CustomStringConvertible {
     public var metadata: [String: String] {
         switch self {
         case .acquired(let name, let token), .waitingForOwnLease(let name, let token): Self.lease(name, token)
+        case .registered(let name, let claim, let token, let remaining):
+            Self.lease(name, token, ["claim": "\(claim)", "remaining_ms": remaining.wholeMilliseconds])
         case .acquireFailed(let name, let error, let delay):
             ["lease": name, "code": error.code, "retry_after_ms": delay.wholeMilliseconds]
         case .renewed(let name, let token, let remaining), .atRisk(let name, let token, let remaining),

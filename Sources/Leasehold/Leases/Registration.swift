@@ -88,6 +88,9 @@ public final class Registration: Sendable {
         var pacer = RetryPacer(seed: .random(in: 0...UInt64.max))
         do {
             while let tenure = try await register(&pacer) {
+                client.thread.callbackQueue.notify(
+                    .registered(
+                        name: service, claimID: tenure.claimID, token: tenure.token, remaining: tenure.remaining))
                 firstRegistration.open()
                 try await synchronizeValue(&pacer)
                 guard await tenure.waitForEnd(isInBackground: true) != nil else { break }

@@ -1,5 +1,5 @@
 package import LeaseModel
-internal import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdClientCore
 package import LeaseholdSystem
 package import LeaseholdWire
@@ -156,12 +156,12 @@ extension TenureEndReason {
 }
 
 extension Duration {
-    init(_ time: Nanoseconds) { self = .nanoseconds(time.rawValue) }
+    package init(_ time: Nanoseconds) { self = .nanoseconds(time.rawValue) }
 }
 
 extension Nanoseconds {
     /// Converts a duration. It saturates, and drops fractions of a nanosecond.
-    init(_ time: Duration) {
+    package init(_ time: Duration) {
         let (seconds, attoseconds) = time.components
         self = .seconds(seconds) + Nanoseconds(attoseconds / 1_000_000_000)
     }

@@ -80,6 +80,7 @@ def commands(stage):
     failures(line, base)
     lost_output(stage, line, base)
     unknown_outcome(line, dev)
+    registration(line, dev)
     documented(stage, line)
     examples(stage, line, dev)
     cluster = line.value(STATUS, "status")["cluster"]
@@ -244,6 +245,60 @@ def check_documented(line, name, *words):
     value = json.loads(output.splitlines()[0] if name in ("watch", "lead observe") else output)
     expect_equal(sorted(found(value)), sorted(documented_keys()[name]), f"keys of {name} and in the documentation")
     return value
+
+
+def registration(line, dev):
+    """`service register` registers again after a loss, and releases its registration when it is stopped."""
+    def start(name, ttl):
+        words = ["service", "register", name, "--value", "v", "--ttl", ttl, "--holder", "one", "-o", "json"]
+        process = processes.start(
+            [line.binary, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=line.environment)
+        lines = []
+        threading.Thread(target=lambda: lines.extend(map(json.loads, process.stdout)), daemon=True).start()
+        wait_for(lambda: lines, 30, "first registration")
+        return process, lines
+
+    def errors(process):
+        expect_equal(process.wait(timeout=30), 0, "exit status of service register after a signal")
+        processes.forget(process)
+        return process.stderr.read()
+
+    def claims():
+        return [holder["claim"] for holder in line.value(None, "get", "services/a")["holders"]]
+
+    process, lines = start("services/a", "5s")
+    check_keys(lines[0], TENURE, ["service register"])
+    expect_equal((lines[0]["holder"], lines[0]["ttl_ms"], claims()), ("one", 5_000, [lines[0]["claim"]]), "registration")
+    line.value(None, "revoke", "services/a", "--claim", lines[0]["claim"], "--now")
+    wait_for(lambda: len(lines) == 2, 30, "registration after the loss")
+    expect_equal(claims(), [lines[1]["claim"]], "members after the loss")
+    process.send_signal(signal.SIGTERM)
+    expect_equal(
+        errors(process), "leasehold: the registration of services/a was lost (revoked); registering again\n", "warnings")
+    expect_equal(claims(), [], "members after SIGTERM")
+
+    # The first registration is not retried.
+    line.value(GRANT, "acquire", "services/exclusive", "--ttl", "60s")
+    line.failure(64, "capacity_mismatch", "service", "register", "services/exclusive", "--value", "v")
+    line.value(None, "quota", "set", "services/none", "0")
+    line.failure(69, "quota_exceeded", "service", "register", "services/none", "--value", "v")
+    line.value(None, "quota", "set", "services/none", "unlimited")
+    line.failure(
+        69, "unreachable", "service", "register", "s", "--value", "v", "--endpoints", "127.0.0.1:1", "--timeout", "300ms")
+
+    # A second signal ends the wait for a cluster that does not answer.
+    process, _ = start("services/b", "60s")
+    try:
+        for pid in dev.pids.values():
+            os.kill(pid, signal.SIGSTOP)
+        process.send_signal(signal.SIGINT)
+        process.send_signal(signal.SIGTERM)
+        process.wait(timeout=8)
+    finally:
+        for pid in dev.pids.values():
+            os.kill(pid, signal.SIGCONT)
+    expect("services/b could not be released" in errors(process), "no warning about the failed release")
+    say("service register registered again after a loss, and stopped after signals")
 
 
 def documented(stage, line):

@@ -38,10 +38,7 @@ final class SDKLoad: Sendable {
             throw CommandError(.notSupported, "--through-sdk supports acquire, cycle and read")
         }
         self.plan = plan
-        var configuration = LeaseClient.Configuration(endpoints: endpoints.map(\.description))
-        configuration.tls = DialCredentials.folder.map { .folder($0) }
-        configuration.bearerToken = BearerTokenFile.path.map { .file($0) }
-        configuration.requestTimeout = .nanoseconds(plan.timeout.rawValue)
+        var configuration = LeaseClient.Configuration(endpoints, timeout: plan.timeout)
         configuration.maxLeases = Self.maxLeaseCount
         // At the end all leases are released at once.
         configuration.maxConcurrentRequests = Self.maxRequests
@@ -216,18 +213,6 @@ extension CommandError {
         } else {
             self.init(.unreachable, "\(error)")
         }
-    }
-
-    /// Command errors for errors of the SDK.
-    init(_ error: LeaseholdError) {
-        let code: CommandErrorCode
-        switch error {
-        case .refused(let refusal): code = CommandErrorCode(rawValue: refusal.code) ?? .usage
-        // Errors of the client itself have no code in the cluster.
-        case .notDone(let reason): code = CommandErrorCode(rawValue: reason.code) ?? .unreachable
-        case .unknown: code = .outcomeUnknown
-        }
-        self.init(code, "\(error)")
     }
 
     /// Whether the load continues after this error.

@@ -37,17 +37,16 @@ extension Subcommand {
         guard let value = arguments.bytes("value") else {
             throw CommandError(.usage, "--value is missing: the data that others find, such as an address")
         }
-        let expectedBack = try arguments.duration("replacement-timeout") ?? .seconds(600)
-        guard expectedBack <= Limits.ttl.upperBound else {
+        let replacementTimeout = try arguments.duration("replacement-timeout") ?? .seconds(600)
+        guard replacementTimeout <= Limits.ttl.upperBound else {
             throw CommandError(.usage, "--replacement-timeout can be at most \(formatDuration(Limits.ttl.upperBound))")
         }
-        let wanted = Acquire(
+        let request = Acquire(
             name: arguments.positionals[0],
             holder: arguments.text("holder") ?? "\(CurrentProcess.hostName):\(CurrentProcess.id)",
             ttl: try arguments.duration("ttl") ?? .seconds(15), value: value, capacity: Limits.unlimited,
-            lockDelay: expectedBack)
-        var registrar = try ServiceRegistration(wanted, arguments, arguments.output.format)
-        try registrar.run()
+            lockDelay: replacementTimeout)
+        try ServiceRegistration(request, arguments.output.format).run(arguments)
         return 0
     }
 }

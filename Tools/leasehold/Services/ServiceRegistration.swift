@@ -6,123 +6,118 @@ internal import LeaseholdClientCore
 internal import LeaseholdReports
 internal import LeaseholdSystem
 
-/// `leasehold service register`: keeps a member registered until the command is stopped, then releases the
-/// registration.
+/// `leasehold service register`: runs `LeaseClient.register` until the command is stopped, and prints its events.
 ///
-/// If the first registration fails, the command fails. After that it retries every transient error.
-struct ServiceRegistration: ~Copyable {
+/// If the first registration fails, the command fails. After that it fails only for an error that is not transient.
+final class ServiceRegistration: LeaseClient.EventHandler {
+    private struct State {
+        var wasRegistered = false
+        var isStopping = false
+        var failure: CommandError?
+        /// The client has ended, and all its events are printed.
+        var isDone = false
+    }
+
     private let request: Acquire
-    private var session: ClientSession
-    private let signals: TerminationSignals
-    private var lines: LineStreamWriter
-    /// The registration that was lost last. The cluster may still have it, and it can then be resumed.
-    private var previous: HeldLease?
+    private let format: OutputFormat
+    private let state = Monitor(State())
+    /// Tells the main thread that the state has changed.
+    private let wakeUp: WakeUp
 
-    init(_ request: Acquire, _ arguments: Arguments, _ format: OutputFormat) throws(CommandError) {
-        var session = try ClientSession(arguments)
+    init(_ request: Acquire, _ format: OutputFormat) throws(CommandError) {
+        if let refusal = ClientCore.refusal(of: request) { throw CommandError(refusal) }
+        (self.request, self.format) = (request, format)
+        do throws(SystemError) { wakeUp = try WakeUp() } catch { throw CommandError(error) }
+    }
+
+    /// Returns when a signal has stopped the command, and the registration is released.
+    func run(_ arguments: Arguments) throws(CommandError) {
+        let session = try ClientSession(arguments)
         let signals = try TerminationSignals()
+        var configuration = LeaseClient.Configuration(session.endpoints, timeout: try arguments.timeout())
+        configuration.holder = request.holder
+        try checkConnection(session, signals)
+        if signals.hasReceived { return }
+        let client: LeaseClient
+        do { client = try LeaseClient(configuration: configuration, eventHandlers: [self]) } catch {
+            throw CommandError(.usage, error.description)
+        }
+        let registration = Task { await register(with: client) }
+        Task {
+            await registration.value
+            await client.stop()
+            await client.flushEvents()
+            state.withLock { $0.isDone = true }
+            wakeUp.signal()
+        }
+        while !state.withLock({ $0.isDone }) {
+            let wasSignalled = signals.hasReceived
+            try signals.wait(or: wakeUp)
+            // A second signal ends the wait for the release.
+            if try signals.poll(), wasSignalled { return warnOfFailedRelease() }
+            guard signals.hasReceived || state.withLock({ $0.failure != nil }) else { continue }
+            state.withLock { $0.isStopping = true }
+            registration.cancel()
+        }
+        if let failure = state.withLock({ $0.failure }) { throw failure }
+    }
+
+    /// Reads the service once, to report a wrong address or certificate like all other commands. The SDK has one code
+    /// for these causes.
+    private func checkConnection(_ session: consuming ClientSession, _ signals: TerminationSignals) throws(CommandError)
+    {
         try signals.wake(&session)
-        self.request = request
-        self.session = session
-        self.signals = signals
-        lines = LineStreamWriter(format, limit: nil)
-    }
-
-    /// Returns when the command is stopped.
-    mutating func run() throws(CommandError) {
-        var pacer = RetryPacer(seed: session.loop.cores[session.coreIndex].instance.rawValue)
-        var isFirst = true
-        while !signals.hasReceived {
-            do throws(CommandError) {
-                guard let (lease, facts) = try register() else { continue }
-                isFirst = false
-                pacer.recordSuccess()
-                report(facts)
-                let loss = try waitForLoss(lease)
-                guard let loss else { return release(facts) }
-                previous = facts
-                Runner.warn("the registration of \(printable(request.name)) was lost (\(loss.code)); registering again")
-            } catch {
-                guard !isFirst, error.code.isTransient else { throw error }
-                Runner.warn("\(printable(error.message)); retrying")
-            }
-            try pause(until: SystemClocks.monotonic + pacer.nextDelay())
-        }
-        // The cluster may still have the last registration.
-        if let previous { release(previous) }
-    }
-
-    /// Requests the registration; nil if the command was stopped meanwhile.
-    private mutating func register() throws(CommandError) -> (LeaseHandle, HeldLease)? {
-        session.resetDeadline()
-        let (request, previous, timeout, signals) = (request, previous, session.remaining, signals)
         let result = try session.submitAndWait(isCancelled: { () throws(CommandError) in try signals.poll() }) {
-            (core, now) throws(SubmissionError) in
-            try core.acquire(request, isManaged: true, resuming: previous, timeout: timeout, now: now)
+            [name = request.name] (core, now) throws(SubmissionError) in try core.get(name: name, now: now)
         }
-        switch result {
-        case .notDone(let reason):
-            if signals.hasReceived { return nil }
-            throw session.notDoneError(reason)
-        case .unknown:
-            let failure = session.unknownAcquireError(request.name)
-            if signals.hasReceived { return nil }
-            throw failure
-        case .done(.acquired(let acquired)):
-            switch AcquireOutcome(acquired, in: session.loop.cores[session.coreIndex]) {
-            case .held(let handle, let lease): return (handle, lease)
-            case .ended: throw CommandError.ended(.expired)
-            case .unknown: throw CommandError(.claimUnknown)
-            case .waiting: throw CommandError(.notSupported)
+        // The registration reports which right is missing.
+        if case .notDone(.declined) = result { return }
+        if case .notDone(let reason) = result, !signals.hasReceived { throw session.notDoneError(reason) }
+    }
+
+    private func register(with client: LeaseClient) async {
+        do {
+            try await client.register(
+                request.name, value: request.value, ttl: Duration(request.ttl),
+                replacementTimeout: Duration(request.lockDelay)
+            ) { _ in
+                while true { try await Task.sleep(for: .seconds(86_400)) }
             }
-        case .done(let answer): throw ClientSession.unexpectedAnswerError(answer)
+        } catch {
+            if let error = error as? LeaseholdError { fail(CommandError(error)) }
         }
     }
 
-    private mutating func report(_ lease: HeldLease) {
-        let tenure = HeldLeaseReport(
-            name: lease.name, claim: lease.claim, token: lease.token, holder: request.holder, ttl: lease.ttl,
-            validFor: lease.heldUntil - SystemClocks.monotonic)
-        lines.append(RegistrationReport(tenure: tenure))
-        // A closed pipe or a full disk does not end the registration.
-        _ = try? lines.flush()
-    }
-
-    /// Keeps the registration. Returns why it was lost, or nil if the command was stopped.
-    private mutating func waitForLoss(_ lease: LeaseHandle) throws(CommandError) -> LossReason? {
-        while true {
-            try turn(until: .never)
-            for event in session.loop.coreEvents {
-                if case .leaseChanged(lease, .lost(let reason)) = event.effect { return reason }
-            }
-            if try signals.poll() { return nil }
+    func handle(_ event: LeaseClient.Event) {
+        let (wasRegistered, isEnding) = state.withLock { ($0.wasRegistered, $0.isStopping || $0.failure != nil) }
+        switch event {
+        case .registered(let name, let claim, let token, let remaining) where !isEnding:
+            state.withLock { $0.wasRegistered = true }
+            let tenure = HeldLeaseReport(
+                name: name, claim: ClaimID(claim.rawValue), token: FencingToken(token.rawValue), holder: request.holder,
+                ttl: request.ttl, validFor: Nanoseconds(remaining))
+            var lines = LineStreamWriter(format, limit: nil)
+            lines.append(RegistrationReport(tenure: tenure))
+            // A closed pipe or a full disk does not end the registration.
+            _ = try? lines.flush()
+        case .lost(let loss) where wasRegistered && !isEnding:
+            Runner.warn("the registration of \(printable(loss.name)) was lost (\(loss.reason.code)); registering again")
+        case .acquireFailed(_, let error, _) where !isEnding:
+            let failure = CommandError(error)
+            guard wasRegistered, failure.code.isTransient else { return fail(failure) }
+            Runner.warn("\(printable(failure.message)); retrying")
+        case .releaseFailed where wasRegistered && isEnding: warnOfFailedRelease()
+        default: break
         }
     }
 
-    private mutating func pause(until end: MonotonicTime) throws(CommandError) {
-        while !signals.hasReceived, SystemClocks.monotonic < end {
-            try turn(until: end)
-            _ = try signals.poll()
-        }
+    private func fail(_ failure: CommandError) {
+        state.withLock { $0.failure = $0.failure ?? failure }
+        wakeUp.signal()
     }
 
-    private mutating func turn(until end: MonotonicTime) throws(CommandError) {
-        do throws(SystemError) { try session.loop.runTurn(until: end) } catch {
-            throw CommandError(error)
-        }
-    }
-
-    /// Releases the registration. Another signal ends the attempt.
-    private mutating func release(_ lease: HeldLease) {
-        session.resetDeadline()
-        let (timeout, signals) = (min(session.remaining, lease.ttl), signals)
-        let result = try? session.submitAndWait(isCancelled: { () throws(CommandError) in try signals.poll() }) {
-            (core, now) throws(SubmissionError) in
-            try core.release(ClaimReference(id: lease.claim, name: lease.name), timeout: timeout, now: now)
-        }
-        if ReleaseFailure(result ?? .unknown) != nil {
-            Runner.warn("\(printable(lease.name)) could not be released; the member is listed until its TTL has passed")
-        }
+    private func warnOfFailedRelease() {
+        Runner.warn("\(printable(request.name)) could not be released; the member is listed until its TTL has passed")
     }
 }
 

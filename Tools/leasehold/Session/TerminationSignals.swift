@@ -1,5 +1,6 @@
 package import CommandLineToolkit
 internal import Leasehold
+internal import LeaseholdBase
 internal import LeaseholdSystem
 
 /// SIGINT and SIGTERM for a command that must clean up before it exits: end its claim, or delete a temporary file.
@@ -20,6 +21,17 @@ package final class TerminationSignals {
     /// Ends a client's wait when a signal arrives.
     func wake(_ session: inout ClientSession) throws(CommandError) {
         do throws(SystemError) { try session.loop.watch(signals) } catch { throw CommandError(error) }
+    }
+
+    /// Blocks until a signal or a wake-up has arrived.
+    func wait(or wakeUp: WakeUp) throws(CommandError) {
+        do throws(SystemError) {
+            var loop = try ClientLoop(maxConnections: 1, credentials: nil, bearerToken: nil)
+            try loop.watch(signals)
+            try loop.watch(wakeUp)
+            try loop.runTurn(until: .never)
+        } catch { throw CommandError(error) }
+        wakeUp.clear()
     }
 
     /// Whether a new signal has arrived since the last call.

@@ -1,0 +1,36 @@
+internal import CommandLineToolkit
+internal import LeaseModel
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdReports
+internal import LeaseholdSystem
+
+extension LeaseClient.Configuration {
+    /// The configuration of a client with the identity of this process.
+    init(_ endpoints: [Endpoint], timeout: Nanoseconds) {
+        self.init(endpoints: endpoints.map(\.description))
+        tls = DialCredentials.folder.map { .folder($0) }
+        bearerToken = BearerTokenFile.path.map { .file($0) }
+        requestTimeout = Duration(timeout)
+    }
+}
+
+extension CommandError {
+    /// Converts an error of the SDK to the error that `acquire` reports for the same cause.
+    init(_ error: LeaseholdError) {
+        let code = CommandErrorCode(rawValue: error.code)
+        switch error {
+        case .refused(.capacityMismatch): self.init(LeaseError.capacityMismatch)
+        case .refused(.quotaExceeded(let prefix, let limit)):
+            self.init(LeaseError.quotaExceeded(prefix: prefix, limit: limit))
+        case .refused: self.init(code ?? .usage, error.reason)
+        case .notDone(.quarantined(let remaining)): self.init(LeaseError.quarantined(remaining: Nanoseconds(remaining)))
+        case .notDone(.denied):
+            self.init(.denied, "\(error.reason); an administrator can add a rule with leasehold rights set")
+        // Errors of the client itself have no code in the cluster.
+        case .notDone: self.init(code ?? .unreachable, "nothing was done: \(error.reason)")
+        case .unknown(.unexpectedAnswer): self.init(ErrorReport.unexpectedAnswer)
+        case .unknown: self.init(.outcomeUnknown, "\(error.reason): the request may or may not take effect")
+        }
+    }
+}

@@ -10,10 +10,15 @@ struct DispatcherTests {
         ) { (_) throws(CommandError) -> Int32 in 0 }
     }
 
-    static let dispatcher = Dispatcher(commands: [
-        command("get", [.required("NAME")], [.boolean("stale", "old is fine"), .value("ttl", "TIME", "how long")]),
-        command("list", [.optional("PREFIX")]), command("journal inspect", [.required("DIR")]),
-        command("serve", [], [.value("data", "DIR", "where")]),
+    static let dispatcher = Dispatcher(groups: [
+        CommandGroup(
+            "Commands",
+            [
+                command(
+                    "get", [.required("NAME")], [.boolean("stale", "old is fine"), .value("ttl", "TIME", "how long")]),
+                command("list", [.optional("PREFIX")]), command("journal inspect", [.required("DIR")]),
+                command("serve", [], [.value("data", "DIR", "where")]),
+            ])
     ])
 
     func run(_ line: String) throws(CommandError) -> (name: String, arguments: Arguments)? {
@@ -71,7 +76,37 @@ struct DispatcherTests {
         #expect(help.hasSuffix("Example:\n  leasehold get\n"))
         #expect(try shown("get a b c -h") == help)
         #expect(try shown("journal --help")?.contains("leasehold journal inspect DIR") == true)
-        #expect(try shown("--version") == "leasehold \(Dispatcher.version)\n")
+    }
+
+    @Test(arguments: [["version"], ["--version"], ["get", "--version"]])
+    func versionIsACommandAndAFlag(line: [String]) throws {
+        guard case .run(let command, let arguments) = try Dispatcher().parse(line + ["-o", "json"]) else {
+            Issue.record("the version is not shown")
+            return
+        }
+        #expect(command.name == "version" && arguments.output.format == .json)
+    }
+
+    /// A command that is declared, but in no group, can neither be found nor run.
+    @Test func everyCommandIsInOneGroup() throws {
+        let folder = URL(filePath: #filePath).appending(path: "../../../Tools/leasehold").standardized
+        var declaredCount = 0
+        for path in try FileManager.default.subpathsOfDirectory(atPath: folder.path) where path.hasSuffix(".swift") {
+            let text = try String(contentsOf: folder.appending(path: path), encoding: .utf8)
+            guard text.contains("Subcommand") else { continue }
+            declaredCount += text.matches(of: #/static let \w+ = (?:Subc|c)ommand\(/#).count
+        }
+        let names = CommandGroup.all.flatMap(\.commands).map(\.name)
+        #expect(names.count == declaredCount && Set(names).count == names.count)
+    }
+
+    @Test func overviewHasGroupsAndFitsEightyColumns() throws {
+        guard case .show(let overview) = try Dispatcher().parse(["--help"]) else {
+            Issue.record("the help is not shown")
+            return
+        }
+        for group in CommandGroup.all { #expect(overview.contains("\n\(group.title):\n  \(group.commands[0].name) ")) }
+        for line in overview.split(separator: "\n") { #expect(line.count <= 80, "\(line)") }
     }
 
     @Test func invalidCommandLinesAreExplained() {
@@ -114,7 +149,7 @@ struct DispatcherTests {
         // The other lines prepare or clean up the example.
         #expect(lines.allSatisfy { $0 == "kill $!" || $0.contains(#/^(\w+=\$\()?leasehold /#) })
         #expect(words.first == "leasehold")
-        guard case .run(let found, _) = try Dispatcher(commands: Subcommand.all).parse(Array(words.dropFirst())) else {
+        guard case .run(let found, _) = try Dispatcher().parse(Array(words.dropFirst())) else {
             Issue.record("the example asks for help")
             return
         }

@@ -16,39 +16,40 @@ package struct Program: Sendable {
     private let summary: String
     private let notes: String
     private let example: String
-    private let version: String?
+    private let groups: [CommandGroup]
     private let commonFlags: [Flag]
 
     /// Creates a program.
     /// - Parameters:
     ///   - notes: Text after the list of commands in the help.
-    ///   - version: The version that `--version` prints; without one there is no such flag.
     ///   - commonFlags: Flags that every command has.
     package init(
-        name: String, summary: String, notes: String = "", example: String, version: String? = nil,
-        commonFlags: [Flag] = [.help], commands: [Subcommand]
+        name: String, summary: String, notes: String = "", example: String,
+        commonFlags: [Flag] = [.help], groups: [CommandGroup]
     ) {
         self.name = name
         self.summary = summary
         self.notes = notes
         self.example = example
-        self.version = version
+        self.groups = groups
         self.commonFlags = commonFlags
-        self.commands = commands
+        commands = groups.flatMap(\.commands)
     }
 
-    /// Parses a command line. `help COMMAND` is the same as `COMMAND --help`.
+    /// Parses a command line. `help COMMAND` is the same as `COMMAND --help`. If the program has a command
+    /// `version`, `--version` runs it.
     /// - Parameter raw: The original bytes of the arguments, which may not be valid UTF-8.
     package func parse(_ line: [String], raw: [[UInt8]] = []) throws(CommandError) -> Action {
         let isHelp = line.first == "help"
         let line = isHelp ? ["--help"] + line.dropFirst() : line
+        let version = command(named: ["version"])
         let versionFlags = version == nil ? [] : [Flag.boolean("version", "show the version")]
         let probable = command(named: line.filter { !$0.hasPrefix("-") })
         var arguments = try Arguments(
             line, raw: isHelp ? [] : raw, flags: commands.flatMap(\.flags) + commonFlags + versionFlags,
             suggestions: probable.map(flags)
         ) { words in command(named: words)?.takesCommandLine ?? false }
-        if let version, arguments.has("version") { return .show("\(name) \(version)\n") }
+        if let version, arguments.has("version") { return .run(version, arguments) }
         guard let first = arguments.positionals.first else {
             if arguments.has("help") { return .show(overview) }
             throw CommandError(.usage, "no command given; \(name) --help lists all commands")
@@ -139,18 +140,21 @@ extension Program {
 
     /// The text of `--help`.
     private var overview: String {
-        """
-        \(summary)
+        let width = commands.reduce(0) { max($0, $1.name.displayWidth) }
+        let sections = groups.map { group in
+            "\(group.title):\n" + formatColumns(group.commands.map { ($0.name, $0.summary) }, minWidth: width)
+        }
+        return """
+            \(summary)
 
-        Usage: \(name) COMMAND [flags]
+            Usage: \(name) COMMAND [flags]
 
-        Commands:
-        \(formatColumns(commands.map { ($0.name, $0.summary) }))
-        Run \(name) COMMAND --help for details.
-        \(notes.isEmpty ? "" : "\n\(notes)\n")
-        Example:
-        \(indented(example))
-        """
+            \(sections.joined(separator: "\n"))
+            Run \(name) COMMAND --help for details.
+            \(notes.isEmpty ? "" : "\n\(notes)\n")
+            Example:
+            \(indented(example))
+            """
     }
 
     /// The help for commands of two words that begin with the same one.
@@ -164,8 +168,8 @@ extension Program {
 }
 
 /// Formats two aligned columns, indented by two spaces.
-package func formatColumns(_ rows: [(String, String)]) -> String {
-    let width = rows.reduce(0) { max($0, $1.0.displayWidth) }
+package func formatColumns(_ rows: [(String, String)], minWidth: Int = 0) -> String {
+    let width = rows.reduce(minWidth) { max($0, $1.0.displayWidth) }
     return rows.map { left, right in
         "  " + left + String(repeating: " ", count: width - left.displayWidth) + "  " + right + "\n"
     }.joined()

@@ -95,3 +95,11 @@ package struct Subcommand: Sendable {
     /// The words of the name.
     package var words: [String] { name.split(at: " ") }
 }
+
+/// Commands that the help lists under one heading.
+package struct CommandGroup: Sendable {
+    package let title: String
+    package let commands: [Subcommand]
+
+    package init(_ title: String, _ commands: [Subcommand]) { (self.title, self.commands) = (title, commands) }
+}

@@ -1,4 +1,3 @@
-internal import CommandLineToolkit
 internal import LeaseholdSystem
 
 @main
@@ -9,6 +8,6 @@ enum Main {
         let raw = Array(CurrentProcess.arguments.dropFirst())
         if let status = Guardian.runIfGuardian(raw) { CurrentProcess.exit(status) }
         let line = raw.map { String(decoding: $0, as: UTF8.self) }
-        CurrentProcess.exit(Dispatcher(commands: Subcommand.all).run(line, raw: raw))
+        CurrentProcess.exit(Dispatcher().run(line, raw: raw))
     }
 }

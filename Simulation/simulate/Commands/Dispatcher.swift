@@ -12,7 +12,7 @@ package struct Dispatcher: Sendable {
                 Exit status: 0 passed, 1 usage, 10 safety, 11 liveness, 12 linearizability, 13 determinism, 14 crash,
                 15 timeout, 16 empty, 130 interrupted.
                 """,
-            example: "simulate run 42\nsimulate fleet --seeds 1..200", commands: commands)
+            example: "simulate run 42\nsimulate fleet --seeds 1..200", groups: [CommandGroup("Commands", commands)])
     }
 
     /// Runs a command line and returns the exit status.

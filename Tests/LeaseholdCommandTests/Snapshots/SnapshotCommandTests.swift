@@ -94,7 +94,7 @@ struct SnapshotCommandTests {
 
     /// Runs a command line and returns its error.
     private func failure(_ line: [String]) throws -> CommandError? {
-        guard case .run(let command, let arguments) = try Dispatcher(commands: Subcommand.all).parse(line) else {
+        guard case .run(let command, let arguments) = try Dispatcher().parse(line) else {
             return nil
         }
         do throws(CommandError) {
@@ -171,7 +171,7 @@ struct SnapshotCommandTests {
         #expect(restored.serve == serve)
         // The printed command is valid.
         let line = restored.serve.split(separator: " ").dropFirst().map(String.init)
-        guard case .run(let found, _) = try Dispatcher(commands: Subcommand.all).parse(line) else { return }
+        guard case .run(let found, _) = try Dispatcher().parse(line) else { return }
         #expect(found.name == "serve")
 
         let saved = try StoppedNodeBackup(scratch("deep/1"), to: scratch("g"), takesUncommitted: false)

@@ -325,6 +325,8 @@ def documented(stage, line):
     check("quota show")
     check("quota set", "documented/", "unlimited")
     check("rights check", "client/worker", "hold", "documented")
+    check("version")
+    expect_equal(line.table("--version"), line.table("version"), "output of --version")
     check("status")
     check("member list")
     check("snapshot save", f"{stage.directory}/documented.snapshot")

@@ -15,7 +15,7 @@ extension Subcommand {
         flags: [
             .value("grace", "TIME", "the shortest time that the holder gets to stop (default 0s)")
         ] + Flag.forcedEnd + Flag.client,
-        summary: "End another client's lease after a grace period, so that the holder can stop its work.",
+        summary: "End another client's lease after a grace period.",
         details: """
             The lease is no longer renewed. It ends at its deadline, or after the grace period if that is later. The
             holder learns who ended it and why at its next renewal, and releases it as soon as it has stopped. Until

@@ -8,7 +8,7 @@ extension Subcommand {
     static let quarantineEnd = Subcommand(
         name: "quarantine end",
         flags: [.boolean("force", "confirm that no client of the old cluster still holds a lease")] + Flag.client,
-        summary: "Grant leases again before the quarantine after a restore is over.",
+        summary: "End the quarantine after a restore early, and grant leases.",
         details: """
             A restored cluster does not know the leases that were granted after the backup, so it grants none until
             these must have expired: for 24h, or the time given with snapshot restore --quarantine. leasehold status

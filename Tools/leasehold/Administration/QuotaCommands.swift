@@ -9,7 +9,7 @@ extension Subcommand {
     static let quotaShow = Subcommand(
         name: "quota show",
         flags: Flag.client,
-        summary: "Show quotas: how many claims there are, and how many there can be, under prefixes of names.",
+        summary: "Show the quotas of name prefixes, and their use.",
         details: """
             A claim counts while it holds or waits. The settings claims-per-principal and claims limit the claims of one
             client and of the whole cluster. Quotas for names that you may not read are left out.

@@ -10,7 +10,7 @@ extension Subcommand {
     static let rightsShow = Subcommand(
         name: "rights show",
         flags: Flag.client,
-        summary: "Show who has which right to which leases, and who is blocked.",
+        summary: "Show the rules for rights to leases, and who is blocked.",
         details: """
             The output is a valid file for leasehold rights set. Its first line names the version of the rules, so that set
             can refuse the file if the rules have changed meanwhile.
@@ -33,7 +33,7 @@ extension Subcommand {
             .boolean("force", "also if live holders lose their leases, which then end at their deadlines"),
             .boolean("remove-all", "accept a file without rules, so that every client can hold all leases"),
         ] + Flag.client,
-        summary: "Replace the rules that say who has which right to which leases.",
+        summary: "Replace the rules that give rights to leases.",
         details: """
             Each line of the file has a principal, a right (read, hold or manage) and the beginning of the lease names.
             A principal may end with *. Without the third column, a rule applies to all leases. Only administrators can

@@ -9,7 +9,7 @@ extension Subcommand {
     static let settingsShow = Subcommand(
         name: "settings show",
         flags: Flag.client,
-        summary: "Show the limits and durations that apply to the whole cluster.",
+        summary: "Show the limits and durations of the whole cluster.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold settings show"
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -12,7 +12,7 @@ extension Subcommand {
         name: "token create",
         parameters: [.required("PRINCIPAL")],
         flags: [.value("note", "TEXT", "what the token is for; at most 255 bytes")] + Flag.client,
-        summary: "Create a secret that identifies a client instead of a certificate.",
+        summary: "Create a secret that a client uses instead of a certificate.",
         details: """
             The secret is printed once, and cannot be shown again. Save it in a file that only the client can read. Anyone who
             has it can act as the client. Only administrators can create bearer tokens.

@@ -137,7 +137,7 @@ extension Subcommand {
             .boolean("next", "create the next CA, and trust it in addition"),
             .boolean("drop-old", "stop trusting the CA that was replaced"),
         ],
-        summary: "Replace the certificate authority, in steps without downtime.",
+        summary: "Replace the certificate authority without downtime.",
         details: """
             Copy the folders to their machines after each of these steps: cert authority --next, cert renew, cert authority
             --drop-old. If the key of the old CA was stolen, restart the nodes one by one at the end: this closes connections

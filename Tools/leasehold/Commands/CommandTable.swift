@@ -1,16 +1,37 @@
 package import CommandLineToolkit
 
-extension Subcommand {
-    /// All commands, in the order of the help text.
-    package static let all: [Subcommand] = [
-        .dev, .serve, .gateway, .acquire, .renew, .release, .update, .cancel, .run, .get, .list, .watch, .leadObserve,
-        .recordGet, .recordList, .recordPut, .recordDelete, .serviceRegister, .serviceLookup,
-        .check, .history, .breakLease, .revoke, .transfer, .settingsShow, .settingsSet, .quotaShow, .quotaSet,
-        .rightsShow, .rightsSet, .rightsCheck, .rightsBlock, .rightsUnblock,
-        .tokenCreate, .tokenList, .tokenRevoke,
-        .status, .health, .transferLeader,
-        .memberList, .memberAdd, .memberPromote, .memberRemove, .memberReplace, .bench,
-        .journalInspect, .snapshotSave, .snapshotInspect, .snapshotRestore, .quarantineEnd,
-        .certCreate, .certNode, .certClient, .certAdmin, .certList, .certRenew, .certAuthority, .completion,
+extension CommandGroup {
+    /// All commands by task, in the order of the help text: the common ones first.
+    package static let all: [CommandGroup] = [
+        CommandGroup("Get started", [.dev, .run, .status]),
+        CommandGroup("Hold leases", [.acquire, .renew, .release, .update, .transfer, .cancel]),
+        CommandGroup("Read and watch leases", [.get, .list, .watch, .leadObserve, .history, .check]),
+        CommandGroup(
+            "Use services and records",
+            [.serviceRegister, .serviceLookup, .recordGet, .recordList, .recordPut, .recordDelete]),
+        CommandGroup(
+            "End and limit leases", [.breakLease, .revoke, .quotaShow, .quotaSet, .settingsShow, .settingsSet]),
+        CommandGroup(
+            "Operate a cluster",
+            [
+                .serve, .gateway, .health, .memberList, .memberAdd, .memberPromote, .memberRemove, .memberReplace,
+                .transferLeader,
+            ]),
+        CommandGroup(
+            "Back up and recover", [.snapshotSave, .snapshotInspect, .snapshotRestore, .quarantineEnd, .journalInspect]),
+        CommandGroup(
+            "Manage certificates",
+            [.certCreate, .certNode, .certClient, .certAdmin, .certList, .certRenew, .certAuthority]),
+        CommandGroup(
+            "Control access",
+            [
+                .rightsShow, .rightsSet, .rightsCheck, .rightsBlock, .rightsUnblock, .tokenCreate, .tokenList,
+                .tokenRevoke,
+            ]),
+        CommandGroup("Other commands", [.bench, .completion, .version]),
     ]
+}
+
+extension Subcommand {
+    package static let all: [Subcommand] = CommandGroup.all.flatMap(\.commands)
 }

@@ -4,16 +4,15 @@ internal import LeaseholdSystem
 
 /// Runs the command lines of `leasehold`.
 package struct Dispatcher: Sendable {
-    /// The version that `--version` prints.
     package static let version = "0.1.0"
 
     private let program: Program
 
     /// Creates a dispatcher for these commands.
-    package init(commands: [Subcommand]) {
+    package init(groups: [CommandGroup] = CommandGroup.all) {
         program = Program(
             name: "leasehold", summary: "Leasehold: a replicated lease store with fencing tokens.",
-            example: "leasehold dev", version: Self.version, commonFlags: Flag.common, commands: commands)
+            example: "leasehold dev", commonFlags: Flag.common, groups: groups)
     }
 
     /// Runs a command line.

@@ -15,7 +15,7 @@ extension Subcommand {
                 "base-port", "PORT",
                 "client ports start at PORT+1, peer ports at PORT+101, HTTP ports at PORT+201 (default 7400)"),
         ],
-        summary: "Start a cluster on this machine, and show what to type next.",
+        summary: "Start a cluster on this machine, and show the next steps.",
         details: """
             Each node is a separate process with its own data directory and real sockets, as in production. All nodes
             stop with this command, and the next start continues with their data. If a node ends early, the command

@@ -11,7 +11,7 @@ extension Subcommand {
         name: "check",
         parameters: [.required("NAME")],
         flags: [.value("token", "TOKEN", "the fencing token to check")] + Flag.client,
-        summary: "Check whether a fencing token belongs to the current holder of a lease.",
+        summary: "Check whether a fencing token belongs to a current holder.",
         details: """
             For resources that cannot store the highest token that they have seen, which is safer. The lease can change
             hands right after the answer, so act on it immediately.

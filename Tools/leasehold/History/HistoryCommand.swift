@@ -11,7 +11,7 @@ extension Subcommand {
         name: "history",
         parameters: [.required("NAME")],
         flags: Flag.client,
-        summary: "Show past holders of a lease, newest first, and why each tenure ended.",
+        summary: "Show past holders, newest first, and why each tenure ended.",
         details: """
             Times are in UTC, from the clocks of the leaders at that time. The cluster keeps a limited number of past
             tenures per lease and in total. "succeeded" marks successful runs of leasehold run --once-per. Use leasehold

@@ -26,7 +26,7 @@ extension Subcommand {
         name: "member add",
         parameters: [.required("ADDRESS")],
         flags: Flag.client,
-        summary: "Add the node whose clients connect at ADDRESS to the cluster, as a learner without a vote.",
+        summary: "Add the node with the client address ADDRESS, as a learner.",
         details: """
             The node must run with an empty directory and an ID that was never used before. A node that was started with
             leasehold serve --join adds itself. It receives the log from then on; leasehold member promote gives it a
@@ -79,7 +79,7 @@ extension Subcommand {
         name: "member replace",
         parameters: [.required("NODE"), .required("WITH")],
         flags: Flag.client + [Flag.force],
-        summary: "Replace a voter by a learner in one step, so that the number of votes never changes.",
+        summary: "Replace a voter by a learner in one step.",
         details: "The old node may be down. The learner must have caught up with the log.",
         prerequisite: "while leasehold dev runs, and node 4 is a learner",
         example: "leasehold member replace 3 4"

@@ -9,7 +9,7 @@ extension Subcommand {
         name: "transfer-leader",
         parameters: [.optional("NODE")],
         flags: Flag.client,
-        summary: "Transfer leadership to a node, by default to the one with the most complete log.",
+        summary: "Transfer leadership, by default to the most current node.",
         details: """
             No lease is lost, and clients continue at the new leader. The command ends when the new leader is elected.
             If the node does not take over within an election timeout, the old leader continues (transfer_failed, exit

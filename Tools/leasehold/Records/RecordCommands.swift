@@ -48,7 +48,7 @@ extension Subcommand {
         name: "record list",
         parameters: [.optional("PREFIX")],
         flags: [.boolean("content", "show the contents too"), .stale] + Flag.client,
-        summary: "Show the versions of the records whose names start with PREFIX.",
+        summary: "Show the versions of records whose names start with PREFIX.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold record list imports/"
     ) { (arguments) throws(CommandError) -> Int32 in

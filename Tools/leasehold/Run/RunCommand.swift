@@ -27,7 +27,7 @@ extension Subcommand {
             .value("grace", "TIME", "time between TERM and KILL (default a quarter of the TTL, at most 10s)"),
         ] + Flag.budget + Flag.client,
         takesCommandLine: true,
-        summary: "Run a command while a lease is held, and end it before the next holder starts.",
+        summary: "Run a command only while a lease is held.",
         details: """
             The command gets LEASE_NAME, LEASE_TOKEN, LEASE_CLAIM, LEASE_HOLDER, LEASE_TTL_MS and LEASE_ENDPOINTS in its
             environment. Signals are forwarded to it. leasehold run exits with the status of the command, or with 128

@@ -10,7 +10,7 @@ extension Subcommand {
         name: "service lookup",
         parameters: [.required("NAME")],
         flags: [.stale] + Flag.client,
-        summary: "Show the members of a service, the longest registered first.",
+        summary: "Show the members of a service, the oldest first.",
         details: """
             The JSON result is a list of members with their values, such as addresses. A service without members is not
             an error.

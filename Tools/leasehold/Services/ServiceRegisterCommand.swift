@@ -16,7 +16,7 @@ extension Subcommand {
                 "replacement-timeout", "TIME",
                 "how long a budget counts a dead member as unavailable, unless another one replaces it (default 10m)"),
         ] + Flag.client,
-        summary: "Keep a member of a service registered until the command is stopped.",
+        summary: "Keep a member of a service registered until stopped.",
         details: """
             SIGINT (Ctrl-C) and SIGTERM release the registration, and the command exits with 0. If the registration is
             lost, for example during an outage longer than the TTL, the member is registered again. The command prints a

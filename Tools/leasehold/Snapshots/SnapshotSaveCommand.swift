@@ -16,7 +16,7 @@ extension Subcommand {
             .boolean("uncommitted", "with --data: include log entries that may not be committed"),
         ],
         summary:
-            "Save a backup of a cluster, or of a stopped node if the majority is lost.",
+            "Save a backup of a cluster, or of a stopped node.",
         details: """
             The backup contains everything that was acknowledged before the command started. A node creates a snapshot,
             if it has no recent one, and sends it slowly enough not to disturb clients. If the connection breaks, the

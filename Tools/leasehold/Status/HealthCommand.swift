@@ -13,7 +13,7 @@ extension Subcommand {
             .value("timeout", "TIME", "give up after this long (default 800ms)"), .tls,
             .bearerTokenFile,
         ],
-        summary: "Probe one node: exit 0 if it is alive, or with --ready if it can serve.",
+        summary: "Exit with 0 if a node is alive; with --ready, if it serves.",
         details: """
             Asks only the node whose clients connect at ADDRESS (default 127.0.0.1:7401) and ignores LEASE_ENDPOINTS. It
             answers within a second, whatever state the rest of the cluster is in.

@@ -9,7 +9,7 @@ extension Subcommand {
         name: "lead observe",
         parameters: [.required("NAME")],
         flags: [.value("count", "N", "exit after N lines (default never)")] + Flag.client,
-        summary: "Show who holds a lease now, and every change of the holder or its value.",
+        summary: "Show who holds a lease, and every change of holder or value.",
         details: "For leases with one holder at a time. Continues after failovers and restarts of nodes.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold lead observe services/scheduler --count 1"

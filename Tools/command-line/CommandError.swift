@@ -7,7 +7,6 @@ package struct CommandErrorCode: Hashable, Sendable {
     /// The exit status of the process.
     package let exitStatus: Int32
 
-    /// Creates a code.
     package init(_ rawValue: String, exitStatus: Int32) {
         self.rawValue = rawValue
         self.exitStatus = exitStatus
@@ -28,7 +27,6 @@ package struct CommandError: Error, Sendable {
     /// The code's exit status, or 128 plus the number of the signal that ended the command.
     package let exitStatus: Int32
 
-    /// Creates an error.
     package init(
         _ code: CommandErrorCode, _ message: String, details: [JSON.Member] = [],
         terminatedBy signal: Int32? = nil
@@ -39,7 +37,6 @@ package struct CommandError: Error, Sendable {
         exitStatus = signal.map { 128 + $0 } ?? code.exitStatus
     }
 
-    /// The JSON form.
     package var json: JSON {
         .object([("error", .string(code.rawValue)), ("message", .string(message))] + details)
     }

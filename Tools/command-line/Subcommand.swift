@@ -75,7 +75,6 @@ package struct Subcommand: Sendable {
     /// Runs the command and returns its exit status.
     package let action: @Sendable (Arguments) throws(CommandError) -> Int32
 
-    /// Creates a command.
     package init(
         name: String, parameters: [Parameter] = [], flags: [Flag] = [], takesCommandLine: Bool = false,
         summary: String, details: String = "", prerequisite: String = "", example: String,

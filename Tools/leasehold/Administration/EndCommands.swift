@@ -8,7 +8,6 @@ internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Ends a claim after a grace period.
     static let breakLease = Subcommand(
         name: "break",
         parameters: [.required("NAME")],
@@ -34,7 +33,6 @@ extension Subcommand {
         return try forceEnd(.broken(grace: grace), arguments)
     }
 
-    /// Ends a claim at its deadline or immediately.
     static let revoke = Subcommand(
         name: "revoke",
         parameters: [.required("NAME")],

@@ -4,7 +4,6 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 
 extension Subcommand {
-    /// Ends the quarantine that follows a restore.
     static let quarantineEnd = Subcommand(
         name: "quarantine end",
         flags: [.boolean("force", "confirm that no client of the old cluster still holds a lease")] + Flag.client,

@@ -5,7 +5,6 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Shows the quotas and how many claims they cover.
     static let quotaShow = Subcommand(
         name: "quota show",
         flags: Flag.client,
@@ -25,7 +24,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Sets a quota.
     static let quotaSet = Subcommand(
         name: "quota set",
         parameters: [.required("PREFIX"), .required("CLAIMS")],
@@ -69,7 +67,6 @@ package struct QuotaReport: Sendable {
     /// Sorted by prefix.
     package let quotas: [QuotaUsage]
 
-    /// Creates a report.
     package init(quotas: [QuotaUsage]) { self.quotas = quotas }
 
     /// The JSON form. `claims` is null while the claims of a new quota are being counted.
@@ -84,7 +81,6 @@ package struct QuotaReport: Sendable {
             })
     }
 
-    /// The form for people.
     package var table: String {
         guard !quotas.isEmpty else { return "there are no quotas\n" }
         var table = Table([.text("prefix"), .number("claims"), .number("limit")])

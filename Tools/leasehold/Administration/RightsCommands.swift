@@ -6,7 +6,6 @@ internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Shows the rules and the blocked principals.
     static let rightsShow = Subcommand(
         name: "rights show",
         flags: Flag.client,
@@ -25,7 +24,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Replaces the rules.
     static let rightsSet = Subcommand(
         name: "rights set",
         parameters: [.required("FILE")],
@@ -81,7 +79,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Tells whether a principal has a right.
     static let rightsCheck = Subcommand(
         name: "rights check",
         parameters: [.required("PRINCIPAL"), .required("RIGHT"), .required("NAME")],
@@ -108,7 +105,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Blocks a principal.
     static let rightsBlock = Subcommand(
         name: "rights block",
         parameters: [.required("PRINCIPAL")],
@@ -151,7 +147,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Ends the block of a principal.
     static let rightsUnblock = Subcommand(
         name: "rights unblock",
         parameters: [.required("PRINCIPAL")],

@@ -87,7 +87,6 @@ package struct RightsFile: Hashable, Sendable {
 }
 
 extension ClusterRights {
-    /// The JSON form.
     package var json: JSON {
         .object([
             ("rules", .array(jsonRules)), ("blocked", .array(blocked.map { .string($0) })),
@@ -104,7 +103,7 @@ extension ClusterRights {
         }
     }
 
-    /// The form for people, which is also the form of a file.
+    /// The same text as in a rights file.
     package var text: String {
         "# version \(version) of the rules; leasehold rights set refuses this file if they have changed since\n"
             + (rules.isEmpty ? "# without rules, every client can hold all leases\n" : "") + list

@@ -5,7 +5,6 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Shows the replicated settings.
     static let settingsShow = Subcommand(
         name: "settings show",
         flags: Flag.client,
@@ -26,7 +25,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Changes a replicated setting.
     static let settingsSet = Subcommand(
         name: "settings set",
         parameters: [.required("SETTING"), .required("VALUE")],

@@ -7,7 +7,6 @@ internal import LeaseholdWire
 
 /// Commands for bearer tokens, which identify clients without a certificate.
 extension Subcommand {
-    /// Creates a bearer token.
     static let tokenCreate = Subcommand(
         name: "token create",
         parameters: [.required("PRINCIPAL")],
@@ -52,7 +51,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Shows the bearer tokens, without their secrets.
     static let tokenList = Subcommand(
         name: "token list",
         flags: Flag.client,
@@ -82,7 +80,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Ends a bearer token.
     static let tokenRevoke = Subcommand(
         name: "token revoke",
         parameters: [.required("ID")],

@@ -5,7 +5,6 @@ internal import LeaseholdClientCore
 internal import LeaseholdReports
 
 extension Subcommand {
-    /// Transfers a lease to a waiting client.
     static let transfer = Subcommand(
         name: "transfer",
         parameters: [.required("NAME")],

@@ -3,7 +3,6 @@ internal import LeaseholdBase
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Generates load and measures it.
     static let bench = Subcommand(
         name: "bench",
         flags: [

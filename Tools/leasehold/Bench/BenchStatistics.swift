@@ -78,7 +78,6 @@ package struct BenchReport: Sendable {
     let p999: Nanoseconds?
     let longestGap: Nanoseconds
 
-    /// The form for scripts.
     package var json: JSON {
         .object([
             ("workload", .string(workload.rawValue)), ("connections", .number(connections)), ("depth", .number(depth)),
@@ -94,7 +93,6 @@ package struct BenchReport: Sendable {
         return .number(time.rawValue / 1_000)
     }
 
-    /// The form for people.
     package var table: String {
         func formatLatency(_ time: Nanoseconds?) -> String { time.map { "\($0.rawValue / 1_000)us" } ?? "" }
         let what = workload == .failover ? "gap" : "latency"

@@ -32,7 +32,6 @@ package final class OperationLog: @unchecked Sendable {
         /// The TTL that the operation started.
         package var ttl: Nanoseconds?
 
-        /// Creates a line.
         package init(
             _ operation: Operation, name: String, claim: ClaimID?, token: FencingToken?, sent: MonotonicTime,
             replied: MonotonicTime?, ttl: Nanoseconds?

@@ -11,7 +11,6 @@ extension Flag {
 
 /// Certificates for nodes, clients and administrators.
 extension Subcommand {
-    /// Creates a CA and the first identities.
     static let certCreate = Subcommand(
         name: "cert create", parameters: [.required("DIR")],
         flags: [
@@ -86,7 +85,6 @@ extension Subcommand {
         }
     }
 
-    /// Lists identities and when their certificates expire.
     static let certList = Subcommand(
         name: "cert list", parameters: [.required("DIR")],
         summary: "Show identities and when their certificates expire.",
@@ -105,7 +103,6 @@ extension Subcommand {
         return identities.contains { $0.certificate.validity.warningsDue(at: now) > 0 } ? 1 : 0
     }
 
-    /// Replaces all certificates.
     static let certRenew = Subcommand(
         name: "cert renew", parameters: [.required("DIR")],
         flags: [
@@ -130,7 +127,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Replaces the CA.
     static let certAuthority = Subcommand(
         name: "cert authority", parameters: [.required("DIR")],
         flags: [

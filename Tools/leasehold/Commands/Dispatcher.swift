@@ -8,7 +8,6 @@ package struct Dispatcher: Sendable {
 
     private let program: Program
 
-    /// Creates a dispatcher for these commands.
     package init(groups: [CommandGroup] = CommandGroup.all) {
         program = Program(
             name: "leasehold", summary: "Leasehold: a replicated lease store with fencing tokens.",

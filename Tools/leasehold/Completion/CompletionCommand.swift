@@ -1,7 +1,6 @@
 internal import CommandLineToolkit
 
 extension Subcommand {
-    /// Prints a shell completion script.
     static let completion = Subcommand(
         name: "completion",
         parameters: [.required("SHELL", choices: CompletionScript.Shell.allCases.map(\.rawValue))],

@@ -16,7 +16,6 @@ package struct CompletionScript: Sendable {
     struct Completions: Hashable {
         /// The words so far: a command, the first word of one, or nothing.
         var words: String
-        /// The candidates.
         var candidates: [Candidate]
     }
 
@@ -31,7 +30,6 @@ package struct CompletionScript: Sendable {
     /// Creates scripts for these commands.
     package init(commands: [Subcommand]) { self.commands = commands }
 
-    /// The script.
     package func text(for shell: Shell) -> String {
         switch shell {
         case .bash: bash

@@ -19,7 +19,6 @@ package struct DevClusterLayout: Hashable, Sendable {
     /// The highest base port that leaves room for all ports.
     package static var basePortMax: Int { 65_535 - 200 - nodesMax }
 
-    /// Creates a layout.
     package init(nodes: Int, basePort: Int, directory: String) {
         self.nodes = nodes
         self.basePort = basePort

@@ -3,7 +3,6 @@ internal import LeaseholdBase
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Runs a cluster for development.
     static let dev = Subcommand(
         name: "dev",
         flags: [

@@ -6,7 +6,6 @@ internal import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Checks whether a token is current.
     static let check = Subcommand(
         name: "check",
         parameters: [.required("NAME")],

@@ -6,7 +6,6 @@ package import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Shows the past tenures of a lease.
     static let history = Subcommand(
         name: "history",
         parameters: [.required("NAME")],
@@ -37,7 +36,6 @@ extension Subcommand {
 }
 
 extension HistoryReport {
-    /// The form for people.
     package var table: String {
         guard !tenures.isEmpty else { return "no past tenures are known\n" }
         // Without TLS, nobody has an identity.

@@ -4,7 +4,6 @@ internal import LeaseholdServer
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Shows the content of a data directory.
     static let journalInspect = Subcommand(
         name: "journal inspect",
         parameters: [.required("DIR")],

@@ -84,7 +84,6 @@ package struct JournalSummary: Sendable {
         return members
     }
 
-    /// The form for people.
     package var table: String {
         var rows: [(key: String, value: String)] = []
         rows.append(("node", owner?.node.description ?? ""))

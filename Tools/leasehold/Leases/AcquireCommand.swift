@@ -7,7 +7,6 @@ internal import LeaseholdReports
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Acquires a lease.
     static let acquire = Subcommand(
         name: "acquire",
         parameters: [.required("NAME")],

@@ -5,7 +5,6 @@ internal import LeaseholdClientCore
 internal import LeaseholdReports
 
 extension Subcommand {
-    /// Cancels an acquire.
     static let cancel = Subcommand(
         name: "cancel",
         parameters: [.required("NAME")],

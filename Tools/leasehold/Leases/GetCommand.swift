@@ -6,7 +6,6 @@ internal import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Reads one lease.
     static let get = Subcommand(
         name: "get",
         parameters: [.required("NAME")],

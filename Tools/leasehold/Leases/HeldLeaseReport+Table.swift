@@ -3,7 +3,6 @@ internal import LeaseholdBase
 package import LeaseholdReports
 
 extension HeldLeaseReport {
-    /// The form for people.
     package var table: String {
         let recordRow = (record ?? nil).map { [("record", $0.contentText)] } ?? []
         let rows = [

@@ -6,7 +6,6 @@ package import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Lists leases.
     static let list = Subcommand(
         name: "list",
         parameters: [.optional("PREFIX")],

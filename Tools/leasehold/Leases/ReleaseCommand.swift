@@ -5,7 +5,6 @@ internal import LeaseholdClientCore
 internal import LeaseholdReports
 
 extension Subcommand {
-    /// Releases a claim.
     static let release = Subcommand(
         name: "release",
         parameters: [.required("NAME")],

@@ -8,7 +8,6 @@ internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Renews a claim.
     static let renew = Subcommand(
         name: "renew",
         parameters: [.required("NAME")],

@@ -5,7 +5,6 @@ internal import LeaseholdClientCore
 internal import LeaseholdReports
 
 extension Subcommand {
-    /// Changes the value of a claim.
     static let update = Subcommand(
         name: "update",
         parameters: [.required("NAME")],

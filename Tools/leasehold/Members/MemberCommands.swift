@@ -6,7 +6,6 @@ internal import LeaseholdWire
 internal import Raft
 
 extension Subcommand {
-    /// Lists the members.
     static let memberList = Subcommand(
         name: "member list",
         flags: Flag.client,
@@ -21,7 +20,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Adds a node.
     static let memberAdd = Subcommand(
         name: "member add",
         parameters: [.required("ADDRESS")],
@@ -46,7 +44,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Gives a learner a vote.
     static let memberPromote = Subcommand(
         name: "member promote",
         parameters: [.required("NODE")],
@@ -58,7 +55,6 @@ extension Subcommand {
         try change(.promote(try parseNodeID(arguments.positionals[0])), arguments)
     }
 
-    /// Removes a member.
     static let memberRemove = Subcommand(
         name: "member remove",
         parameters: [.required("NODE")],
@@ -74,7 +70,6 @@ extension Subcommand {
         try change(.remove(try parseNodeID(arguments.positionals[0])), arguments)
     }
 
-    /// Replaces a voter by a learner.
     static let memberReplace = Subcommand(
         name: "member replace",
         parameters: [.required("NODE"), .required("WITH")],

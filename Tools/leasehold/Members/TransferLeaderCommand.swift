@@ -4,7 +4,6 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Transfers leadership.
     static let transferLeader = Subcommand(
         name: "transfer-leader",
         parameters: [.optional("NODE")],

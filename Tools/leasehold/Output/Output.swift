@@ -14,7 +14,6 @@ package struct Output: Sendable {
     package let format: OutputFormat
     private let stream: StandardStream
 
-    /// Creates an output for a format.
     package init(format: OutputFormat, to stream: StandardStream = .output) {
         self.format = format
         self.stream = stream

@@ -13,7 +13,6 @@ extension Subcommand {
         .value("if-version", "VERSION", "the version that the record must have; 0: it must not exist"),
     ]
 
-    /// Reads a record.
     static let recordGet = Subcommand(
         name: "record get",
         parameters: [.required("NAME")],
@@ -43,7 +42,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Lists records.
     static let recordList = Subcommand(
         name: "record list",
         parameters: [.optional("PREFIX")],
@@ -76,7 +74,6 @@ extension Subcommand {
         return 0
     }
 
-    /// Writes a record.
     static let recordPut = Subcommand(
         name: "record put",
         parameters: [.required("NAME")],
@@ -102,7 +99,6 @@ extension Subcommand {
         return try write(arguments, content: try content(arguments), ttl: ttl)
     }
 
-    /// Deletes a record.
     static let recordDelete = Subcommand(
         name: "record delete",
         parameters: [.required("NAME")],

@@ -5,7 +5,6 @@ internal import LeaseholdBase
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Runs a command while a lease is held.
     static let run = Subcommand(
         name: "run",
         parameters: [.required("NAME")],

@@ -6,7 +6,6 @@ internal import LeaseholdServer
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Serves HTTP clients in a process of its own.
     static let gateway = Subcommand(
         name: "gateway",
         flags: [

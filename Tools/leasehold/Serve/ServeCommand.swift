@@ -5,7 +5,6 @@ internal import LeaseholdServer
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Runs a node.
     static let serve = Subcommand(
         name: "serve",
         flags: [

@@ -5,7 +5,6 @@ package import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Lists the members of a service.
     static let serviceLookup = Subcommand(
         name: "service lookup",
         parameters: [.required("NAME")],

@@ -4,7 +4,6 @@ internal import LeaseholdBase
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Keeps a member of a service registered.
     static let serviceRegister = Subcommand(
         name: "service register",
         parameters: [.required("NAME")],

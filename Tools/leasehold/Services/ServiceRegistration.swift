@@ -125,9 +125,8 @@ final class ServiceRegistration: LeaseClient.EventHandler {
 package struct RegistrationReport: LineReport, Sendable {
     let tenure: HeldLeaseReport
 
-    /// The text form.
     package var line: String { "registered under \(tenure.name) as claim \(tenure.claim)" }
 
-    /// The JSON form, as of `acquire`.
+    /// The same keys as for `renew`.
     package var json: JSON { tenure.json }
 }

@@ -18,7 +18,6 @@ package struct BackupReport {
         self.backup = backup
     }
 
-    /// The form for scripts.
     package var jsonFields: [JSON.Member] {
         let (header, machine) = (backup.header, backup.machine)
         let membership = backup.membership
@@ -44,7 +43,6 @@ package struct BackupReport {
         ]
     }
 
-    /// The form for people.
     package var table: String {
         var rows: [(key: String, value: String)] = [
             ("file", path), ("bytes", "\(id.byteCount)"), ("checksum", checksum),

@@ -30,7 +30,6 @@ struct ClusterBackup {
         ]
     }
 
-    /// The form for people.
     var table: String {
         var text =
             report.table + "\nSaved from node \(node). Includes everything acknowledged before the command started."

@@ -2,7 +2,6 @@ internal import CommandLineToolkit
 internal import LeaseholdBase
 
 extension Subcommand {
-    /// Checks a backup and shows its content.
     static let snapshotInspect = Subcommand(
         name: "snapshot inspect",
         parameters: [.required("FILE")],

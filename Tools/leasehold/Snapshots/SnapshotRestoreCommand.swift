@@ -8,7 +8,6 @@ internal import LeaseholdServer
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Creates the first node of a new cluster from a backup.
     static let snapshotRestore = Subcommand(
         name: "snapshot restore",
         parameters: [.required("FILE")],
@@ -104,7 +103,6 @@ package struct RestoredRights: Hashable, Sendable {
     /// Principals to block, in addition to those of the backup.
     package var blocked: [String]
 
-    /// Creates an instance from its fields.
     package init(
         usesTLS: Bool = false, dropsRules: Bool = false, dropsTokens: Bool = false, tlsFlag: String? = nil,
         blocked: [String] = []
@@ -205,7 +203,6 @@ package struct RestoredNode {
         for parent in parents.reversed() { try FileSystem.synchronizeDirectory(parent) }
     }
 
-    /// The form for scripts.
     package var jsonFields: [JSON.Member] {
         let old = backup.header
         return [

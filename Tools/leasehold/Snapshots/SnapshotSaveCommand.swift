@@ -6,7 +6,6 @@ internal import LeaseholdServer
 internal import LeaseholdSystem
 
 extension Subcommand {
-    /// Saves a backup of a cluster or of a stopped node.
     static let snapshotSave = Subcommand(
         name: "snapshot save",
         parameters: [.required("FILE")],
@@ -91,7 +90,6 @@ package struct StoppedNodeBackup {
         }
     }
 
-    /// The form for scripts.
     package var jsonFields: [JSON.Member] {
         report.jsonFields + [
             ("node", .number(node.rawValue)), ("uncommitted", .number(uncommittedCount)),
@@ -99,7 +97,6 @@ package struct StoppedNodeBackup {
         ]
     }
 
-    /// The form for people.
     package var table: String {
         var text = report.table
         text += "\nSaved from node \(node)."

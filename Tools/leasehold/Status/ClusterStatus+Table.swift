@@ -4,7 +4,6 @@ internal import LeaseholdWire
 internal import Raft
 
 extension ClusterStatus {
-    /// The form for people.
     package var table: String {
         var table = Table([
             .number("id"), .text("role"), .number("term"), .number("leader"), .number("last"), .number("commit"),

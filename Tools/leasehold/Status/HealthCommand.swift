@@ -4,7 +4,6 @@ internal import LeaseholdSystem
 package import LeaseholdWire
 
 extension Subcommand {
-    /// Probes one node, for supervisors.
     static let health = Subcommand(
         name: "health",
         parameters: [.optional("ADDRESS")],
@@ -94,7 +93,6 @@ package struct NodeHealth: Sendable {
         }
     }
 
-    /// The form for scripts.
     package var json: JSON {
         .object([
             ("node", .nullable(status.map { .number($0.identity.node.rawValue) })),
@@ -106,7 +104,6 @@ package struct NodeHealth: Sendable {
         ])
     }
 
-    /// The form for people.
     package var table: String {
         let name = status.map { "node \($0.identity.node), \($0.role.name)" } ?? "a node"
         return "\(name): alive, \(notReadyReason.map { "not ready: \($0)" } ?? "ready")\n"

@@ -5,7 +5,6 @@ internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Shows the status of all members.
     static let status = Subcommand(
         name: "status",
         flags: [.boolean("check", "exit with 69 unless a majority follows a leader")] + Flag.client,

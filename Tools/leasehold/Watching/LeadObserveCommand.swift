@@ -4,7 +4,6 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Shows the current leader and every change.
     static let leadObserve = Subcommand(
         name: "lead observe",
         parameters: [.required("NAME")],
@@ -56,14 +55,12 @@ package struct LeaderReport: LineReport, Sendable {
 
     private var text: String? { observed.holder.flatMap { String(validating: $0.value, as: UTF8.self) } }
 
-    /// The text form.
     package var line: String {
         guard let holder = observed.holder else { return "\(observed.position)  nobody" }
         let value = holder.value.isEmpty ? "" : "  " + (text ?? "base64:" + base64(holder.value))
         return "\(observed.position)  \(holder.label)  token \(holder.token)" + value
     }
 
-    /// The JSON form.
     package var json: JSON {
         let holder = observed.holder
         var members: [JSON.Member] = [

@@ -37,8 +37,6 @@ struct LineStreamWriter: Sendable {
 
 /// A result that fits on one line.
 protocol LineReport {
-    /// The text form.
     var line: String { get }
-    /// The JSON form.
     var json: JSON { get }
 }

@@ -8,7 +8,6 @@ internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
-    /// Shows lease events.
     static let watch = Subcommand(
         name: "watch",
         parameters: [.optional("PREFIX")],

@@ -57,7 +57,9 @@ let pure: [Target] = [
     .target(
         name: "LeaseStateMachine", dependencies: ["LeaseholdBase", "LeaseModel"], swiftSettings: strict + returnsSpans),
     .target(
-        name: "LeaseholdWire", dependencies: ["LeaseholdBase", "Raft", "LeaseModel"],
+        name: "LeaseholdWire", dependencies: ["LeaseholdBase", "LeaseModel"], swiftSettings: strict + returnsSpans),
+    .target(
+        name: "LeaseholdPeerWire", dependencies: ["LeaseholdBase", "Raft", "LeaseholdWire"],
         swiftSettings: strict + returnsSpans),
     .target(
         name: "LeaseholdJournal", dependencies: ["LeaseholdBase", "Raft"],
@@ -65,7 +67,8 @@ let pure: [Target] = [
     .target(
         name: "LeaseholdReplica",
         dependencies: [
-            "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
+            "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdPeerWire",
+            "LeaseholdJournal",
         ],
         swiftSettings: strict + returnsSpans),
     .target(
@@ -73,7 +76,7 @@ let pure: [Target] = [
         swiftSettings: strict + returnsSpans),
     .target(
         name: "LeaseholdReports",
-        dependencies: ["LeaseholdBase", "Raft", "LeaseModel", "LeaseholdWire", "LeaseholdClientCore"],
+        dependencies: ["LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdClientCore"],
         swiftSettings: strict),
     .target(
         name: "LeaseholdHTTP",
@@ -140,7 +143,8 @@ let impure: [Target] = [
 ]
 
 let everyPureTarget: [Target.Dependency] = [
-    "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
+    "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdPeerWire",
+    "LeaseholdJournal",
     "LeaseholdReplica", "LeaseholdClientCore",
 ]
 
@@ -164,7 +168,8 @@ let tests: [Target] = [
     .testTarget(
         name: "LeaseholdWireTests",
         dependencies: [
-            "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdReplica",
+            "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdPeerWire",
+            "LeaseholdReplica",
         ],
         swiftSettings: forTests),
     .testTarget(
@@ -178,13 +183,15 @@ let tests: [Target] = [
         name: "LeaseholdReplicaTests",
         dependencies: [
             "CAllocationCounter", "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire",
+            "LeaseholdPeerWire",
             "LeaseholdJournal",
             "LeaseholdReplica", "Simulator",
         ], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdClientCoreTests",
         dependencies: [
-            "LeaseholdBase", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdReplica",
+            "LeaseholdBase", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdPeerWire",
+            "LeaseholdReplica",
             "LeaseholdClientCore",
         ],
         swiftSettings: forTests),

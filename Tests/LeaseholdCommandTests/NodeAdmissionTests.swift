@@ -1,6 +1,7 @@
 import CommandLineToolkit
 import LeaseholdBase
 import LeaseholdCommand
+import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdSystem
 import LeaseholdWire

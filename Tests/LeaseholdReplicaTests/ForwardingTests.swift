@@ -1,6 +1,7 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdJournal
+import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
 import Testing

@@ -1,5 +1,6 @@
 import LeaseholdBase
 import LeaseholdJournal
+import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
 import Testing

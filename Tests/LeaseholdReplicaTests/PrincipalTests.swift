@@ -1,5 +1,6 @@
 import LeaseModel
 import LeaseholdBase
+import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
 import Testing

@@ -2,6 +2,7 @@ import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdJournal
+import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdWire
 import Raft

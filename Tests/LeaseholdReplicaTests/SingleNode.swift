@@ -2,6 +2,7 @@ import CAllocationCounter
 import LeaseModel
 import LeaseholdBase
 import LeaseholdJournal
+import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdWire
 import Raft

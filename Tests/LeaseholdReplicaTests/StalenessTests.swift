@@ -1,6 +1,7 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
+import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
 import Testing

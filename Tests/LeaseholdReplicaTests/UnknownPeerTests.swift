@@ -1,5 +1,6 @@
 import LeaseholdBase
 import LeaseholdJournal
+import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdWire
 import Raft

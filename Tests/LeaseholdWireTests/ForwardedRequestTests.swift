@@ -1,4 +1,5 @@
 import LeaseholdBase
+import LeaseholdPeerWire
 import LeaseholdWire
 import Testing
 

@@ -43,6 +43,17 @@ struct ArchitectureTests {
         return dependencies
     }
 
+    /// An application compiles everything that the SDK depends on.
+    @Test func sdkDoesNotDependOnTheCodeOfNodes() throws {
+        let declared = try Self.dependencies(in: Repository.text("Package.swift"))
+        var (reached, unvisited) = (Set<String>(), ["Leasehold"])
+        while let target = unvisited.popLast() {
+            if reached.insert(target).inserted { unvisited += try #require(declared[target]) }
+        }
+        #expect(reached.contains("LeaseholdWire"))
+        #expect(reached.isDisjoint(with: ["Raft", "LeaseStateMachine"]))
+    }
+
     @Test func pageListsEveryTargetWithItsDependencies() throws {
         let declared = try Self.dependencies(in: Repository.text("Package.swift"))
         let folders = try FileManager.default.contentsOfDirectory(

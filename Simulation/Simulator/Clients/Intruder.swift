@@ -1,6 +1,7 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
+import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdWire
 import Raft

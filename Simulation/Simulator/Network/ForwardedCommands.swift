@@ -1,5 +1,6 @@
 import LeaseModel
 import LeaseholdBase
+import LeaseholdPeerWire
 import LeaseholdWire
 
 /// The client commands in packets that a follower forwards to the leader.

@@ -1,3 +1,4 @@
+import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
 

@@ -1,6 +1,7 @@
 internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
+internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 

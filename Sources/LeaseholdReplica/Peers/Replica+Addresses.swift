@@ -1,4 +1,5 @@
 package import LeaseholdBase
+internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 

@@ -1,5 +1,6 @@
 package import LeaseholdBase
 internal import LeaseholdJournal
+internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 

@@ -2,6 +2,7 @@ internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdJournal
+internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 

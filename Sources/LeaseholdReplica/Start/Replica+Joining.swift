@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 

@@ -1,6 +1,5 @@
 package import LeaseholdBase
 package import LeaseholdWire
-internal import Raft
 
 /// The status of all members, combined from the nodes that answered.
 package struct ClusterStatus: Sendable {

@@ -1,5 +1,4 @@
 package import LeaseholdBase
-package import Raft
 
 /// Asks the leader to change the membership. The response is a ``MemberList``, once the change is final.
 ///
@@ -115,10 +114,10 @@ package struct MemberList: Hashable, Sendable {
     /// All members, ordered by ID. At most ``WireLimits/statusMembers``.
     package var members: [Item]
 
-    /// Creates a list from a membership.
-    package init(_ membership: Membership) {
-        cluster = membership.clusterID
-        members = membership.members.map { Item(member: $0, isVoter: membership.isVoter($0.id)) }
+    /// Memberwise initializer.
+    package init(cluster: ClusterID, members: [Item]) {
+        self.cluster = cluster
+        self.members = members
     }
 
     /// Appends the response as a complete frame. Sets the header's kind.

@@ -1,5 +1,4 @@
 package import LeaseholdBase
-package import Raft
 
 /// A node's role in its cluster.
 package enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {

@@ -1,5 +1,24 @@
 package import LeaseholdBase
-internal import Raft
+
+/// Identifies a snapshot file. Files with the same reference have the same bytes on every node.
+package struct SnapshotReference: Hashable, Sendable {
+    /// The last entry whose effect the snapshot contains.
+    package var position: LogPosition
+    /// The size of the file in bytes.
+    package var byteCount: Int
+    /// The checksum of the file.
+    package var checksum: UInt32
+
+    /// The index of the last entry whose effect the snapshot contains.
+    package var index: LogIndex { position.index }
+
+    /// Creates a reference.
+    package init(position: LogPosition, byteCount: Int, checksum: UInt32) {
+        self.position = position
+        self.byteCount = byteCount
+        self.checksum = checksum
+    }
+}
 
 /// Downloads a snapshot from a node's disk. The client first requests its reference, and then each piece of the file.
 /// The node keeps no state for a download.
@@ -143,7 +162,7 @@ private enum SnapshotStep: UInt8 {
 
 extension SnapshotReference {
     /// Appends the encoded reference, which has 28 bytes.
-    func encode(into bytes: inout [UInt8]) {
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: position.index.rawValue)
         bytes.append(uint64: position.term.rawValue)
         bytes.append(uint64: UInt64(byteCount))

@@ -1,9 +1,9 @@
-import LeaseholdBase
+package import LeaseholdBase
 
 extension ByteReader {
     /// Reads UTF-8 text with a one-byte length prefix.
     @_lifetime(self: copy self)
-    mutating func shortText(upTo limit: Int) throws(ByteDecodingError) -> String {
+    package mutating func shortText(upTo limit: Int) throws(ByteDecodingError) -> String {
         try text(count: Int(try byte()), upTo: limit)
     }
 
@@ -25,7 +25,7 @@ extension ByteReader {
 
     /// Reads a Boolean: one byte, 0 or 1.
     @_lifetime(self: copy self)
-    mutating func flag() throws(ByteDecodingError) -> Bool {
+    package mutating func flag() throws(ByteDecodingError) -> Bool {
         switch try byte() {
         case 0: false
         case 1: true
@@ -43,7 +43,7 @@ extension ByteReader {
 
     /// Reads a duration in whole milliseconds.
     @_lifetime(self: copy self)
-    mutating func milliseconds() throws(ByteDecodingError) -> Nanoseconds {
+    package mutating func milliseconds() throws(ByteDecodingError) -> Nanoseconds {
         .milliseconds(Int64(try uint32()))
     }
 
@@ -53,18 +53,19 @@ extension ByteReader {
     /// one more.
     @_lifetime(self: copy self)
     @_lifetime(copy self)
-    mutating func optionalFields() throws(ByteDecodingError) -> RawSpan {
+    package mutating func optionalFields() throws(ByteDecodingError) -> RawSpan {
         try slice(Int(try uint16()))
     }
 
     /// Skips the optional fields.
     @_lifetime(self: copy self)
-    mutating func skipOptionalFields() throws(ByteDecodingError) {
+    package mutating func skipOptionalFields() throws(ByteDecodingError) {
         _ = try slice(Int(try uint16()))
     }
 
+    /// Reads a cluster ID.
     @_lifetime(self: copy self)
-    mutating func cluster() throws(ByteDecodingError) -> ClusterID {
+    package mutating func cluster() throws(ByteDecodingError) -> ClusterID {
         let high = try uint64()
         return ClusterID(high: high, low: try uint64())
     }
@@ -72,7 +73,7 @@ extension ByteReader {
 
 extension [UInt8] {
     /// Appends the length in one byte, and then the text. Longer text is truncated after the last whole character.
-    mutating func append(shortText text: String, upTo limit: Int = 255) {
+    package mutating func append(shortText text: String, upTo limit: Int = 255) {
         let text = cut(text, to: Swift.min(limit, 255))
         append(UInt8(text.utf8.count))
         append(contentsOf: text.utf8)
@@ -85,7 +86,8 @@ extension [UInt8] {
         append(contentsOf: text.utf8)
     }
 
-    mutating func append(flag: Bool) { append(flag ? 1 : 0) }
+    /// Appends a Boolean: one byte, 0 or 1.
+    package mutating func append(flag: Bool) { append(flag ? 1 : 0) }
 
     /// Appends a duration. A negative one is written as zero.
     mutating func append(nanoseconds: Nanoseconds) {
@@ -93,20 +95,22 @@ extension [UInt8] {
     }
 
     /// Appends a duration in milliseconds, rounded up and limited to 32 bits.
-    mutating func append(milliseconds time: Nanoseconds) {
+    package mutating func append(milliseconds time: Nanoseconds) {
         let rounded = (time + Nanoseconds(999_999)).milliseconds
         append(uint32: UInt32(clamping: Swift.max(0, rounded)))
     }
 
-    mutating func append(cluster: ClusterID) {
+    /// Appends a cluster ID.
+    package mutating func append(cluster: ClusterID) {
         append(uint64: cluster.high)
         append(uint64: cluster.low)
     }
 
-    mutating func appendNoOptionalFields() { append(uint16: 0) }
+    /// Ends a message that has no optional fields.
+    package mutating func appendNoOptionalFields() { append(uint16: 0) }
 
     /// Appends the optional fields at the end of a message, at most 65,535 bytes.
-    mutating func appendOptionalFields(_ fields: (inout [UInt8]) -> Void) {
+    package mutating func appendOptionalFields(_ fields: (inout [UInt8]) -> Void) {
         let start = count
         append(uint16: 0)
         fields(&self)

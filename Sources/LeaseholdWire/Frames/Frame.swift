@@ -4,21 +4,21 @@ internal import LeaseholdBase
 package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     /// From either side, before it closes the connection: ``ConnectionErrorMessage``.
     case connectionError = 1
-    /// The first frame from the node that opened the connection: ``PeerHello``.
+    /// The first frame from the node that opened the connection: `PeerHello`.
     case peerHello = 2
-    /// The response to ``peerHello``: a ``PeerHello`` with the chosen protocol version.
+    /// The response to ``peerHello``: a `PeerHello` with the chosen protocol version.
     case peerHelloResponse = 3
-    /// A Raft message without entries: see ``RaftMessageCodec``.
+    /// A Raft message without entries: see `RaftMessageCodec`.
     case raftMessage = 4
-    /// A Raft append with its entries: see ``RaftMessageCodec``.
+    /// A Raft append with its entries: see `RaftMessageCodec`.
     case raftAppendEntries = 5
-    /// A message for the bootstrap of a cluster: see ``BootstrapMessageCodec``.
+    /// A message for the bootstrap of a cluster: see `BootstrapMessageCodec`.
     case bootstrap = 6
-    /// A piece of a snapshot, or the reply to one: see ``SnapshotMessageCodec``.
+    /// A piece of a snapshot, or the reply to one: see `SnapshotMessageCodec`.
     case snapshot = 7
-    /// New addresses of members: ``AddressNotice``.
+    /// New addresses of members: `AddressNotice`.
     case addressNotice = 24
-    /// A client's request that a follower forwards to the leader: ``ForwardedRequest``. The leader answers with a
+    /// A client's request that a follower forwards to the leader: `ForwardedRequest`. The leader answers with a
     /// ``response`` frame on the same connection.
     case forwardedRequest = 16
 

@@ -1,4 +1,4 @@
-import LeaseholdBase
+package import LeaseholdBase
 
 /// A range of protocol versions that one side supports.
 @frozen package struct ProtocolRange: Hashable, Sendable {
@@ -58,12 +58,14 @@ import LeaseholdBase
 }
 
 extension ProtocolRange {
-    func encode(into bytes: inout [UInt8]) {
+    /// Appends the encoded range.
+    package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint16: oldest)
         bytes.append(uint16: newest)
     }
 
-    init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+    /// Decodes a range.
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         oldest = try reader.uint16()
         newest = try reader.uint16()
         guard oldest <= newest else { throw .invalid }

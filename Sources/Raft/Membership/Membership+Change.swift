@@ -1,4 +1,4 @@
-import LeaseholdBase
+public import LeaseholdBase
 
 /// Computes the result of a change, without knowing which nodes are available.
 ///

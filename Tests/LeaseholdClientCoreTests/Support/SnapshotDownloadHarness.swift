@@ -2,6 +2,7 @@ import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdClientCore
+import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
 import Testing

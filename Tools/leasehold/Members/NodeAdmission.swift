@@ -1,9 +1,8 @@
 package import CommandLineToolkit
-internal import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdClientCore
 package import LeaseholdSystem
 package import LeaseholdWire
-package import Raft
 
 /// Adds a running node to a cluster: asks the node who it is, and the cluster to add it as a learner.
 ///

@@ -1,4 +1,5 @@
 package import LeaseholdBase
+internal import LeaseholdWire
 package import Raft
 
 /// A received Raft message. The decoder puts the entries into a separate batch.

@@ -1,4 +1,5 @@
 package import LeaseholdBase
+internal import LeaseholdWire
 
 /// Checks the connection to another node, which answers with the same message.
 ///

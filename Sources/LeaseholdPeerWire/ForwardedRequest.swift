@@ -1,4 +1,5 @@
 package import LeaseholdBase
+package import LeaseholdWire
 
 /// A client's request that a follower forwards to the leader, on its own connection to it.
 ///

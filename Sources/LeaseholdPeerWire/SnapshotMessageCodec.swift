@@ -1,25 +1,5 @@
 package import LeaseholdBase
-package import Raft
-
-/// Identifies a snapshot file. Files with the same reference have the same bytes on every node.
-package struct SnapshotReference: Hashable, Sendable {
-    /// The last entry whose effect the snapshot contains.
-    package var position: LogPosition
-    /// The size of the file in bytes.
-    package var byteCount: Int
-    /// The checksum of the file.
-    package var checksum: UInt32
-
-    /// The index of the last entry whose effect the snapshot contains.
-    package var index: LogIndex { position.index }
-
-    /// Creates a reference.
-    package init(position: LogPosition, byteCount: Int, checksum: UInt32) {
-        self.position = position
-        self.byteCount = byteCount
-        self.checksum = checksum
-    }
-}
+package import LeaseholdWire
 
 /// How a node answers a piece of a snapshot.
 package enum SnapshotReply: Hashable, Sendable {

@@ -1,5 +1,5 @@
 package import LeaseholdBase
-package import Raft
+internal import LeaseholdWire
 
 /// Tells a node the new addresses of members, as long as they are not in the membership.
 ///

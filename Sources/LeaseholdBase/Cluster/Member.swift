@@ -1,5 +1,3 @@
-public import LeaseholdBase
-
 /// A member of the cluster: its addresses, and the data directory that it must have (traps 34, 36).
 public struct Member: Hashable, Sendable {
     /// The member's ID.

@@ -1,4 +1,5 @@
 package import LeaseholdBase
+internal import LeaseholdWire
 package import Raft
 
 /// A received bootstrap message.

@@ -4,8 +4,6 @@ internal import LeaseholdWire
 /// Tells a node the new addresses of members, as long as they are not in the membership.
 ///
 ///     | count u8 | per member: id u64, incarnation u64, peer address text, client address text | optional fields |
-///
-/// Sent only to nodes with ``FeatureSet/addressNotices``.
 package struct AddressNotice: Hashable, Sendable {
     /// The members with their new addresses. At most ``WireLimits/statusMembers``.
     package var members: [Member]

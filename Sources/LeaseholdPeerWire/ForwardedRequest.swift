@@ -3,7 +3,8 @@ package import LeaseholdWire
 
 /// A client's request that a follower forwards to the leader, on its own connection to it.
 ///
-///     | correlation u64 | timeout ms u32 | operation u8 | principal length u8 | principal | optional fields … | body … |
+///     | correlation u64 | timeout ms u32 | operation u8 | principal length u8 | principal |
+///     | bearer token u64 | acting node u64 | optional fields … | body … |
 ///
 /// The leader sends the response that a client would get, with this correlation ID. A request is forwarded only once.
 /// If the receiver does not lead, it answers ``ResponseKind/notLeader``.
@@ -32,9 +33,9 @@ package struct ForwardedRequest: ~Escapable {
         let remaining = try reader.milliseconds()
         let operation = RequestOperation(rawValue: try reader.byte())
         let principal = try reader.slice(Int(try reader.byte()))
-        var optional = ByteReader(try reader.optionalFields())
-        let bearerToken = BearerTokenID(optional.remaining > 0 ? try optional.uint64() : 0)
-        let actingNode = NodeID(optional.remaining > 0 ? try optional.uint64() : 0)
+        let bearerToken = BearerTokenID(try reader.uint64())
+        let actingNode = NodeID(try reader.uint64())
+        try reader.skipOptionalFields()
         let body = try reader.slice(reader.remaining)
         self.correlation = correlation
         self.timeout = remaining
@@ -60,14 +61,9 @@ package struct ForwardedRequest: ~Escapable {
         precondition(principal.byteCount <= Principal.maxBytes, "the principal was verified")
         bytes.append(UInt8(truncatingIfNeeded: principal.byteCount))
         bytes.append(bytes: principal)
-        if bearerToken.rawValue == 0, actingNode.rawValue == 0 {
-            bytes.appendNoOptionalFields()
-        } else {
-            bytes.appendOptionalFields {
-                $0.append(uint64: bearerToken.rawValue)
-                $0.append(uint64: actingNode.rawValue)
-            }
-        }
+        bytes.append(uint64: bearerToken.rawValue)
+        bytes.append(uint64: actingNode.rawValue)
+        bytes.appendNoOptionalFields()
         bytes.append(bytes: body)
         return FrameWriter.finish(at: start, in: &bytes)
     }

@@ -5,8 +5,6 @@ package import LeaseholdWire
 package struct PeerHello: Hashable, Sendable {
     /// The protocol versions that the sender supports. In a response, the chosen version only.
     package var protocols: ProtocolRange
-    /// The features that the sender supports.
-    package var features: FeatureSet
     /// The sender's cluster, or uninitialized.
     package var cluster: ClusterID
     /// The sender.
@@ -25,17 +23,16 @@ package struct PeerHello: Hashable, Sendable {
     /// The command levels that the sender's program supports and that its cluster uses.
     package var levels: CommandLevels
     /// The address that the sender connected to. It proves to the receiver that other nodes reach it there. Empty in a
-    /// response, and from older versions.
+    /// response.
     package var dialedAddress: String
 
     /// Memberwise initializer.
     package init(
-        protocols: ProtocolRange = .current, features: FeatureSet = .current, cluster: ClusterID,
+        protocols: ProtocolRange = .current, cluster: ClusterID,
         sender: NodeIdentity, receiver: NodeIdentity, newestSyncedBatch: UInt64, peerAddress: String,
         clientAddress: String, levels: CommandLevels = .first, dialedAddress: String = ""
     ) {
         self.protocols = protocols
-        self.features = features
         self.cluster = cluster
         self.sender = sender
         self.receiver = receiver
@@ -46,24 +43,19 @@ package struct PeerHello: Hashable, Sendable {
         self.dialedAddress = dialedAddress
     }
 
-    /// The size of the optional fields without a dialed address, in bytes.
-    package static let optionalFieldBytes = CommandLevels.byteCount + 1
-
     /// Appends the handshake as a complete frame.
     package func encodeFrame(isResponse: Bool, into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(isResponse ? .peerHelloResponse : .peerHello, in: &bytes)
         protocols.encode(into: &bytes)
-        bytes.append(uint64: features.rawValue)
         bytes.append(cluster: cluster)
         sender.encode(into: &bytes)
         receiver.encode(into: &bytes)
         bytes.append(uint64: newestSyncedBatch)
         bytes.append(shortText: peerAddress)
         bytes.append(shortText: clientAddress)
-        bytes.appendOptionalFields {
-            levels.encode(into: &$0)
-            $0.append(shortText: dialedAddress)
-        }
+        levels.encode(into: &bytes)
+        bytes.append(shortText: dialedAddress)
+        bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -71,16 +63,15 @@ package struct PeerHello: Hashable, Sendable {
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         protocols = try ProtocolRange(decoding: &reader)
-        features = FeatureSet(rawValue: try reader.uint64())
         cluster = try reader.cluster()
         sender = try NodeIdentity(decoding: &reader)
         receiver = try NodeIdentity(decoding: &reader)
         newestSyncedBatch = try reader.uint64()
         peerAddress = try reader.shortText(upTo: WireLimits.addressBytes)
         clientAddress = try reader.shortText(upTo: WireLimits.addressBytes)
-        var optional = ByteReader(try reader.optionalFields())
-        levels = try CommandLevels(decoding: &optional)
-        dialedAddress = optional.remaining > 0 ? try optional.shortText(upTo: WireLimits.addressBytes) : ""
+        levels = try CommandLevels(decoding: &reader)
+        dialedAddress = try reader.shortText(upTo: WireLimits.addressBytes)
+        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

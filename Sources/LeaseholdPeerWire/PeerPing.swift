@@ -1,12 +1,10 @@
 package import LeaseholdBase
 internal import LeaseholdWire
 
-/// Checks the connection to another node, which answers with the same message.
+/// Checks the connection to another node, which answers with the same message and a report.
 ///
-///     | correlation u64 | in a response, optional: clock u64, applied u64, disk u8 |
-///                       | in a request, optional: 1 u8 |
-///
-/// The response contains a status report if the sender supports ``FeatureSet/pingReports``.
+///     request   | correlation u64 | requests disk space u8 |
+///     response  | correlation u64 | requests disk space u8 | clock u64 | applied u64 | disk is low u8 |
 @frozen package struct PeerPing: Hashable, Sendable {
     /// The status of a node when it answers a ping.
     @frozen package struct Report: Hashable, Sendable {
@@ -14,12 +12,11 @@ internal import LeaseholdWire
         package var clock: MonotonicTime
         /// The last entry that the node has applied, or knows as committed and is about to apply.
         package var applied: LogIndex
-        /// Whether the node has no disk space for new leases. Nil if the receiver does not support
-        /// ``FeatureSet/diskReports``.
-        package var isDiskLow: Bool?
+        /// Whether the node has no disk space for new leases.
+        package var isDiskLow: Bool
 
         /// Memberwise initializer.
-        @inlinable package init(clock: MonotonicTime, applied: LogIndex, isDiskLow: Bool? = nil) {
+        @inlinable package init(clock: MonotonicTime, applied: LogIndex, isDiskLow: Bool = false) {
             self.clock = clock
             self.applied = applied
             self.isDiskLow = isDiskLow
@@ -47,12 +44,11 @@ internal import LeaseholdWire
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.ping, in: &bytes)
         bytes.append(uint64: correlation.rawValue)
+        bytes.append(flag: requestsDiskSpace)
         if let report {
             bytes.append(uint64: report.clock.rawValue)
             bytes.append(uint64: report.applied.rawValue)
-            if let isDiskLow = report.isDiskLow { bytes.append(isDiskLow ? 1 : 0) }
-        } else if requestsDiskSpace {
-            bytes.append(1)
+            bytes.append(flag: report.isDiskLow)
         }
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -61,13 +57,11 @@ internal import LeaseholdWire
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         correlation = CorrelationID(try reader.uint64())
-        requestsDiskSpace = reader.remaining == 1
-        if requestsDiskSpace {
-            guard try reader.byte() == 1 else { throw .invalid }
-        } else if reader.remaining > 0 {
-            var report = Report(clock: MonotonicTime(try reader.uint64()), applied: LogIndex(try reader.uint64()))
-            if reader.remaining > 0 { report.isDiskLow = try reader.byte() != 0 }
-            self.report = report
+        requestsDiskSpace = try reader.flag()
+        if reader.remaining > 0 {
+            report = Report(
+                clock: MonotonicTime(try reader.uint64()), applied: LogIndex(try reader.uint64()),
+                isDiskLow: try reader.flag())
         }
         try reader.expectEnd()
     }

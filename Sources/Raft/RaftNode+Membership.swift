@@ -12,8 +12,7 @@ extension RaftNode {
     ///     commit anything until the unresponsive voters are back.
     ///   - heardSince: Only voters that responded after this time, and within an election timeout, count as available. A
     ///     caller that retries with the time of its first attempt detects a voter that crashed just before.
-    ///   - principal: The verified identity of the requester, at most 255 bytes. The entry contains it. Leave it empty
-    ///     if a member may run an older program, which cannot read it.
+    ///   - principal: The verified identity of the requester, at most 255 bytes. The entry contains it.
     public mutating func proposeMembershipChange(
         _ change: MembershipChange, isForced: Bool = false, heardSince: MonotonicTime = .zero,
         requestedBy principal: String = "", now: TimeReading

@@ -31,7 +31,7 @@ struct ClientInMemory {
             var waiting = managed
             (waiting.name, waiting.wait) = ("jobs/b", .forever)
             _ = try client.core.acquire(waiting, isManaged: true, now: now)
-            _ = try client.core.get(name: "jobs/a", wantsCompletion: true, now: now)
+            _ = try client.core.get(name: "jobs/a", now: now)
             _ = try client.core.list(prefix: "jobs/", now: now)
             _ = try client.core.check(FencingToken(7), of: "jobs/a", now: now)
             _ = try client.core.getHistory(of: "jobs/a", now: now)

@@ -84,7 +84,7 @@ extension FuzzTarget {
         let commands = NodeInMemory.commands.map { (RequestOperation.command, $0.bytes) }
         let requests =
             commands + [
-                (.get, bytes { GetRequest.encode(name: "jobs/a", stale: false, wantsCompletion: true, into: &$0) }),
+                (.get, bytes { GetRequest.encode(name: "jobs/a", stale: false, into: &$0) }),
                 (.list, bytes { ListRequest.encode(prefix: "jobs/", after: "", limit: 5, stale: true, into: &$0) }),
                 (.status, []), (.settings, []), (.members, []), (.rights, []),
                 (.transfer, bytes { TransferRequest(target: nil).encode(into: &$0) }),

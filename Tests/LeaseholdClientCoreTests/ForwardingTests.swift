@@ -8,7 +8,7 @@ import Testing
 struct ForwardingTests {
     /// A client with one address, connected to node 1, which follows node 2.
     private func follower(
-        features: FeatureSet = .forwarding, _ adjust: (inout ClientConfiguration) -> Void = { _ in }
+        _ adjust: (inout ClientConfiguration) -> Void = { _ in }
     ) throws -> (harness: ClientHarness, follower: ConnectionID) {
         var harness = ClientHarness(endpoints: ["n1:7401"]) {
             $0.connectsEagerly = true
@@ -17,7 +17,7 @@ struct ForwardingTests {
         harness.turn()
         let accepted = harness.accept("n1:7401")
         let connection = try #require(accepted)
-        harness.welcome(connection, node: 1, leader: 2, features: features)
+        harness.welcome(connection, node: 1, leader: 2)
         return (harness, connection)
     }
 
@@ -69,7 +69,7 @@ struct ForwardingTests {
         }
         let accepted = harness.accept("n2:7402")
         let leader = try #require(accepted)
-        harness.welcome(leader, node: 2, leader: 2, features: .forwarding)
+        harness.welcome(leader, node: 2, leader: 2)
         _ = harness.takeRequests()
         _ = try harness.acquire("jobs/b")
         let request = try #require(harness.takeRequests().last)
@@ -82,14 +82,6 @@ struct ForwardingTests {
         _ = refuseDials(&harness, for: .seconds(60))
         let late = refuseDials(&harness, for: .seconds(120))
         #expect((4...12).contains(early) && (3...9).contains(late), "\(early) \(late)")
-    }
-
-    @Test func nodeWithoutForwardingGetsNoForwardableRequest() throws {
-        var (harness, _) = try follower(features: [])
-        _ = refuseDials(&harness, for: .milliseconds(300))
-        _ = try harness.acquire()
-        _ = refuseDials(&harness, for: .seconds(1))
-        #expect(harness.requests.isEmpty)
     }
 
     /// The follower has lost the leader, which may have executed the request.
@@ -150,7 +142,7 @@ struct ForwardingTests {
                 }
                 let accepted = harness.accept(dial.address)
                 harness.dials.removeAll { $0.address == dial.address }
-                harness.welcome(try #require(accepted), node: node, leader: leader, features: .forwarding)
+                harness.welcome(try #require(accepted), node: node, leader: leader)
             }
             for ping in harness.takePings() where ping.0 != silent { harness.pong(ping, leader: leader) }
             for request in harness.takeRequests() where request.connection != silent {
@@ -170,7 +162,7 @@ struct ForwardingTests {
         harness.turn()
         let accepted = harness.accept("balancer:7401")
         let connection = try #require(accepted)
-        harness.welcome(connection, node: 1, leader: 2, features: .forwarding)
+        harness.welcome(connection, node: 1, leader: 2)
         let requests = harness.takeRequests()
         harness.refuse(try #require(requests.first { $0.operation == .watch }), Refusal(code))
         #expect(harness.closed == (code == .notReady ? [connection] : []))
@@ -200,7 +192,7 @@ struct ForwardingTests {
         for _ in 0..<1_000 {
             harness.run(.milliseconds(10))
             if let connection = harness.accept("balancer:7401") {
-                harness.welcome(connection, node: 1, leader: nil, features: .forwarding)
+                harness.welcome(connection, node: 1, leader: nil)
             }
             for request in harness.takeRequests() where request.operation == .watch {
                 attempts += 1
@@ -217,7 +209,7 @@ struct ForwardingTests {
         let accepted = harness.accept("balancer:7401")
         let first = try #require(accepted)
         harness.dials.removeAll()
-        harness.welcome(first, node: 1, leader: nil, features: .forwarding)
+        harness.welcome(first, node: 1, leader: nil)
         let end = harness.now + .seconds(2)
         while harness.dials.isEmpty, harness.now < end {
             for ping in harness.takePings() { harness.pong(ping, leader: nil) }
@@ -226,7 +218,7 @@ struct ForwardingTests {
         #expect(harness.closed == [first])
         let again = harness.accept("balancer:7401")
         let second = try #require(again)
-        harness.welcome(second, node: 3, leader: 2, features: .forwarding)
+        harness.welcome(second, node: 3, leader: 2)
         _ = refuseDials(&harness, for: .milliseconds(100))
         #expect(harness.takeRequests().map(\.connection) == [second])
     }

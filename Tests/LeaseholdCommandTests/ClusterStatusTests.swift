@@ -9,7 +9,7 @@ import Testing
 struct ClusterStatusTests {
     static func status(
         _ id: UInt64, _ role: NodeRole, term: UInt64 = 7, leader: UInt64? = 2, commit: UInt64 = 40,
-        client: String? = nil, staleness: Nanoseconds? = .milliseconds(40), members: [UInt64] = [1, 2, 3]
+        client: String? = nil, staleness: Nanoseconds = .milliseconds(40), members: [UInt64] = [1, 2, 3]
     ) -> NodeStatus {
         NodeStatus(
             cluster: ClusterID(high: 1, low: 2), identity: NodeIdentity(node: NodeID(id), incarnation: Incarnation(9)),
@@ -93,7 +93,6 @@ struct ClusterStatusTests {
             ([Self.status(1, .follower)], true),
             ([Self.status(1, .follower, leader: nil), Self.status(3, .candidate, leader: nil)], false),
             ([Self.status(1, .follower, staleness: .seconds(30))], false),
-            ([Self.status(1, .follower, staleness: nil)], true),
         ]
         for (statuses, hasQuorum) in states { #expect(ClusterStatus(statuses)?.hasQuorum == hasQuorum) }
     }

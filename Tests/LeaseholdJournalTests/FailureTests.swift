@@ -255,7 +255,7 @@ struct FailureTests {
         for (offset, length) in [(0, 128), (128, 96)] {
             var disk = harness.disk
             disk.overwriteDurably(name) { bytes in
-                bytes[offset + 8] = 2
+                bytes[offset + 8] = 3
                 bytes.overwrite(
                     uint32: CRC32C.checksum(Array(bytes[offset + 8..<offset + length])), at: offset + 4)
             }
@@ -267,21 +267,23 @@ struct FailureTests {
                     Issue.record("\(error)")
                     continue
                 }
-                #expect(reason.contains("format 2, and this program reads formats 1 to 1: use a later version"))
+                #expect(reason.contains("format 3, and this program reads formats 2 to 2: use a later version"))
                 #expect(error.code == "not_supported" && error.description.contains(name))
             }
         }
     }
 
-    @Test func newerIdentityFormatIsNotReportedAsDamage() throws {
+    @Test(arguments: [(1, "it was written before the first release"), (3, "use a later version of it")])
+    func otherIdentityFormatIsNotReportedAsDamage(format: Int, advice: String) throws {
         var harness = try JournalHarness()
         let name = "identity"
         harness.disk.overwriteDurably(name) { bytes in
-            bytes[8] = 2
+            bytes[8] = UInt8(format)
             bytes.overwrite(uint32: CRC32C.checksum(Array(bytes[8...])), at: 4)
         }
         let error = #expect(throws: JournalError.self) { try JournalDirectory.identity(on: &harness.disk) }
         #expect(error?.code == "not_supported")
-        #expect(error?.description.contains("identity format 2, and this program reads formats 1 to 1") == true)
+        let reason = "identity format \(format), and this program reads formats 2 to 2: \(advice)"
+        #expect(error?.description.contains(reason) == true)
     }
 }

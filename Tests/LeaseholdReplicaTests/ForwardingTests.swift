@@ -23,18 +23,18 @@ struct ForwardingTests {
         let link = ConnectionID(slot: 20, generation: 1)
         var sent: [Sent] = []
 
-        init(features: FeatureSet = .current) throws {
+        init() throws {
             follower = try ScriptedFollower()
-            connect(link, features: features)
+            connect(link)
             follower.sendHeartbeat()
         }
 
         /// Connects the follower to the leader.
-        mutating func connect(_ link: ConnectionID, features: FeatureSet = .current) {
+        mutating func connect(_ link: ConnectionID) {
             follower.node.replica.dialed(follower.leader.node, link, now: follower.node.now)
             let replica = follower.node.replica
             let hello = PeerHello(
-                features: features, cluster: replica.cluster, sender: follower.leader, receiver: replica.identity,
+                cluster: replica.cluster, sender: follower.leader, receiver: replica.identity,
                 newestSyncedBatch: 1, peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", levels: replica.levels)
             give(link) { hello.encodeFrame(isResponse: true, into: &$0) }
             turn()
@@ -132,13 +132,6 @@ struct ForwardingTests {
     @Test func requestWithoutForwardingNamesTheLeader() throws {
         var scene = try Scene()
         scene.ask(isForwardable: false)
-        let (forwarded, responses) = try scene.take()
-        #expect(forwarded.isEmpty && responses.map(\.kind) == [.notLeader])
-    }
-
-    @Test func nothingIsForwardedToAnOlderLeader() throws {
-        var scene = try Scene(features: .pingReports)
-        scene.ask()
         let (forwarded, responses) = try scene.take()
         #expect(forwarded.isEmpty && responses.map(\.kind) == [.notLeader])
     }

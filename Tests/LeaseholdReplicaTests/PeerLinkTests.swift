@@ -8,16 +8,15 @@ import Testing
 struct PeerLinkTests {
     private let connection = ConnectionID(slot: 1, generation: 1)
 
-    private func openLink(features: FeatureSet = []) -> PeerLink {
+    private func openLink() -> PeerLink {
         var link = PeerLink(
             id: NodeID(2), address: "127.0.0.1:1", incarnation: Incarnation(3), driftPartsPerMillion: 10_000)
-        link.completeHandshake(on: connection, features: features, now: MonotonicTime(0))
+        link.completeHandshake(on: connection, now: MonotonicTime(0))
         return link
     }
 
     @Test func unresponsiveLinkIsClosed() {
         var link = openLink()
-        link.recordSending()
         #expect(link.deadline == MonotonicTime(0) + ReplicaLimits.linkProbeInterval)
         guard case .probe(connection) = link.nextAction(now: link.deadline) else {
             Issue.record("a used link was not probed")
@@ -89,7 +88,7 @@ struct PeerLinkTests {
     }
 
     @Test func idleLinkIsProbedForClockReports() {
-        let link = openLink(features: .pingReports)
+        let link = openLink()
         #expect(link.deadline == MonotonicTime(0) + ReplicaLimits.linkProbeInterval)
         guard case .probe(connection) = link.nextAction(now: link.deadline) else {
             Issue.record("a link with clock reports was not probed")
@@ -98,7 +97,7 @@ struct PeerLinkTests {
     }
 
     @Test func closingAConnectionResetsTheClockComparison() {
-        var link = openLink(features: .pingReports)
+        var link = openLink()
         let second: UInt64 = 1_000_000_000
         for turn in 0...3 as ClosedRange<UInt64> {
             let sent = turn * 2 * second
@@ -109,14 +108,5 @@ struct PeerLinkTests {
         var random = RandomSource(seed: 1)
         link.recordOpenConnectionLoss(now: MonotonicTime(20 * second), random: &random)
         #expect(link.clock.verdict == .unknown)
-    }
-
-    @Test func idleLinkIsNotProbed() {
-        let link = openLink()
-        #expect(link.deadline == .never)
-        guard case .wait = link.nextAction(now: MonotonicTime(.max)) else {
-            Issue.record("an idle link was probed")
-            return
-        }
     }
 }

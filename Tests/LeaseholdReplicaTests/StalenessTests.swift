@@ -27,7 +27,7 @@ struct StalenessTests {
         let (leader, link) = (follower.leader.node, ConnectionID(slot: 9, generation: 1))
         let before = follower.node.now.monotonic
         let index = try #require(follower.node.replica.peers.index(of: leader))
-        follower.node.replica.peers[index].completeHandshake(on: link, features: .pingReports, now: before)
+        follower.node.replica.peers[index].completeHandshake(on: link, now: before)
         follower.node.replica.sessions.insert(Session(connection: link, role: .link(leader), openedAt: before))
         follower.node.time += 3_000_000_000
         follower.sendHeartbeat(endsTurn: false)

@@ -24,8 +24,8 @@ struct DirectoryLockTests {
         _ = consume lock
     }
 
-    /// Older versions only lock the file.
-    @Test func fileLocksOfOlderVersionsAreRespected() throws {
+    /// On some network file systems, a process on another machine locks only the file.
+    @Test func lockOfTheFileAloneIsRespected() throws {
         do {
             let old = try File(lockFile, .openOrCreate)
             try old.lock()

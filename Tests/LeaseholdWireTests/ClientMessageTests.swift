@@ -125,14 +125,14 @@ struct ClientMessageTests {
         #expect(decoded == Self.status)
         #expect(decoded.digest == "00000000000000010000000000000002")
         var withoutProtection = Self.status
-        withoutProtection.protection = nil
+        withoutProtection.protection = .unknown
         bytes.removeAll()
         withoutProtection.encode(into: &bytes)
         let other = try NodeStatus(decoding: bytes.span.bytes)
         #expect(other == withoutProtection)
         var rejecting = Self.status
-        rejecting.protection?.certificateExpiresSoon = true
-        rejecting.protection?.certificateRejection = "tls.crt is empty"
+        rejecting.protection.certificateExpiresSoon = true
+        rejecting.protection.certificateRejection = "tls.crt is empty"
         bytes.removeAll()
         rejecting.encode(into: &bytes)
         let third = try NodeStatus(decoding: bytes.span.bytes)
@@ -140,22 +140,14 @@ struct ClientMessageTests {
     }
 
     /// Optional fields are at the end, after their total size.
-    @Test func statusOfOtherVersionsIsDecoded() throws {
+    @Test func statusOfALaterVersionIsDecoded() throws {
         var bytes: [UInt8] = []
         Self.status.encode(into: &bytes)
-        let fields = NodeStatus.optionalFieldBytes
-        var earlier = Array(bytes.dropLast(fields + 2))
-        earlier += [0, 0]
-        var expected = Self.status
-        (expected.clock, expected.levels, expected.staleness, expected.timing) = (.unknown, .first, nil, nil)
-        (expected.protection, expected.isDiskLow, expected.readiness) = (nil, nil, nil)
-        let old = try NodeStatus(decoding: earlier.span.bytes)
-        #expect(old == expected)
-        bytes[bytes.count - fields - 2] += 2
-        bytes += [7, 7]
+        bytes.replaceSubrange((bytes.count - 2)..., with: [2, 0, 7, 7])
         let later = try NodeStatus(decoding: bytes.span.bytes)
         #expect(later == Self.status)
-        bytes[bytes.count - fields - 2] = 200
+        // The status of the clock is followed by 55 bytes of known fields.
+        bytes[bytes.count - 4 - 55 - 1] = 200
         let strange = try NodeStatus(decoding: bytes.span.bytes)
         #expect(strange.clock == .unknown)
     }

@@ -32,7 +32,7 @@ struct ForwardedRequestTests {
     /// A later version may add optional fields.
     @Test func unknownFieldsAreSkipped() throws {
         var received = try frame(.command, [9, 9])
-        received.replaceSubrange(13..<16, with: [3, 97, 98, 99, 18, 0, 5] + [UInt8](repeating: 0, count: 15) + [7, 7])
+        received.replaceSubrange(13..<32, with: [3, 97, 98, 99] + [UInt8](repeating: 0, count: 16) + [2, 0, 7, 7])
         let request = try ForwardedRequest(decoding: received.span.bytes)
         let (principal, content) = (
             request.principal.withUnsafeBytes { Array($0) }, request.body.withUnsafeBytes { Array($0) }

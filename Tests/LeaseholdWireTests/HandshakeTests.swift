@@ -12,7 +12,7 @@ struct HandshakeTests {
             receiver: NodeIdentity(node: NodeID(2), incarnation: .unknown), newestSyncedBatch: 0, peerAddress: "",
             clientAddress: ""),
         PeerHello(
-            protocols: ProtocolRange(oldest: 1, newest: 9), features: FeatureSet(rawValue: 1 << 63), cluster: cluster,
+            protocols: ProtocolRange(oldest: 1, newest: 9), cluster: cluster,
             sender: NodeIdentity(node: NodeID(3), incarnation: Incarnation(.max)),
             receiver: NodeIdentity(node: NodeID(.max), incarnation: Incarnation(5)), newestSyncedBatch: 123_456,
             peerAddress: "[::1]:7501", clientAddress: "unix:/run/leasehold/ü.socket",
@@ -22,7 +22,7 @@ struct HandshakeTests {
     static let welcomes = [
         ServerHello(cluster: cluster, node: NodeID(1), logTime: LogTime(5), leader: .none),
         ServerHello(
-            protocolVersion: 4, features: FeatureSet(rawValue: 3), cluster: cluster, node: NodeID(2),
+            protocolVersion: 4, cluster: cluster, node: NodeID(2),
             validityRule: ValidityRule(driftPartsPerMillion: 20_000, margin: .milliseconds(25)),
             limits: AdvertisedLimits(
                 nameBytes: 1, holderBytes: 2, valueBytes: 3, renewalClaims: 4, shortestTTL: .seconds(5),
@@ -43,29 +43,34 @@ struct HandshakeTests {
     }
 
     /// Optional fields are at the end, after their total size.
-    @Test func peerHelloOfOtherVersionsIsDecoded() throws {
+    @Test func peerHelloOfALaterVersionIsDecoded() throws {
         var frame: [UInt8] = []
         Self.peerHellos[1].encodeFrame(isResponse: false, into: &frame)
-        var bytes = try body(of: frame, .peerHello)
-        let count = PeerHello.optionalFieldBytes
-        let earlier = Array(bytes.dropLast(count + 2)) + [0, 0]
-        let old = try PeerHello(decoding: earlier.span.bytes)
-        #expect(old.levels == .first && old.peerAddress == Self.peerHellos[1].peerAddress)
-        bytes[bytes.count - count - 2] += 3
-        bytes += [7, 7, 7]
+        let bytes = try body(of: frame, .peerHello).dropLast(2) + [3, 0, 7, 7, 7] as [UInt8]
         let later = try PeerHello(decoding: bytes.span.bytes)
         #expect(later == Self.peerHellos[1])
     }
 
     @Test func incompatibleVersionsAreExplained() {
-        let (own, other) = (ProtocolRange.current, ProtocolRange(oldest: 2, newest: 3))
+        let (own, other) = (ProtocolRange.current, ProtocolRange(oldest: 3, newest: 4))
         #expect(own.newestCommonVersion(with: other) == nil)
         let words = own.incompatibilityMessage(for: other, protocolName: "peer")
-        #expect(words.contains("versions 2 to 3 of the peer protocol") && words.contains("this node 1 to 1"))
+        #expect(words.contains("versions 3 to 4 of the peer protocol") && words.contains("this node 2 to 2"))
         #expect(words.contains("use a later version of the node's program"))
         #expect(
             other.incompatibilityMessage(for: own, protocolName: "peer").contains(
                 "use a later version of the other program"))
+    }
+
+    /// A node of version 1 decodes the whole hello before it compares the versions.
+    @Test func errorOfAnIncompatibleNodeNamesTheVersions() throws {
+        var frame: [UInt8] = []
+        ConnectionErrorMessage(code: .malformed, message: "", protocols: ProtocolRange(oldest: 1, newest: 1))
+            .encodeFrame(into: &frame)
+        let body = try body(of: frame, .connectionError)
+        let error = try ConnectionErrorMessage(decoding: body.span.bytes)
+        #expect(error.code == .protocolUnsupported)
+        #expect(error.message.hasSuffix("this node 1 to 1: use a later version of the node's program"))
     }
 
     @Test func serverHelloRoundTrips() throws {

@@ -175,14 +175,6 @@ struct PeerMessageTests {
         }
     }
 
-    /// Older versions know only this format, and return it unchanged.
-    @Test func pingWithoutAReportKeepsItsOriginalFormat() throws {
-        var frames: ([UInt8], [UInt8]) = ([], [])
-        PeerPing(correlation: CorrelationID(9)).encodeFrame(into: &frames.0)
-        Ping(correlation: CorrelationID(9)).encodeFrame(into: &frames.1)
-        #expect(frames.0 == frames.1)
-    }
-
     @Test func mutatedPingsNeverTrap() {
         let corpus: [[UInt8]] = [nil, PeerPing.Report(clock: MonotonicTime(99), applied: LogIndex(5))].map { report in
             var frame: [UInt8] = []

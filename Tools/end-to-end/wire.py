@@ -109,8 +109,8 @@ class Reader:
 
 # Messages of clients
 
-def client_hello(instance, oldest=1, newest=1, cluster=bytes(16), method=0, credentials=b""):
-    body = struct.pack("<HHQ", oldest, newest, 0) + cluster + struct.pack("<QBH", instance, method, len(credentials))
+def client_hello(instance, oldest=2, newest=2, cluster=bytes(16), method=0, credentials=b""):
+    body = struct.pack("<HH", oldest, newest) + cluster + struct.pack("<QBH", instance, method, len(credentials))
     return frame(CLIENT_HELLO, body + credentials + bytes(2))
 
 
@@ -123,13 +123,13 @@ def request(correlation, operation, body=b"", remaining_ms=10_000, group=0, kind
 
 
 def get_body(name, stale=False):
-    return struct.pack("<BH", stale, len(name)) + name + bytes(2)
+    return struct.pack("<BH", stale, len(name)) + name + struct.pack("<Q", 0) + bytes(2)
 
 
 def list_body(prefix=b"", after=b"", limit=0, stale=False):
     return (
         struct.pack("<BH", stale, len(prefix)) + prefix + struct.pack("<H", len(after)) + after
-        + struct.pack("<I", limit) + bytes(2)
+        + struct.pack("<I?", limit, False) + bytes(2)
     )
 
 
@@ -212,18 +212,22 @@ def create_token(instance, sequence, newest_seen, secret_hash, owner, principal)
 
 # Messages of nodes
 
-def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=1, newest=1, batch=0, levels=(4, 2)):
+def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, batch=0, levels=(4, 2)):
     """Encodes the handshake of a node. The levels are the supported command level and the level in force."""
     return frame(
         PEER_HELLO,
-        struct.pack("<HHQ", oldest, newest, 0) + cluster + struct.pack("<QQQQQ", sender, incarnation, receiver, meant, batch)
-        + b"\x0b127.0.0.1:1" * 2 + struct.pack("<HQQ", 16, *levels))
+        struct.pack("<HH", oldest, newest) + cluster + struct.pack("<QQQQQ", sender, incarnation, receiver, meant, batch)
+        + b"\x0b127.0.0.1:1" * 2 + struct.pack("<QQB", *levels, 0) + bytes(2))
+
+
+def peer_ping(correlation):
+    return frame(PING, struct.pack("<Q?", correlation, False))
 
 
 def forwarded_command(correlation, command, principal, token_id):
     """Encodes the command of a client with a bearer token, as a follower forwards it."""
     fields = struct.pack("<QIBB", correlation, 10_000, COMMAND, len(principal)) + principal
-    return frame(FORWARDED_REQUEST, fields + struct.pack("<HQQ", 16, token_id, 0) + command)
+    return frame(FORWARDED_REQUEST, fields + struct.pack("<QQ", token_id, 0) + bytes(2) + command)
 
 
 def _leader(reader):
@@ -240,7 +244,7 @@ def read_connection_error(body):
 
 def read_welcome(body):
     reader = Reader(body)
-    reader.slice(2 + 8)
+    reader.slice(2)
     cluster, node = reader.slice(16), reader.number(8)
     reader.slice(4 + 8 + 2 + 2 + 4 + 2 + 8 + 8)
     return {"cluster": cluster, "node": node, "log_time": reader.number(8), "leader": _leader(reader)}
@@ -298,7 +302,7 @@ def _outcome(reader):
 def _lease(reader):
     lease = {"name": reader.text(2), "capacity": reader.number(4), "waiters": reader.number(4)}
     # The total number. The list contains at most a thousand.
-    lease["holder_count"], lease["holders"] = reader.number(4), []
+    lease["holder_count"], lease["record_version"], lease["holders"] = reader.number(4), reader.number(8), []
     for _ in range(reader.number(4)):
         holder = {"claim": reader.number(8), "token": reader.number(8), "ttl": reader.signed() / 1e9}
         holder["remaining"] = reader.signed() / 1e9

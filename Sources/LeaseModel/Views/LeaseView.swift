@@ -12,16 +12,20 @@ package struct LeaseView: Hashable, Sendable {
     package var holderCount: UInt32
     /// The number of waiting claims.
     package var waiterCount: UInt32
-    /// The version of the lease's record. Zero if there is none, or if the read did not ask for it.
-    package var recordVersion: UInt64 = 0
+    /// The version of the lease's record. Zero if there is none.
+    package var recordVersion: UInt64
 
     /// Creates a view. `holderCount` defaults to the number of holders given.
-    package init(name: String, capacity: UInt32, holders: [Holder], holderCount: UInt32? = nil, waiterCount: UInt32) {
+    package init(
+        name: String, capacity: UInt32, holders: [Holder], holderCount: UInt32? = nil, waiterCount: UInt32,
+        recordVersion: UInt64 = 0
+    ) {
         self.name = name
         self.capacity = capacity
         self.holders = holders
         self.holderCount = holderCount ?? UInt32(clamping: holders.count)
         self.waiterCount = waiterCount
+        self.recordVersion = recordVersion
     }
 
     /// A claim that holds the lease.
@@ -56,11 +60,9 @@ package struct LeaseView: Hashable, Sendable {
 }
 
 /// The encoding of a view, little-endian: name with a two-byte length, capacity 4, waiter count 4, total holder count
-/// 4, count of the holders that follow 4; then for each holder claim 8, token 8, TTL 8, remaining time 8, label and
-/// value with a two-byte length each. If the count has ``recordVersionFlag`` set, the record's version 8 comes last.
+/// 4, record version 8, count of the holders that follow 4; then for each holder claim 8, token 8, TTL 8, remaining time
+/// 8, label and value with a two-byte length each.
 extension LeaseView {
-    /// Marks a view with the version of a record. Only clients that have asked for the version can decode it.
-    package static let recordVersionFlag: UInt32 = 1 << 31
     /// The minimum size of an encoded holder, used to reject impossible counts.
     private static let minHolderBytes = 36
 
@@ -70,7 +72,8 @@ extension LeaseView {
         bytes.append(uint32: capacity)
         bytes.append(uint32: waiterCount)
         bytes.append(uint32: holderCount)
-        bytes.append(uint32: UInt32(clamping: holders.count) | (recordVersion > 0 ? Self.recordVersionFlag : 0))
+        bytes.append(uint64: recordVersion)
+        bytes.append(uint32: UInt32(clamping: holders.count))
         for holder in holders {
             bytes.append(uint64: holder.claimID.rawValue)
             bytes.append(uint64: holder.token.rawValue)
@@ -80,7 +83,6 @@ extension LeaseView {
             bytes.append(uint16: UInt16(clamping: holder.value.count))
             bytes.append(contentsOf: holder.value.prefix(Int(UInt16.max)))
         }
-        if recordVersion > 0 { bytes.append(uint64: recordVersion) }
     }
 
     /// Decodes a view.
@@ -90,8 +92,8 @@ extension LeaseView {
         capacity = try reader.uint32()
         waiterCount = try reader.uint32()
         holderCount = try reader.uint32()
-        let flaggedCount = try reader.uint32()
-        let count = Int(flaggedCount & ~Self.recordVersionFlag)
+        recordVersion = try reader.uint64()
+        let count = Int(try reader.uint32())
         guard count <= reader.remaining / Self.minHolderBytes else { throw .truncated }
         holders = []
         for _ in 0..<count {
@@ -104,9 +106,6 @@ extension LeaseView {
             holders.append(
                 Holder(claimID: claim, token: token, label: holder, value: value, ttl: ttl, remaining: remaining))
         }
-        guard flaggedCount & Self.recordVersionFlag != 0 else { return }
-        recordVersion = try reader.uint64()
-        guard recordVersion > 0 else { throw .invalid }
     }
 }
 

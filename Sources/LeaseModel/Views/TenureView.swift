@@ -40,7 +40,7 @@ package struct TenureView: Hashable, Sendable {
     }
 
     /// Appends the encoded tenure: claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in
-    /// wall-clock time, reason 1, note, label with a two-byte length. The principal is not part of it.
+    /// wall-clock time, reason 1, note, label and principal with a two-byte length each.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claimID.rawValue)
         bytes.append(uint64: token.rawValue)
@@ -51,6 +51,7 @@ package struct TenureView: Hashable, Sendable {
         bytes.append(reason.rawValue)
         note.encode(into: &bytes)
         bytes.append(shortText: holder)
+        bytes.append(shortText: principal)
     }
 
     /// Decodes a tenure.
@@ -66,6 +67,6 @@ package struct TenureView: Hashable, Sendable {
         reason = try EndReason(decoding: &reader)
         note = try EndNote?(decoding: &reader)
         holder = try reader.shortText()
-        principal = ""
+        principal = try reader.shortText()
     }
 }

@@ -8,7 +8,9 @@ extension StateMachine {
     /// - Complexity: O(holders shown), or O(claims of the lease) if an expiration is due.
     package func lease(named name: RawSpan, after claim: ClaimID = ClaimID(0)) -> LeaseView {
         guard let slot = claimStore.lease(named: name), isVisible(slot) else {
-            return LeaseView(name: Text.string(name), capacity: 1, holders: [], waiterCount: 0)
+            return LeaseView(
+                name: Text.string(name), capacity: 1, holders: [], waiterCount: 0,
+                recordVersion: recordVersion(ofLeaseNamed: name))
         }
         return view(ofLease: slot, after: claim).view
     }
@@ -35,19 +37,15 @@ extension StateMachine {
     package var keyedRequestCount: UInt64 { requestStore.keyedCount }
 
     /// Appends the encoded view of a lease without creating the view.
-    package func encodeLease(
-        named name: RawSpan, after claim: ClaimID = ClaimID(0), includesRecordVersion: Bool = false,
-        into bytes: inout [UInt8]
-    ) {
-        let version = includesRecordVersion ? recordVersion(ofLeaseNamed: name) : 0
+    package func encodeLease(named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]) {
         guard let slot = claimStore.lease(named: name), isVisible(slot) else {
             bytes.append(shortBytes: name)
             bytes.append(uint32: 1)
-            for _ in 0..<3 { bytes.append(uint32: 0) }
-            _ = finishView(holderCount: 0, at: bytes.count - 4, recordVersion: version, in: &bytes)
-            return
+            for _ in 0..<2 { bytes.append(uint32: 0) }
+            bytes.append(uint64: recordVersion(ofLeaseNamed: name))
+            return bytes.append(uint32: 0)
         }
-        _ = encodeLease(slot, after: claim, recordVersion: version, into: &bytes)
+        _ = encodeLease(slot, after: claim, into: &bytes)
     }
 
     /// The number of claims of a lease, which bounds the cost of reading it.
@@ -103,19 +101,11 @@ extension StateMachine {
         return tenures
     }
 
-    /// Appends the past tenures of a lease: count 4, then each tenure, most recent first. If requested, the principal
-    /// of each holder follows, with a one-byte length.
-    package func encodeHistory(
-        ofLeaseNamed name: RawSpan, withPrincipals hasPrincipals: Bool = false, into bytes: inout [UInt8]
-    ) {
+    /// Appends the past tenures of a lease: count 4, then each tenure, most recent first.
+    package func encodeHistory(ofLeaseNamed name: RawSpan, into bytes: inout [UInt8]) {
         let tenures = history(ofLeaseNamed: name)
         bytes.append(uint32: UInt32(clamping: tenures.count))
         for tenure in tenures { tenure.encode(into: &bytes) }
-        guard hasPrincipals else { return }
-        for tenure in tenures {
-            bytes.append(UInt8(truncatingIfNeeded: tenure.principal.utf8.count))
-            bytes.append(contentsOf: tenure.principal.utf8)
-        }
     }
 
     /// One page of the leases whose names begin with `prefix` and come after `after`, in byte order. A page ends after
@@ -141,7 +131,7 @@ extension StateMachine {
     @discardableResult
     package func encodeList(
         prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, includesPrincipals: Bool = false,
-        includesRecordVersions: Bool = false, into bytes: inout [UInt8]
+        into bytes: inout [UInt8]
     ) -> Int {
         var principals: [UInt8] = []
         bytes.append(uint64: appliedIndex.rawValue)
@@ -157,8 +147,7 @@ extension StateMachine {
                     principals.append(shortBytes: claimStore.principal(ofClaim: claim))
                 }
             }
-            let version = includesRecordVersions ? recordVersion(ofLeaseNamed: claimStore.name(ofLease: slot)) : 0
-            return encodeLease(slot, recordVersion: version, into: &bytes) + principals.count - principalsStart
+            return encodeLease(slot, into: &bytes) + principals.count - principalsStart
         }
         bytes[start] = hasMore ? 1 : 0
         bytes.overwrite(uint32: count, at: start + 1)
@@ -227,7 +216,7 @@ extension StateMachine {
             next = claimStore.claims[last].next
         }
         var remaining = Limits.holdersPerView
-        var bytes = 18 + Int(claimStore.leases[lease].nameLength)
+        var bytes = 26 + Int(claimStore.leases[lease].nameLength)
         while next != noSlot, remaining > 0, bytes < Limits.viewBytes {
             let record = claimStore.claims[next]
             if record.id > claim, record.deadline > logTime {
@@ -252,17 +241,19 @@ extension StateMachine {
         let view = LeaseView(
             name: Text.string(claimStore.name(ofLease: lease)), capacity: claimStore.leases[lease].capacity,
             holders: holders,
-            holderCount: liveCount(.holding, ofLease: lease), waiterCount: liveCount(.waiting, ofLease: lease))
+            holderCount: liveCount(.holding, ofLease: lease), waiterCount: liveCount(.waiting, ofLease: lease),
+            recordVersion: recordVersion(ofLeaseNamed: claimStore.name(ofLease: lease)))
         return (view, bytes)
     }
 
     private func encodeLease(
-        _ lease: UInt32, after claim: ClaimID = ClaimID(0), recordVersion: UInt64, into bytes: inout [UInt8]
+        _ lease: UInt32, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]
     ) -> Int {
         bytes.append(shortBytes: claimStore.name(ofLease: lease))
         bytes.append(uint32: claimStore.leases[lease].capacity)
         bytes.append(uint32: liveCount(.waiting, ofLease: lease))
         bytes.append(uint32: liveCount(.holding, ofLease: lease))
+        bytes.append(uint64: recordVersion(ofLeaseNamed: claimStore.name(ofLease: lease)))
         let countOffset = bytes.count
         bytes.append(uint32: 0)
         var count: UInt32 = 0
@@ -275,16 +266,8 @@ extension StateMachine {
             bytes.append(shortBytes: claimStore.value(ofClaim: slot))
             count += 1
         }
-        return viewBytes + finishView(holderCount: count, at: countOffset, recordVersion: recordVersion, in: &bytes)
-    }
-
-    /// Fills in the count of an encoded view, and appends the version of its record. Returns the bytes added.
-    private func finishView(holderCount: UInt32, at offset: Int, recordVersion: UInt64, in bytes: inout [UInt8]) -> Int
-    {
-        bytes.overwrite(uint32: holderCount | (recordVersion > 0 ? LeaseView.recordVersionFlag : 0), at: offset)
-        guard recordVersion > 0 else { return 0 }
-        bytes.append(uint64: recordVersion)
-        return 8
+        bytes.overwrite(uint32: count, at: countOffset)
+        return viewBytes
     }
 
     private func recordVersion(ofLeaseNamed name: RawSpan) -> UInt64 {

@@ -142,7 +142,7 @@ public final class LeaseClient: Sendable {
         let limit = min(max(limit, 1), 1_000)
         let request = CoreRequest<LeasePageResponse>(.list) { core, timeout, now throws(SubmissionError) in
             try core.list(
-                prefix: prefix, after: after, limit: limit, stale: consistency == .stale, wantsRecordVersions: true,
+                prefix: prefix, after: after, limit: limit, stale: consistency == .stale,
                 timeout: timeout, now: now)
         } answer: {
             if case .page(let page) = $0 { page } else { nil }
@@ -154,7 +154,7 @@ public final class LeaseClient: Sendable {
 extension CoreRequest<LeaseResponse> {
     static func get(_ name: String, _ consistency: ReadConsistency) -> Self {
         Self(.get) { core, timeout, now throws(SubmissionError) in
-            try core.get(name: name, stale: consistency == .stale, wantsRecordVersion: true, timeout: timeout, now: now)
+            try core.get(name: name, stale: consistency == .stale, timeout: timeout, now: now)
         } answer: {
             if case .lease(let lease) = $0 { lease } else { nil }
         }

@@ -26,7 +26,7 @@ extension ConnectionPool {
 
     /// Whether a node can forward requests to the leader, as far as this client knows.
     func canForward(_ index: Int, now: MonotonicTime) -> Bool {
-        endpoints[index].supportsForwarding && endpoints[index].knowsLeader && isResponsive(index)
+        endpoints[index].knowsLeader && isResponsive(index)
             && now >= endpoints[index].forwardingPausedUntil && endpoints[index].breaker.wouldAdmit(now: now)
     }
 

@@ -121,7 +121,6 @@ struct ConnectionPool: Sendable {
         if let node = endpoints[index].node, node != welcome.node { endpoints[index].hasChangedNodes = true }
         endpoints[index].node = welcome.node
         endpoints[index].principal = welcome.principal
-        endpoints[index].supportsForwarding = welcome.features.contains(.forwarding)
         (endpoints[index].forwardingPausedUntil, endpoints[index].forwardingFailures) = (.zero, 0)
         endpoints[index].nextPingAt = now
         // A node has accepted the identity, so this error no longer explains a failure.
@@ -288,9 +287,12 @@ struct ConnectionPool: Sendable {
             index, pausingAtLeast: DirectPath.pauseAfterTimeout, at: context.now, &context)
     }
 
+    /// Whether any node has ever completed a handshake. Until then, there is no follower to turn to.
+    private var hasReachedNode: Bool { endpoints.contains { $0.node != nil } }
+
     /// Pings all connected nodes soon: what cuts a client off from one node often cuts it off from others.
     mutating func suspectConnections(now: MonotonicTime) {
-        guard endpoints.contains(where: \.supportsForwarding) else { return }
+        guard hasReachedNode else { return }
         lastTimeoutAt = now
         for index in endpoints.indices { endpoints[index].nextPingAt = Swift.min(endpoints[index].nextPingAt, now) }
     }
@@ -427,7 +429,7 @@ struct ConnectionPool: Sendable {
     mutating func recordDirectPathFailure(
         _ index: Int, pausingAtLeast pause: Nanoseconds = .zero, at time: MonotonicTime, _ context: inout ClientContext
     ) {
-        guard endpoints.contains(where: \.supportsForwarding) else { return }
+        guard hasReachedNode else { return }
         endpoints[index].directPath.recordFailure(pausingAtLeast: pause, now: time, &context.random)
     }
 
@@ -455,7 +457,7 @@ struct ConnectionPool: Sendable {
     mutating func scheduleReconnection(
         _ index: Int, shortestTTL: @autoclosure () -> Nanoseconds?, _ context: inout ClientContext
     ) {
-        guard endpoints[index].supportsForwarding, endpoints[index].reconnectAt == .never,
+        guard endpoints[index].node != nil, endpoints[index].reconnectAt == .never,
             mayReachAnotherNode(index)
         else { return }
         let ttl = shortestTTL() ?? .seconds(60)

@@ -63,8 +63,6 @@ struct Endpoint: Sendable {
     /// The path to the node while it is the leader.
     var directPath = DirectPath()
 
-    /// The node forwards requests to the leader while it is a follower.
-    var supportsForwarding = false
     /// The node has named another node as the leader.
     var knowsLeader = false
     /// No request is forwarded through the node before this.

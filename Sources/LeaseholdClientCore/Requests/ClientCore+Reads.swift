@@ -5,29 +5,23 @@ internal import LeaseholdWire
 /// Requests that read leases.
 extension ClientCore {
     /// Reads a lease: its current state, or the state that any node has if `stale` is set.
-    /// - Parameters:
-    ///   - claim: Only holders after this claim are returned.
-    ///   - wantsCompletion: Includes the last success of the lease's work.
-    ///   - wantsRecordVersion: Includes the version of the lease's record.
+    /// - Parameter claim: Only holders after this claim are returned.
     package mutating func get(
-        name: String, stale: Bool = false, after claim: ClaimID = ClaimID(0), wantsCompletion: Bool = false,
-        wantsRecordVersion: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
+        name: String, stale: Bool = false, after claim: ClaimID = ClaimID(0), timeout: Nanoseconds? = nil,
+        now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submitRead(.get, .get, of: name, timeout: timeout, now: now)
         requests[index].allowsStale = stale
         GetRequest.encode(
-            name: name, stale: stale, after: claim, wantsCompletion: wantsCompletion,
-            wantsRecordVersion: wantsRecordVersion, into: &requests[index].body)
+            name: name, stale: stale, after: claim, into: &requests[index].body)
         return requests.handle(index)
     }
 
     /// Reads a page of leases whose names begin with a prefix, in byte order, after a name.
-    /// - Parameters:
-    ///   - wantsPrincipals: Includes the principals of the holders, if this client is an administrator.
-    ///   - wantsRecordVersions: Includes the versions of the leases' records.
+    /// - Parameter wantsPrincipals: Includes the principals of the holders, if this client is an administrator.
     package mutating func list(
         prefix: String, after: String = "", limit: Int = WireLimits.pageLeases, stale: Bool = false,
-        wantsPrincipals: Bool = false, wantsRecordVersions: Bool = false, timeout: Nanoseconds? = nil,
+        wantsPrincipals: Bool = false, timeout: Nanoseconds? = nil,
         now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard prefix.utf8.count <= Limits.nameBytes, after.utf8.count <= Limits.nameBytes else {
@@ -38,7 +32,7 @@ extension ClientCore {
         requests[index].allowsStale = stale
         ListRequest.encode(
             prefix: prefix, after: after, limit: limit, stale: stale, wantsPrincipals: wantsPrincipals,
-            wantsRecordVersions: wantsRecordVersions, into: &requests[index].body)
+            into: &requests[index].body)
         return requests.handle(index)
     }
 
@@ -56,7 +50,7 @@ extension ClientCore {
         of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submitRead(.history, .history, of: name, timeout: timeout, now: now)
-        HistoryRequest.encode(name: name, wantsPrincipals: true, into: &requests[index].body)
+        HistoryRequest.encode(name: name, into: &requests[index].body)
         return requests.handle(index)
     }
 

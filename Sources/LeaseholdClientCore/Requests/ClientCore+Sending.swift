@@ -78,9 +78,7 @@ extension ClientCore {
         let count = connections.endpoints.count
         for step in 0..<count {
             let candidate = (attempt + step) % count
-            if connections.isResponsive(candidate) {
-                return (candidate, isForwardable && connections.endpoints[candidate].supportsForwarding)
-            }
+            if connections.isResponsive(candidate) { return (candidate, isForwardable) }
         }
         return nil
     }

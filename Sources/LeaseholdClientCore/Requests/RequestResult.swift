@@ -37,7 +37,7 @@ package enum RequestAnswer: Sendable, Equatable {
     case claimChanged
     /// To any other command, and to an acquire that was refused.
     case outcome(Outcome)
-    /// To ``ClientCore/get(name:stale:after:wantsCompletion:wantsRecordVersion:timeout:now:)``.
+    /// To ``ClientCore/get(name:stale:after:timeout:now:)``.
     indirect case lease(LeaseResponse)
     /// To ``ClientCore/list(prefix:after:limit:stale:timeout:now:)``.
     indirect case page(LeasePageResponse)

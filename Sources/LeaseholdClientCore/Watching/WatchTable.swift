@@ -194,8 +194,7 @@ struct WatchTable: Sendable {
         for slot in watches.indices { cancel(slot, &connections, &context) }
         let previous = server?.endpoint
         serverLost(now: context.now)
-        guard let previous, previous != connections.leader, connections.endpoints[previous].supportsForwarding,
-            connections.mayReachAnotherNode(previous)
+        guard let previous, previous != connections.leader, connections.mayReachAnotherNode(previous)
         else { return nil }
         return previous
     }
@@ -245,12 +244,8 @@ struct WatchTable: Sendable {
         _ context: inout ClientContext
     ) throws(ByteDecodingError) -> Int? {
         let correlation = answer.header.correlation.rawValue
-        // Earlier versions also end a running watch this way, if the client loses the right to it.
-        let endsWatch = answer.header.kind == .invalidRequest
         guard server?.endpoint == endpoint,
-            let slot = watches.firstIndex(where: {
-                $0?.correlation == correlation && ($0?.state == .requested || endsWatch)
-            })
+            let slot = watches.firstIndex(where: { $0?.correlation == correlation && $0?.state == .requested })
         else {
             context.marks.hit(.lateAnswerIgnored)
             return nil

@@ -60,11 +60,11 @@ struct APICall: HTTPCall {
         case .check(let token, let name): return try core.check(token, of: name, timeout: timeout, now: now)
         case .lease(let name, let claim, let stale, _), .service(let name, let claim, let stale):
             return try core.get(
-                name: name, stale: stale, after: claim, wantsCompletion: true, wantsRecordVersion: true,
+                name: name, stale: stale, after: claim,
                 timeout: timeout, now: now)
         case .leases(let prefix, let after, let limit, let stale):
             return try core.list(
-                prefix: prefix, after: after, limit: limit, stale: stale, wantsRecordVersions: true, timeout: timeout,
+                prefix: prefix, after: after, limit: limit, stale: stale, timeout: timeout,
                 now: now)
         case .history(let name): return try core.getHistory(of: name, timeout: timeout, now: now)
         case .records(let read): return try core.getRecords(read, timeout: timeout, now: now)

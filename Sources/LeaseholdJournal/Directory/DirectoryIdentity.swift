@@ -54,7 +54,7 @@ package struct DirectoryIdentity: Hashable, Sendable {
             let length = Int(try reader.byte()) * 8
             let zero = try reader.uint16()
             guard format == JournalFormat.version, length == byteCount, zero == 0 else {
-                let version = FormatVersion(found: format, newest: JournalFormat.version)
+                let version = FormatVersion(found: format, oldest: JournalFormat.version, newest: JournalFormat.version)
                 throw JournalError.unsupported(file: file, offset: 0, reason: "identity " + version.unsupportedReason)
             }
             return DirectoryIdentity(

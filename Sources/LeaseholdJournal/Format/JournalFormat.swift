@@ -28,8 +28,8 @@ import LeaseholdBase
 /// All numbers are little-endian, and all checksums are CRC-32C. See ``RecordKind`` for the kinds. Readers skip unknown
 /// kinds from 128 on, and reject all other unknown kinds.
 enum JournalFormat {
-    /// The format version that this build writes and reads.
-    static let version: UInt8 = 1
+    /// The format version that this build writes and reads. Version 1 was never released.
+    static let version: UInt8 = 2
     /// The size of a segment header in bytes.
     static let segmentHeaderBytes = 128
     /// The size of a batch header, and of a sync marker, in bytes.

@@ -44,7 +44,7 @@ struct SegmentCursor: Sendable {
     }
 
     private static func unsupportedReason(_ format: UInt8) -> String {
-        FormatVersion(found: format, newest: JournalFormat.version).unsupportedReason
+        FormatVersion(found: format, oldest: JournalFormat.version, newest: JournalFormat.version).unsupportedReason
     }
 
     /// The payload of the current batch.

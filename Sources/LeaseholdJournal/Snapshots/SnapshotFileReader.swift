@@ -161,7 +161,8 @@ package struct SnapshotFileReader: Sendable {
             consumedCount..<consumedCount + min(count, window.count - consumedCount))
         guard JournalFormat.hasValidHeader(bytes, magic: magic) else { throw corrupt("\(what) is damaged") }
         guard window[consumedCount + 8] == JournalFormat.version, Int(window[consumedCount + 9]) * 8 == count else {
-            let format = FormatVersion(found: window[consumedCount + 8], newest: JournalFormat.version)
+            let format = FormatVersion(
+                found: window[consumedCount + 8], oldest: JournalFormat.version, newest: JournalFormat.version)
             throw .unsupported(file: name, offset: offset, reason: "snapshot " + format.unsupportedReason)
         }
     }

@@ -11,14 +11,15 @@ extension Replica {
     mutating func handleClientHello(
         _ body: RawSpan, _ session: Session, now: TimeReading
     ) throws(ByteDecodingError) {
-        let hello = try ClientHello(decoding: body)
+        let protocols = try ProtocolRange(ofHello: body)
         guard session.pendingHandshake == nil else {
             return refuseConnection(session.connection, .handshakeExpected, "the handshake is repeated")
         }
-        guard let version = hello.protocols.newestCommonVersion(with: .current) else {
-            let reason = ProtocolRange.current.incompatibilityMessage(for: hello.protocols, protocolName: "client")
+        guard let version = protocols.newestCommonVersion(with: .current) else {
+            let reason = ProtocolRange.current.incompatibilityMessage(for: protocols, protocolName: "client")
             return refuseConnection(session.connection, .protocolUnsupported, reason)
         }
+        let hello = try ClientHello(decoding: body)
         guard hello.cluster == .uninitialized || hello.cluster == cluster else {
             return refuseConnection(session.connection, .wrongCluster, "this node belongs to cluster \(cluster)")
         }
@@ -160,6 +161,9 @@ extension Replica {
         }
         let membership = raft.membership
         let digest = machine.digest.rawValue
+        var protectionStatus = protection.status
+        protectionStatus.certificateRemaining = protection.certificateEnds.map { $0 - now.wall }
+        protectionStatus.plaintextConnections = UInt32(sessions.anonymousCount)
         let status = NodeStatus(
             cluster: cluster, identity: identity, role: role, term: raft.term, leader: raft.leader,
             last: raft.lastIndex, commit: raft.commitIndex, applied: appliedIndex,
@@ -169,13 +173,7 @@ extension Replica {
             clock: clockStatus, levels: levels, staleness: staleness(at: now),
             quarantine: machine.quarantineRemaining,
             timing: NodeTiming(heartbeat: configuration.heartbeat, electionTimeout: configuration.electionTimeout),
-            protection: protection.map {
-                var status = $0.status
-                status.certificateRemaining = $0.certificateEnds.map { $0 - now.wall }
-                status.plaintextConnections = UInt32(sessions.anonymousCount)
-                return status
-            },
-            isDiskLow: journal.isDiskLow, readiness: readiness(at: now.monotonic),
+            protection: protectionStatus, isDiskLow: journal.isDiskLow, readiness: readiness(at: now.monotonic),
             members: membership.members.map {
                 MemberStatus(
                     node: $0.id, isVoter: membership.isVoter($0.id), peerAddress: $0.peerAddress,

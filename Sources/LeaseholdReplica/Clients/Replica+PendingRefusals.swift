@@ -33,7 +33,6 @@ extension Replica {
                 .readIndex, body: RawSpan(), as: RawSpan(), correlation: correlation, timeout: .seconds(2),
                 into: &output.bytes)
             output.send(from: start, to: route.connection)
-            peers.recordSending(to: route.leader)
         }
     }
 

@@ -54,7 +54,7 @@ extension Replica {
         case .rights, .bearerTokens: return administrationError(for: principal)
         case .records(let request):
             return unsafe machine.authorizationError(for: principal, .read, name: Array(request.name.utf8).span.bytes)
-        case .get(let name, _, _, _), .list(let name, _, _, _, _), .token(_, let name), .history(let name, _),
+        case .get(let name, _), .list(let name, _, _, _), .token(_, let name), .history(let name),
             .queue(let name):
             return unsafe machine.authorizationError(for: principal, .read, name: name.span.bytes)
         }

@@ -49,8 +49,6 @@ struct Session: Sendable {
     var identityProblem: String?
     /// The handshake, while the client's credentials are being checked.
     var pendingHandshake: PendingHandshake?
-    /// What the other node supports, once its handshake is complete.
-    var features: FeatureSet = []
     /// When the connection was accepted or dialed.
     let openedAt: MonotonicTime
     /// Whether requests of this client were forwarded. Then the leader has no connection to tell it about grants.

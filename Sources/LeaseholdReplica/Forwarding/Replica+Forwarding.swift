@@ -58,7 +58,6 @@ extension Replica {
             actingNode: session?.actingNode ?? NodeID(0), correlation: correlation, timeout: request.timeout,
             into: &output.bytes)
         output.send(from: start, to: route.connection)
-        peers.recordSending(to: route.leader)
         return true
     }
 
@@ -86,10 +85,9 @@ extension Replica {
             requester, as: principal, to: .forwarding, units: body.byteCount + responseBytes, isUrgent: isUrgent)
     }
 
-    /// The leader, if it is another node that accepts forwarded requests and is connected.
+    /// The leader, if it is another node that is connected.
     var forwardingRoute: ForwardedRequests.Route? {
-        guard let leader = raft.leader, leader != configuration.id, let connection = peers.connection(to: leader),
-            sessions[connection]?.features.contains(.forwarding) == true
+        guard let leader = raft.leader, leader != configuration.id, let connection = peers.connection(to: leader)
         else { return nil }
         return ForwardedRequests.Route(leader: leader, connection: connection)
     }
@@ -253,7 +251,7 @@ extension Replica {
     ) {
         if operation == .get, let request = try? GetRequest(decoding: body) {
             respondToRead(
-                .get(name: request.name.copiedBytes, after: request.after, wantsCompletion: request.wantsCompletion),
+                .get(name: request.name.copiedBytes, after: request.after),
                 from: requester, staleness: .zero)
         } else if let request = try? ListRequest(decoding: body) {
             let (prefix, after) = (request.prefix.copiedBytes, request.after.copiedBytes)

@@ -27,8 +27,8 @@ extension Replica {
     }
 
     /// Whether another node responds and has free space.
-    /// - Parameter ifUnknown: The result for a node of an older version, which does not report its disk. Such a node
-    ///   counts only if the leader has free space itself, because a leader with a low disk cannot transfer leadership
+    /// - Parameter ifUnknown: The result for a node that has not reported its disk on this connection yet. Such a node
+    ///   counts only if the leader has free space itself, because a leader with a low disk does not transfer leadership
     ///   to it.
     private func hasSpace(_ node: NodeID, _ progress: [PeerProgress], ifUnknown: Bool) -> Bool {
         guard let lastContact = progress.first(where: { $0.id == node })?.lastContactAt,
@@ -80,7 +80,7 @@ extension Replica {
     /// new leases, and leave nothing for renewals.
     private mutating func reportLowDisk(now: TimeReading) {
         let report = PeerPing.Report(clock: now.monotonic, applied: appliedIndex, isDiskLow: true)
-        for connection in sessions.peerConnections where sessions[connection]?.features.contains(.diskReports) == true {
+        for connection in sessions.peerConnections {
             output.send(to: connection) {
                 PeerPing(correlation: PeerPing.unsolicited, report: report).encodeFrame(into: &$0)
             }

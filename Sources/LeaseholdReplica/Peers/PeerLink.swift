@@ -77,8 +77,6 @@ struct PeerLink: Sendable {
     /// Attempts since a connection was last open.
     private var failures: UInt32 = 0
 
-    /// Whether anything was sent since the last probe.
-    private(set) var hasSent = false
     /// The probe without a response.
     private(set) var pendingProbe: (at: MonotonicTime, correlation: CorrelationID)?
     private var nextProbe = MonotonicTime.zero
@@ -90,8 +88,6 @@ struct PeerLink: Sendable {
     private var lossyUntil = MonotonicTime.zero
     private let timeouts: LinkTimeouts
 
-    /// What the other node supports, as of its last handshake.
-    private(set) var features: FeatureSet = []
     /// The highest command level that the other node supports, as of its last handshake.
     var knownLevel: UInt64?
     /// Whether the other node's disk was low when it last reported it. `nil` if it has not done so on this connection.
@@ -201,20 +197,15 @@ struct PeerLink: Sendable {
     /// Records that the handshake is complete and messages can be sent.
     /// - Returns: The connection that this one replaces.
     @discardableResult
-    mutating func completeHandshake(
-        on connection: ConnectionID, features: FeatureSet = [], now: MonotonicTime
-    ) -> ConnectionID? {
+    mutating func completeHandshake(on connection: ConnectionID, now: MonotonicTime) -> ConnectionID? {
         if case .handshaking(connection, let since) = attempt { recordRoundTrip(now - since, now: now) }
         let replaced = openConnection
         state = .open(connection)
         replacement = nil
         addresses.handshakeCompleted()
-        self.features = features
-        if !features.contains(.diskReports) { isDiskLow = nil }
         sentAddressesVersion = 0
         clock.reset()
         failures = 0
-        hasSent = false
         pendingProbe = nil
         nextProbe = now + probeInterval(now: now)
         return replaced == connection ? nil : replaced
@@ -238,7 +229,7 @@ struct PeerLink: Sendable {
 
     // MARK: Probes
 
-    /// What the open connection needs now.
+    /// What the open connection needs now. An idle one is probed too, because each response reports the clock.
     func nextAction(now: MonotonicTime) -> NextAction {
         guard let connection = openConnection else { return .wait }
         if let pendingProbe {
@@ -246,21 +237,14 @@ struct PeerLink: Sendable {
             if now >= lastSign + timeouts.probeTimeout { return .close(connection) }
             return now >= lastSign + responseTimeout(at: pendingProbe.at) && replacement == nil ? .redial : .wait
         }
-        return (hasSent || reportsClock) && now >= nextProbe ? .probe(connection) : .wait
+        return now >= nextProbe ? .probe(connection) : .wait
     }
-
-    /// The other node reports its clock with each response, so it is probed all the time.
-    private var reportsClock: Bool { features.contains(.pingReports) }
-
-    /// Records that something was sent. The other node has to show that it is alive.
-    mutating func recordSending() { hasSent = true }
 
     /// Makes the next probe due at once.
     mutating func requestProbe(now: MonotonicTime) { nextProbe = min(nextProbe, now) }
 
     /// Records that a probe was sent.
     mutating func recordProbe(_ correlation: CorrelationID, now: MonotonicTime) {
-        hasSent = false
         pendingProbe = (now, correlation)
         nextProbe = now + probeInterval(now: now)
     }
@@ -354,7 +338,7 @@ struct PeerLink: Sendable {
             case .open, nil: .never
             }
         guard openConnection != nil else { return attemptDeadline }
-        guard let pendingProbe else { return min(attemptDeadline, hasSent || reportsClock ? nextProbe : .never) }
+        guard let pendingProbe else { return min(attemptDeadline, nextProbe) }
         let timeout =
             replacement == nil
             ? min(responseTimeout(at: pendingProbe.at), timeouts.probeTimeout) : timeouts.probeTimeout

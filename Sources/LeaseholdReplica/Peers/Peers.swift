@@ -115,16 +115,10 @@ struct Peers: Sendable {
     /// The connection over which messages are sent to a node.
     func connection(to node: NodeID) -> ConnectionID? { index(of: node).flatMap { links[$0].openConnection } }
 
-    /// Records that something was sent to a node. It will have to show that it is alive.
-    mutating func recordSending(to node: NodeID) {
-        if let index = index(of: node) { links[index].recordSending() }
-    }
-
-    /// The connection for a message to a node, and the node's incarnation. The node will have to show that it is alive.
+    /// The connection for a message to a node, and the node's incarnation.
     /// - Returns: `nil` without an open connection.
-    mutating func route(to node: NodeID) -> (connection: ConnectionID, receiver: NodeIdentity)? {
+    func route(to node: NodeID) -> (connection: ConnectionID, receiver: NodeIdentity)? {
         guard let index = index(of: node), let connection = links[index].openConnection else { return nil }
-        links[index].recordSending()
         return (connection, NodeIdentity(node: node, incarnation: links[index].incarnation))
     }
 
@@ -251,8 +245,7 @@ struct Peers: Sendable {
 
     /// The moved members that a node was not told about, as they advertise themselves. From now on it counts as told.
     mutating func unsentMovedMembers(for index: Int) -> [Member] {
-        guard links[index].features.contains(.addressNotices),
-            links[index].sentAddressesVersion != advertisedAddressesVersion, links[index].openConnection != nil
+        guard links[index].sentAddressesVersion != advertisedAddressesVersion, links[index].openConnection != nil
         else { return [] }
         links[index].sentAddressesVersion = advertisedAddressesVersion
         let receiver = links[index].id

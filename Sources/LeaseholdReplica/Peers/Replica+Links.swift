@@ -80,8 +80,7 @@ extension Replica {
         case .wait: break
         case .probe(let connection):
             let correlation = peers.beginProbe(over: index, now: now.monotonic)
-            let requestsDiskSpace =
-                peers[index].features.contains(.diskReports) && now.monotonic < health.diskSpace.requestedUntil
+            let requestsDiskSpace = now.monotonic < health.diskSpace.requestedUntil
             let ping = PeerPing(correlation: correlation, requestsDiskSpace: requestsDiskSpace)
             output.send(to: connection) { ping.encodeFrame(into: &$0) }
         case .redial:

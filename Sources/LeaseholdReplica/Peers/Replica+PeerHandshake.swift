@@ -10,16 +10,17 @@ extension Replica {
     mutating func handlePeerHello(
         _ body: RawSpan, _ session: Session, now: TimeReading
     ) throws(ByteDecodingError) {
+        let protocols = try ProtocolRange(ofHello: body)
+        guard let version = protocols.newestCommonVersion(with: .current) else {
+            let reason = ProtocolRange.current.incompatibilityMessage(for: protocols, protocolName: "peer")
+            return refuseConnection(session.connection, .protocolUnsupported, reason)
+        }
         let hello = try PeerHello(decoding: body)
         // First of all: nothing that the hello says may count if its sender is not who it claims to be.
         if case .node(let verified) = session.principal.kind, verified != hello.sender.node {
             return refuseConnection(
                 session.connection, .authentication,
                 "the certificate is that of node \(verified), and not of node \(hello.sender.node)")
-        }
-        guard hello.protocols.newestCommonVersion(with: .current) != nil else {
-            let reason = ProtocolRange.current.incompatibilityMessage(for: hello.protocols, protocolName: "peer")
-            return refuseConnection(session.connection, .protocolUnsupported, reason)
         }
         let refusal = handshakeRefusal(for: hello)
         if refusal == nil || refusal?.code == .levelUnsupported, !updatePeerLevels(from: hello) { return }
@@ -33,15 +34,13 @@ extension Replica {
             return refuseConnection(session.connection, refusal.code, refusal.message)
         }
         peers.recordBatch(hello.newestSyncedBatch, of: hello.sender)
-        sessions.update(session.connection) {
-            $0.role = .peer(hello.sender)
-            $0.features = hello.features
-        }
+        sessions.update(session.connection) { $0.role = .peer(hello.sender) }
         recordAdvertisedAddresses(from: hello)
         registerUninitializedPeer(hello, on: session.connection)
         registerUnknownPeer(hello, on: session.connection)
         let response = PeerHello(
-            protocols: ProtocolRange(oldest: 1, newest: 1), cluster: cluster, sender: identity, receiver: hello.sender,
+            protocols: ProtocolRange(oldest: version, newest: version), cluster: cluster, sender: identity,
+            receiver: hello.sender,
             newestSyncedBatch: journal.lastSyncedBatch, peerAddress: advertisedAddresses.peer,
             clientAddress: advertisedAddresses.client, levels: levels)
         output.send(to: session.connection) { response.encodeFrame(isResponse: true, into: &$0) }
@@ -66,9 +65,7 @@ extension Replica {
         guard updatePeerLevels(from: hello) else { return }
         peers.recordBatch(hello.newestSyncedBatch, of: hello.sender)
         recordAdvertisedAddresses(from: hello)
-        let replaced = peers[index].completeHandshake(
-            on: session.connection, features: hello.features, now: now.monotonic)
-        sessions.update(session.connection) { $0.features = hello.features }
+        let replaced = peers[index].completeHandshake(on: session.connection, now: now.monotonic)
         // What is queued on the replaced connection is still sent.
         if let replaced { closeConnection(replaced) }
         recordExistingCluster(from: hello)

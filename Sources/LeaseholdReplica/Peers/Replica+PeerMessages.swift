@@ -39,14 +39,11 @@ extension Replica {
         output.counters.peerMessagesMisdirected &+= 1
     }
 
-    /// Handles a probe: returns it, with a report if the other node supports one.
+    /// Handles a probe: returns it with a report.
     mutating func handlePeerPing(_ body: RawSpan, _ session: Session, now: TimeReading) throws(ByteDecodingError) {
         var ping = try PeerPing(decoding: body)
-        if session.features.contains(.pingReports) {
-            let isDiskLow = session.features.contains(.diskReports) ? journal.isDiskLow : nil
-            ping.report = PeerPing.Report(
-                clock: now.monotonic, applied: max(appliedIndex, committedIndex), isDiskLow: isDiskLow)
-        }
+        ping.report = PeerPing.Report(
+            clock: now.monotonic, applied: max(appliedIndex, committedIndex), isDiskLow: journal.isDiskLow)
         if ping.requestsDiskSpace {
             journal.requestSpaceCheck()
             ping.requestsDiskSpace = false

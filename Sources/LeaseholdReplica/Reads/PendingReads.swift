@@ -5,14 +5,14 @@ internal import Raft
 
 /// What a read asks for.
 enum ReadQuery: Sendable {
-    /// One lease, optionally with the last completion of its work and the version of its record.
-    case get(name: [UInt8], after: ClaimID, wantsCompletion: Bool, wantsRecordVersion: Bool = false)
+    /// One lease, with the last completion of its work.
+    case get(name: [UInt8], after: ClaimID)
     /// A page of leases. With a reader, the page also has the principals of the holders, if it is an administrator.
-    case list(prefix: [UInt8], after: [UInt8], limit: Int, principalsFor: [UInt8]?, wantsRecordVersions: Bool = false)
+    case list(prefix: [UInt8], after: [UInt8], limit: Int, principalsFor: [UInt8]?)
     /// The status of a fencing token.
     case token(FencingToken, name: [UInt8])
-    /// The past holders of a lease, optionally with their principals.
-    case history(name: [UInt8], wantsPrincipals: Bool)
+    /// The past holders of a lease.
+    case history(name: [UInt8])
     /// The queue of a lease.
     case queue(name: [UInt8])
     /// One record, or a page of them.

@@ -77,8 +77,7 @@ extension Replica {
         case .get:
             guard let request = try? GetRequest(decoding: body) else { throw .malformed }
             let query = ReadQuery.get(
-                name: try checked(request.name), after: request.after, wantsCompletion: request.wantsCompletion,
-                wantsRecordVersion: request.wantsRecordVersion)
+                name: try checked(request.name), after: request.after)
             return (query, request.stale)
         case .list:
             guard let request = try? ListRequest(decoding: body) else { throw .malformed }
@@ -86,8 +85,7 @@ extension Replica {
             let prefix = request.prefix.byteCount > 0 ? try checked(request.prefix) : []
             let query = ReadQuery.list(
                 prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
-                principalsFor: request.wantsPrincipals ? principal.copiedBytes : nil,
-                wantsRecordVersions: request.wantsRecordVersions)
+                principalsFor: request.wantsPrincipals ? principal.copiedBytes : nil)
             return (query, request.stale)
         case .token:
             guard let request = try? TokenRequest(decoding: body) else { throw .malformed }
@@ -96,7 +94,7 @@ extension Replica {
             guard let request = try? HistoryRequest(decoding: body) else { throw .malformed }
             let name = try checked(request.name)
             if operation == .queue { return (.queue(name: name), false) }
-            return (.history(name: name, wantsPrincipals: request.wantsPrincipals), false)
+            return (.history(name: name), false)
         case .records:
             guard let request = try? RecordsRequest(decoding: body) else { throw .malformed }
             guard request.after.utf8.count <= Limits.nameBytes else { throw .invalidName }
@@ -196,16 +194,16 @@ extension Replica {
             respondToDeniedRequest(requester, with: error, isOfRead: isOfRead)
             return 0
         case .outcomeWithoutEntry: preconditionFailure("such a read is confirmed, and answered with its principal")
-        case .get(let name, let after, let wantsCompletion, let wantsRecordVersion):
+        case .get(let name, let after):
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .lease).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             unsafe machine.encodeLease(
-                named: name.span.bytes, after: after, includesRecordVersion: wantsRecordVersion, into: &output.bytes)
-            if wantsCompletion, let completion = unsafe machine.completion(ofLeaseNamed: name.span.bytes) {
+                named: name.span.bytes, after: after, into: &output.bytes)
+            if let completion = unsafe machine.completion(ofLeaseNamed: name.span.bytes) {
                 completion.encode(into: &output.bytes)
             }
-        case .list(let prefix, let after, let limit, let reader, let wantsRecordVersions):
+        case .list(let prefix, let after, let limit, let reader):
             frame = responseHeader(for: requester, .page).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             let includesPrincipals =
@@ -214,7 +212,7 @@ extension Replica {
             examinedClaims = unsafe machine.encodeList(
                 prefix: prefix.span.bytes, after: after.span.bytes, limit: limit,
                 maxBytes: isForwarded(requester) ? ReplicaLimits.forwardedPageBytes : maxBytes,
-                includesPrincipals: includesPrincipals, includesRecordVersions: wantsRecordVersions, into: &output.bytes
+                includesPrincipals: includesPrincipals, into: &output.bytes
             )
         case .token(let token, let name):
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
@@ -224,11 +222,11 @@ extension Replica {
             let elapsed = raft.leaderLogTime.map { clock in clock - machine.logTime } ?? .zero
             unsafe machine.validity(of: token, ofLeaseNamed: name.span.bytes).advanced(by: elapsed)
                 .encode(into: &output.bytes)
-        case .history(let name, let wantsPrincipals):
+        case .history(let name):
             frame = responseHeader(for: requester, .history).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             unsafe machine.encodeHistory(
-                ofLeaseNamed: name.span.bytes, withPrincipals: wantsPrincipals, into: &output.bytes)
+                ofLeaseNamed: name.span.bytes, into: &output.bytes)
         case .queue(let name):
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .queue).begin(in: &output.bytes)

@@ -27,10 +27,6 @@ extension Replica {
             return declineListedNode(
                 peer, "IDs only grow, and node \(highest) has joined this cluster already: \(joinAdvice)")
         }
-        guard peer.hello.features.contains(.joinsListedCluster) else {
-            return declineListedNode(
-                peer, "the cluster exists and does not have node \(sender.node): \(joinAdvice)")
-        }
         guard raft.isLeader, stopState == .running, operations.change == nil, !isLevelChanging else { return }
         // IDs only grow, so a node with a smaller ID could not be added after this one.
         guard !listed.contains(where: { $0 > highest && $0 < sender.node }) else { return }

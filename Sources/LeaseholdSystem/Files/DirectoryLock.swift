@@ -19,9 +19,9 @@ package enum DirectoryLockError: Error, Hashable, Sendable, CustomStringConverti
 
 /// Prevents other processes from using a data directory.
 ///
-/// There are two locks: one on the directory itself, and one on the file `lock` in it. Older versions lock only the
-/// file, and a process that deletes it can lock a new one. The lock on the directory closes this gap. The kernel
-/// releases both locks when the process ends. Child processes do not inherit them.
+/// There are two locks: one on the directory itself, and one on the file `lock` in it. A process that deletes the
+/// file can lock a new one. The lock on the directory closes this gap. The kernel releases both locks when the process
+/// ends. Child processes do not inherit them.
 ///
 /// Some network file systems lock files across machines, but directories only on one machine or not at all. The file
 /// lock protects the directory there, and ``check()`` detects when the file was replaced.

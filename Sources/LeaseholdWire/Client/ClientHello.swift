@@ -23,8 +23,6 @@ package enum ClientCredential: Hashable, Sendable {
 package struct ClientHello: Hashable, Sendable {
     /// The protocol versions that the client supports.
     package var protocols: ProtocolRange
-    /// The features that the client supports.
-    package var features: FeatureSet
     /// The cluster that the client expects. Uninitialized to accept any.
     package var cluster: ClusterID
     /// Identifies this run of the client.
@@ -36,11 +34,10 @@ package struct ClientHello: Hashable, Sendable {
 
     /// Memberwise initializer.
     package init(
-        protocols: ProtocolRange = .current, features: FeatureSet = .current, cluster: ClusterID = .uninitialized,
+        protocols: ProtocolRange = .current, cluster: ClusterID = .uninitialized,
         instance: ClientInstance, authentication: AuthenticationMethod = .none, credentials: [UInt8] = []
     ) {
         self.protocols = protocols
-        self.features = features
         self.cluster = cluster
         self.instance = instance
         self.authentication = authentication
@@ -61,7 +58,6 @@ package struct ClientHello: Hashable, Sendable {
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.clientHello, in: &bytes)
         protocols.encode(into: &bytes)
-        bytes.append(uint64: features.rawValue)
         bytes.append(cluster: cluster)
         bytes.append(uint64: instance.rawValue)
         bytes.append((authentication ?? .none).rawValue)
@@ -76,7 +72,6 @@ package struct ClientHello: Hashable, Sendable {
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         protocols = try ProtocolRange(decoding: &reader)
-        features = FeatureSet(rawValue: try reader.uint64())
         cluster = try reader.cluster()
         instance = ClientInstance(try reader.uint64())
         authentication = AuthenticationMethod(rawValue: try reader.byte())

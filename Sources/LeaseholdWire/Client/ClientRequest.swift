@@ -132,11 +132,6 @@ package struct GetRequest: ~Escapable {
     package let name: RawSpan
     /// Only holders after this claim. Zero for all. A response contains at most a thousand.
     package let after: ClaimID
-    /// Whether the response should contain the last success of the lease's work (``LeaseResponse/completion``). Older
-    /// clients cannot decode it.
-    package let wantsCompletion: Bool
-    /// Whether the response should contain the version of the lease's record. Older clients cannot decode it.
-    package let wantsRecordVersion: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
@@ -144,10 +139,8 @@ package struct GetRequest: ~Escapable {
         var reader = ByteReader(body)
         let stale = try reader.flag()
         let name = try reader.slice(Int(try reader.uint16()))
-        var optional = ByteReader(try reader.optionalFields())
-        after = optional.remaining > 0 ? ClaimID(try optional.uint64()) : ClaimID(0)
-        wantsCompletion = optional.remaining > 0 ? try optional.flag() : false
-        wantsRecordVersion = optional.remaining > 0 ? try optional.flag() : false
+        after = ClaimID(try reader.uint64())
+        try reader.skipOptionalFields()
         try reader.expectEnd()
         self.stale = stale
         self.name = name
@@ -155,21 +148,12 @@ package struct GetRequest: ~Escapable {
 
     /// Appends the request's body. A name longer than 65,535 bytes is truncated, and the node refuses it because of its
     /// length.
-    package static func encode(
-        name: String, stale: Bool, after claim: ClaimID = ClaimID(0), wantsCompletion: Bool = false,
-        wantsRecordVersion: Bool = false, into bytes: inout [UInt8]
-    ) {
+    package static func encode(name: String, stale: Bool, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8])
+    {
         bytes.append(flag: stale)
         bytes.append(longText: name, upTo: 65_535)
-        if claim.rawValue > 0 || wantsCompletion || wantsRecordVersion {
-            bytes.appendOptionalFields {
-                $0.append(uint64: claim.rawValue)
-                if wantsCompletion || wantsRecordVersion { $0.append(flag: wantsCompletion) }
-                if wantsRecordVersion { $0.append(flag: true) }
-            }
-        } else {
-            bytes.appendNoOptionalFields()
-        }
+        bytes.append(uint64: claim.rawValue)
+        bytes.appendNoOptionalFields()
     }
 }
 
@@ -203,8 +187,6 @@ package struct ListRequest: ~Escapable {
     package let limit: Int
     /// Whether the response should contain the principals of the holders. Only administrators get them.
     package let wantsPrincipals: Bool
-    /// Whether the response should contain the versions of the leases' records. Older clients cannot decode them.
-    package let wantsRecordVersions: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
@@ -214,9 +196,8 @@ package struct ListRequest: ~Escapable {
         let prefix = try reader.slice(Int(try reader.uint16()))
         let after = try reader.slice(Int(try reader.uint16()))
         let limit = Int(try reader.uint32())
-        var optional = ByteReader(try reader.optionalFields())
-        wantsPrincipals = optional.remaining > 0 ? try optional.flag() : false
-        wantsRecordVersions = optional.remaining > 0 ? try optional.flag() : false
+        wantsPrincipals = try reader.flag()
+        try reader.skipOptionalFields()
         try reader.expectEnd()
         self.stale = stale
         self.prefix = prefix
@@ -227,19 +208,13 @@ package struct ListRequest: ~Escapable {
     /// Appends the request's body.
     package static func encode(
         prefix: String, after: String, limit: Int, stale: Bool, wantsPrincipals: Bool = false,
-        wantsRecordVersions: Bool = false, into bytes: inout [UInt8]
+        into bytes: inout [UInt8]
     ) {
         bytes.append(flag: stale)
         bytes.append(longText: prefix, upTo: 65_535)
         bytes.append(longText: after, upTo: 65_535)
         bytes.append(uint32: UInt32(clamping: limit))
-        if wantsPrincipals || wantsRecordVersions {
-            bytes.appendOptionalFields {
-                $0.append(flag: wantsPrincipals)
-                if wantsRecordVersions { $0.append(flag: true) }
-            }
-        } else {
-            bytes.appendNoOptionalFields()
-        }
+        bytes.append(flag: wantsPrincipals)
+        bytes.appendNoOptionalFields()
     }
 }

@@ -44,7 +44,8 @@ package struct MembershipChangeRequest: Hashable, Sendable {
             bytes.append(shortText: peer)
             bytes.append(shortText: client)
         }
-        bytes.appendOptionalFields { $0.append(uint64: supportedLevel) }
+        bytes.append(uint64: supportedLevel)
+        bytes.appendNoOptionalFields()
     }
 
     /// Decodes a request's body.
@@ -67,8 +68,8 @@ package struct MembershipChangeRequest: Hashable, Sendable {
                 NodeID(try reader.uint64()), peer: try reader.shortText(upTo: WireLimits.addressBytes),
                 client: try reader.shortText(upTo: WireLimits.addressBytes))
         }
-        var optional = ByteReader(try reader.optionalFields())
-        supportedLevel = optional.remaining > 0 ? try optional.uint64() : 1
+        supportedLevel = try reader.uint64()
+        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 

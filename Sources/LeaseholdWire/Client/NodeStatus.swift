@@ -89,17 +89,17 @@ package struct NodeStatus: Hashable, Sendable {
     /// The command levels that the node supports and the cluster uses.
     package var levels: CommandLevels
     /// For how long the node's state may have been out of date, in whole milliseconds. Small on a leader with a quorum,
-    /// and on a follower that keeps up. Nil from older versions.
-    package var staleness: Nanoseconds?
+    /// and on a follower that keeps up.
+    package var staleness: Nanoseconds
     /// How much longer the cluster grants no leases after it was restored from a backup. Zero outside of a quarantine.
     package var quarantine: Nanoseconds
-    /// The node's timing. Nil from older versions.
-    package var timing: NodeTiming?
-    /// How the node protects its connections. Nil from older versions.
-    package var protection: ProtectionStatus?
-    /// Whether the space for the node's journal is nearly used up. Nil from older versions.
-    package var isDiskLow: Bool?
-    /// Whether the node should get traffic. Nil from older versions, and for a reason that this build does not know.
+    /// The node's timing.
+    package var timing: NodeTiming
+    /// How the node protects its connections.
+    package var protection: ProtectionStatus
+    /// Whether the space for the node's journal is nearly used up.
+    package var isDiskLow: Bool
+    /// Whether the node should get traffic. Nil for a reason that this build does not know.
     package var readiness: NodeReadiness?
     /// All members, ordered by ID. At most ``WireLimits/statusMembers`` are sent.
     package var members: [MemberStatus]
@@ -109,8 +109,9 @@ package struct NodeStatus: Hashable, Sendable {
         cluster: ClusterID, identity: NodeIdentity, role: NodeRole, term: Term, leader: NodeID?, last: LogIndex,
         commit: LogIndex, applied: LogIndex, process: UInt64, clientAddress: String, peerAddress: String,
         digestHigh: UInt64, digestLow: UInt64, clock: ClockStatus = .unknown, levels: CommandLevels = .first,
-        staleness: Nanoseconds? = nil, quarantine: Nanoseconds = .zero, timing: NodeTiming? = nil,
-        protection: ProtectionStatus? = nil, isDiskLow: Bool? = nil, readiness: NodeReadiness? = nil,
+        staleness: Nanoseconds = .zero, quarantine: Nanoseconds = .zero,
+        timing: NodeTiming = NodeTiming(heartbeat: .zero, electionTimeout: .zero),
+        protection: ProtectionStatus = .unknown, isDiskLow: Bool = false, readiness: NodeReadiness? = nil,
         members: [MemberStatus]
     ) {
         self.cluster = cluster
@@ -142,10 +143,7 @@ package struct NodeStatus: Hashable, Sendable {
     package static let maxStaleness: Nanoseconds = .seconds(3)
 
     /// Whether the node knows a leader and has a recent state. Then the cluster has a quorum.
-    package var isUpToDate: Bool { leader != nil && (staleness ?? .zero) <= Self.maxStaleness }
-
-    /// The size of all optional fields in bytes, without texts.
-    package static let optionalFieldBytes = 1 + CommandLevels.byteCount + 4 + 8 + 8 + ProtectionStatus.byteCount + 2
+    package var isUpToDate: Bool { leader != nil && staleness <= Self.maxStaleness }
 
     /// The digest as 32 hexadecimal digits.
     package var digest: String { hexadecimal(digestHigh) + hexadecimal(digestLow) }
@@ -173,20 +171,16 @@ package struct NodeStatus: Hashable, Sendable {
             bytes.append(shortText: member.peerAddress)
             bytes.append(shortText: member.clientAddress)
         }
-        bytes.appendOptionalFields {
-            $0.append(clock.rawValue)
-            levels.encode(into: &$0)
-            $0.append(milliseconds: staleness ?? .max)
-            $0.append(nanoseconds: quarantine)
-            $0.append(milliseconds: timing?.heartbeat ?? .zero)
-            $0.append(milliseconds: timing?.electionTimeout ?? .zero)
-            // Unknown fields at the end are left out. If you add a field after them, always encode these.
-            guard protection != nil || isDiskLow != nil || readiness != nil else { return }
-            (protection ?? .unknown).encode(into: &$0)
-            guard isDiskLow != nil || readiness != nil else { return }
-            $0.append(flag: isDiskLow ?? false)
-            if let readiness { $0.append(readiness.rawValue) }
-        }
+        bytes.append(clock.rawValue)
+        levels.encode(into: &bytes)
+        bytes.append(milliseconds: staleness)
+        bytes.append(nanoseconds: quarantine)
+        bytes.append(milliseconds: timing.heartbeat)
+        bytes.append(milliseconds: timing.electionTimeout)
+        protection.encode(into: &bytes)
+        bytes.append(flag: isDiskLow)
+        bytes.append(readiness?.rawValue ?? 0)
+        bytes.appendNoOptionalFields()
     }
 
     /// Decodes the body of a status response.
@@ -217,24 +211,16 @@ package struct NodeStatus: Hashable, Sendable {
                     peerAddress: try reader.shortText(upTo: WireLimits.addressBytes),
                     clientAddress: try reader.shortText(upTo: WireLimits.addressBytes)))
         }
-        var optional = ByteReader(try reader.optionalFields())
-        // A newer version may report a status that this build does not know.
-        clock = optional.remaining > 0 ? ClockStatus(rawValue: try optional.byte()) ?? .unknown : .unknown
-        levels = try CommandLevels(decoding: &optional)
-        let staleness = optional.remaining > 0 ? try optional.uint32() : .max
-        self.staleness = staleness == .max ? nil : .milliseconds(Int64(staleness))
-        quarantine = optional.remaining > 0 ? try optional.nanoseconds() : .zero
-        if optional.remaining > 0 {
-            let configured = NodeTiming(
-                heartbeat: try optional.milliseconds(), electionTimeout: try optional.milliseconds())
-            if configured.electionTimeout > .zero { timing = configured }
-        }
-        if optional.remaining > 0 {
-            let reported = try ProtectionStatus(decoding: &optional)
-            if reported != .unknown { protection = reported }
-        }
-        if optional.remaining > 0 { isDiskLow = try optional.flag() }
-        if optional.remaining > 0 { readiness = NodeReadiness(rawValue: try optional.byte()) }
+        // A later version may report a status that this build does not know.
+        clock = ClockStatus(rawValue: try reader.byte()) ?? .unknown
+        levels = try CommandLevels(decoding: &reader)
+        staleness = try reader.milliseconds()
+        quarantine = try reader.nanoseconds()
+        timing = NodeTiming(heartbeat: try reader.milliseconds(), electionTimeout: try reader.milliseconds())
+        protection = try ProtectionStatus(decoding: &reader)
+        isDiskLow = try reader.flag()
+        readiness = NodeReadiness(rawValue: try reader.byte())
+        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

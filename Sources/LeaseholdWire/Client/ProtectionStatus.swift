@@ -47,11 +47,9 @@ package struct ProtectionStatus: Hashable, Sendable {
         self.certificateRejection = certificateRejection
     }
 
-    /// A node that reports nothing.
-    static let unknown = ProtectionStatus(kind: nil, certificateRemaining: nil, plaintextConnections: 0)
+    /// The status of a node without sockets, such as a simulated one.
+    package static let unknown = ProtectionStatus(kind: nil, certificateRemaining: nil, plaintextConnections: 0)
 
-    /// The encoded size in bytes, without the text of a rejection.
-    static let byteCount = 1 + 1 + 8 + 4 + 1 + 2
     private static let maxRejectionBytes = 512
 
     func encode(into bytes: inout [UInt8]) {

@@ -56,7 +56,7 @@ package struct LeaseResponse: Hashable, Sendable {
     package var metadata: ReadMetadata
     /// The lease.
     package var lease: LeaseView
-    /// The last success of the lease's work, if it was requested and still counts.
+    /// The last success of the lease's work, if it still counts.
     package var completion: RecentCompletion?
 
     /// Memberwise initializer.

@@ -74,8 +74,6 @@ package import LeaseholdBase
 package struct ServerHello: Hashable, Sendable {
     /// The protocol version for this connection.
     package var protocolVersion: UInt16
-    /// The features that the node supports.
-    package var features: FeatureSet
     /// The cluster's ID.
     package var cluster: ClusterID
     /// The node's ID.
@@ -94,12 +92,11 @@ package struct ServerHello: Hashable, Sendable {
 
     /// Memberwise initializer.
     package init(
-        protocolVersion: UInt16 = ProtocolRange.current.newest, features: FeatureSet = .current, cluster: ClusterID,
+        protocolVersion: UInt16 = ProtocolRange.current.newest, cluster: ClusterID,
         node: NodeID, validityRule: ValidityRule = ValidityRule(), limits: AdvertisedLimits = AdvertisedLimits(),
         logTime: LogTime, leader: LeaderHint, principal: String = ""
     ) {
         self.protocolVersion = protocolVersion
-        self.features = features
         self.cluster = cluster
         self.node = node
         self.validityRule = validityRule
@@ -113,7 +110,6 @@ package struct ServerHello: Hashable, Sendable {
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.serverHello, in: &bytes)
         bytes.append(uint16: protocolVersion)
-        bytes.append(uint64: features.rawValue)
         bytes.append(cluster: cluster)
         bytes.append(uint64: node.rawValue)
         bytes.append(uint32: validityRule.driftPartsPerMillion)
@@ -126,11 +122,8 @@ package struct ServerHello: Hashable, Sendable {
         bytes.append(nanoseconds: limits.longestTTL)
         bytes.append(uint64: logTime.rawValue)
         leader.encode(into: &bytes)
-        if principal.isEmpty {
-            bytes.appendNoOptionalFields()
-        } else {
-            bytes.appendOptionalFields { $0.append(shortText: principal) }
-        }
+        bytes.append(shortText: principal)
+        bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -138,7 +131,6 @@ package struct ServerHello: Hashable, Sendable {
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         protocolVersion = try reader.uint16()
-        features = FeatureSet(rawValue: try reader.uint64())
         cluster = try reader.cluster()
         node = NodeID(try reader.uint64())
         let drift = try reader.uint32()
@@ -153,8 +145,8 @@ package struct ServerHello: Hashable, Sendable {
         limits.longestTTL = try reader.nanoseconds()
         logTime = LogTime(try reader.uint64())
         leader = try LeaderHint(decoding: &reader)
-        var optional = ByteReader(try reader.optionalFields())
-        principal = optional.remaining > 0 ? try optional.shortText(upTo: Principal.maxBytes) : ""
+        principal = try reader.shortText(upTo: Principal.maxBytes)
+        try reader.skipOptionalFields()
         try reader.expectEnd()
     }
 }

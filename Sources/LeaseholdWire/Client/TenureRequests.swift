@@ -59,24 +59,21 @@ package struct TokenResponse: Hashable, Sendable {
 package struct HistoryRequest: ~Escapable {
     /// The lease's name, not validated.
     package let name: RawSpan
-    /// Whether the response should contain the principals of the holders. Older clients cannot decode them.
-    package let wantsPrincipals: Bool
 
     /// Decodes a request's body.
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let name = try reader.slice(Int(try reader.uint16()))
-        var optional = ByteReader(try reader.optionalFields())
-        wantsPrincipals = optional.remaining > 0 ? try optional.flag() : false
+        try reader.skipOptionalFields()
         try reader.expectEnd()
         self.name = name
     }
 
     /// Appends the request's body.
-    package static func encode(name: String, wantsPrincipals: Bool = false, into bytes: inout [UInt8]) {
+    package static func encode(name: String, into bytes: inout [UInt8]) {
         bytes.append(longText: name, upTo: 65_535)
-        bytes.appendOptionalFields { if wantsPrincipals { $0.append(flag: true) } }
+        bytes.appendNoOptionalFields()
     }
 }
 
@@ -93,17 +90,12 @@ package struct HistoryResponse: Hashable, Sendable {
         self.tenures = tenures
     }
 
-    /// Decodes a response's body: the metadata, a 4-byte count, the tenures and, if requested, their principals.
+    /// Decodes a response's body: the metadata, a 4-byte count and the tenures.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         tenures = []
         for _ in 0..<(try reader.uint32()) { tenures.append(try TenureView(decoding: &reader)) }
-        if reader.remaining > 0 {
-            for position in tenures.indices {
-                tenures[position].principal = try reader.shortText(upTo: Principal.maxBytes)
-            }
-        }
         try reader.expectEnd()
     }
 }

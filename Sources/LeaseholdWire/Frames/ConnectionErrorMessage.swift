@@ -34,5 +34,10 @@ package struct ConnectionErrorMessage: Hashable, Sendable {
         message = try reader.longText(upTo: WireLimits.messageBytes)
         try reader.skipOptionalFields()
         try reader.expectEnd()
+        // A node of another version may have failed to decode the hello before it compared the versions.
+        if code != .protocolUnsupported, protocols.newestCommonVersion(with: .current) == nil {
+            code = .protocolUnsupported
+            message = protocols.incompatibilityMessage(for: .current, protocolName: "Leasehold")
+        }
     }
 }

@@ -47,17 +47,8 @@ extension ByteReader {
         .milliseconds(Int64(try uint32()))
     }
 
-    /// Reads the optional fields at the end of a message.
-    ///
-    /// New fields are only ever added at the end. An older sender sends fewer fields than this build knows, and a newer
-    /// one more.
-    @_lifetime(self: copy self)
-    @_lifetime(copy self)
-    package mutating func optionalFields() throws(ByteDecodingError) -> RawSpan {
-        try slice(Int(try uint16()))
-    }
-
-    /// Skips the optional fields.
+    /// Skips the optional fields at the end of a message. This version has none. A later one can add some without a new
+    /// protocol version.
     @_lifetime(self: copy self)
     package mutating func skipOptionalFields() throws(ByteDecodingError) {
         _ = try slice(Int(try uint16()))
@@ -108,15 +99,6 @@ extension [UInt8] {
 
     /// Ends a message that has no optional fields.
     package mutating func appendNoOptionalFields() { append(uint16: 0) }
-
-    /// Appends the optional fields at the end of a message, at most 65,535 bytes.
-    package mutating func appendOptionalFields(_ fields: (inout [UInt8]) -> Void) {
-        let start = count
-        append(uint16: 0)
-        fields(&self)
-        let length = UInt16(clamping: count - start - 2)
-        (self[start], self[start + 1]) = (UInt8(truncatingIfNeeded: length), UInt8(truncatingIfNeeded: length >> 8))
-    }
 }
 
 private func cut(_ text: String, to limit: Int) -> String {

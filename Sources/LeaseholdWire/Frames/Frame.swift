@@ -42,8 +42,7 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     case push = 40
     /// A client has processed pushes: ``PushAcknowledgement``.
     case pushAcknowledgement = 41
-    /// A request that a follower may forward to the leader, with the layout of ``request``. Only nodes with
-    /// ``FeatureSet/forwarding`` understand it.
+    /// A request that a follower may forward to the leader, with the layout of ``request``.
     case forwardableRequest = 42
 }
 

@@ -13,8 +13,8 @@ package import LeaseholdBase
         self.newest = newest
     }
 
-    /// The versions that this build supports, for nodes and clients.
-    package static let current = ProtocolRange(oldest: 1, newest: 1)
+    /// The versions that this build supports, for nodes and clients. Version 1 was never released.
+    package static let current = ProtocolRange(oldest: 2, newest: 2)
 
     /// The newest version that both sides support. Nil if there is none (``ConnectionErrorCode/protocolUnsupported``).
     package func newestCommonVersion(with other: ProtocolRange) -> UInt16? {
@@ -29,39 +29,18 @@ package import LeaseholdBase
     }
 }
 
-/// Optional protocol features, one bit each. Unknown bits are kept and have no effect.
-@frozen package struct FeatureSet: OptionSet, Hashable, Sendable {
-    /// The feature bits.
-    package let rawValue: UInt64
-    /// Creates a set from feature bits.
-    @inlinable package init(rawValue: UInt64) { self.rawValue = rawValue }
-
-    /// Between nodes: the sender understands the status report in the response to a ping (``PeerPing/report``).
-    package static let pingReports = FeatureSet(rawValue: 1 << 1)
-
-    /// Between nodes: the sender serves forwarded requests while it leads. To clients: the node forwards requests to
-    /// the leader while it follows.
-    package static let forwarding = FeatureSet(rawValue: 1 << 4)
-    /// Between nodes: the sender reports in its pings whether its disk is low, and understands that report and
-    /// ``PeerPing/requestsDiskSpace``.
-    package static let diskReports = FeatureSet(rawValue: 1 << 6)
-    /// Between nodes: the sender understands ``AddressNotice``.
-    package static let addressNotices = FeatureSet(rawValue: 1 << 8)
-    /// Between nodes: the sender can join an existing cluster with an empty data directory and a `--cluster` list that
-    /// names some of its members. It does so once the leader has added it (``BootstrapRefusal/joinedLater``).
-    package static let joinsListedCluster = FeatureSet(rawValue: 1 << 9)
-
-    /// The features that this build supports.
-    package static let current: FeatureSet = [
-        .pingReports, .forwarding, .diskReports, .addressNotices, .joinsListedCluster,
-    ]
-}
-
 extension ProtocolRange {
     /// Appends the encoded range.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint16: oldest)
         bytes.append(uint16: newest)
+    }
+
+    /// Reads the range that begins the hello of a client or a node in every version. The layout of the rest depends on
+    /// the version.
+    package init(ofHello body: RawSpan) throws(ByteDecodingError) {
+        var reader = ByteReader(body)
+        try self.init(decoding: &reader)
     }
 
     /// Decodes a range.

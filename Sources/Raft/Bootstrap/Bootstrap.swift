@@ -163,8 +163,6 @@ public struct Bootstrap: Sendable {
         guard let entry = unsafe try? BootstrapEntry(payload: payload.span.bytes) else { return }
         let membership = entry.membership
         if let expected = configuration.expectedCluster, expected != membership.clusterID { return }
-        // Earlier versions also send the entry to members that were added later. Those wait for the answer of a newer
-        // node.
         guard let own = membership.member(configuration.id) else { return }
         guard own.incarnation == configuration.incarnation else {
             stage = .refused

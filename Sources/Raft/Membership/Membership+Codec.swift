@@ -1,19 +1,12 @@
 public import LeaseholdBase
 
 extension Membership {
-    /// The formats that this build writes. The second one adds the highest ID, if it is greater than any current
-    /// member's.
-    private enum Format: UInt8 {
-        case plain = 1
-        case withHighestID = 2
-    }
+    /// The format that this build writes and reads. Formats 1 and 2 were never released.
+    private static let format: UInt8 = 3
 
-    private var format: Format { members.last?.id ?? NodeID(0) < highestID ? .withHighestID : .plain }
-
-    /// Appends the encoded membership: format, cluster ID, members, the three groups of IDs, and the highest ID if the
-    /// format has it.
+    /// Appends the encoded membership: format, cluster ID, members, the three groups of IDs, and the highest ID.
     public func encode(into bytes: inout [UInt8]) {
-        bytes.append(format.rawValue)
+        bytes.append(Self.format)
         bytes.append(uint64: clusterID.high)
         bytes.append(uint64: clusterID.low)
         bytes.append(UInt8(truncatingIfNeeded: members.count))
@@ -27,7 +20,7 @@ extension Membership {
             bytes.append(UInt8(truncatingIfNeeded: group.count))
             for id in group { bytes.append(uint64: id.rawValue) }
         }
-        if format == .withHighestID { bytes.append(uint64: highestID.rawValue) }
+        bytes.append(uint64: highestID.rawValue)
     }
 
     /// The encoded membership.
@@ -40,7 +33,7 @@ extension Membership {
     /// Decodes a membership. Bytes after it stay in the reader.
     @_lifetime(reader: copy reader)
     public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
-        guard let format = Format(rawValue: try reader.byte()) else { throw .unsupported }
+        guard try reader.byte() == Self.format else { throw .unsupported }
         let clusterID = ClusterID(high: try reader.uint64(), low: try reader.uint64())
         var members: [Member] = []
         for _ in 0..<Int(try reader.byte()) {
@@ -54,17 +47,16 @@ extension Membership {
         let voters = try Self.decodeGroup(&reader)
         let outgoing = try Self.decodeGroup(&reader)
         let learners = try Self.decodeGroup(&reader)
-        let highestID = format == .withHighestID ? NodeID(try reader.uint64()) : NodeID(0)
+        let highestID = NodeID(try reader.uint64())
         guard
             let membership = Membership(
                 clusterID: clusterID, members: members, voters: voters, outgoing: outgoing, learners: learners,
-                highestID: highestID), membership.format == format
+                highestID: highestID), membership.highestID == highestID
         else { throw .invalid }
         self = membership
     }
 
     /// The payload of an entry: the membership, and the verified identity of the requester, with a one-byte length.
-    /// Older programs can read the payload only without an identity.
     func payload(requestedBy principal: String) -> [UInt8] {
         var bytes = encoded()
         guard !principal.isEmpty else { return bytes }

@@ -17,7 +17,7 @@ struct ConnectionPoolTests {
         let connection = ConnectionID(UInt64(index) + 1)
         pool.beginHandshake(index, over: connection, cluster: .uninitialized, &context)
         let welcome = ServerHello(
-            features: .forwarding, cluster: ClusterID(high: 1, low: 1), node: NodeID(UInt64(index) + 1),
+            cluster: ClusterID(high: 1, low: 1), node: NodeID(UInt64(index) + 1),
             logTime: .zero, leader: hint(nil, 0))
         pool.open(index, connection, welcome, now: context.now)
         pool.recordContact(with: index, now: context.now)

@@ -171,12 +171,11 @@ struct ClientHarness {
     mutating func welcome(
         _ connection: ConnectionID, node: UInt64, leader: UInt64?, term: UInt64 = 1,
         cluster: ClusterID = ClientHarness.cluster,
-        validityRule: ValidityRule = ValidityRule(), logTime: LogTime = LogTime(5_000), features: FeatureSet = [],
-        principal: String = ""
+        validityRule: ValidityRule = ValidityRule(), logTime: LogTime = LogTime(5_000), principal: String = ""
     ) {
         var bytes: [UInt8] = []
         ServerHello(
-            features: features, cluster: cluster, node: NodeID(node), validityRule: validityRule, logTime: logTime,
+            cluster: cluster, node: NodeID(node), validityRule: validityRule, logTime: logTime,
             leader: ClientHarness.hint(leader, term), principal: principal
         ).encodeFrame(into: &bytes)
         receive(connection, bytes)

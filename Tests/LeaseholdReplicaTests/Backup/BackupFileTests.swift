@@ -73,7 +73,7 @@ struct BackupFileTests {
 
     @Test func newerFormatIsNotReportedAsDamage() throws {
         var newerFile = bytes
-        newerFile[8] = 2
+        newerFile[8] = 3
         let length = Int(newerFile[9]) * 8
         newerFile.overwrite(uint32: CRC32C.checksum(Array(newerFile[8..<length])), at: 4)
         var content = content(of: backup.machine)
@@ -87,6 +87,14 @@ struct BackupFileTests {
             #expect(found.description.contains("leases.snapshot was written by another version, at offset "))
             #expect(found.description.contains("use a later version of it"))
         }
+    }
+
+    @Test func unreleasedFormatIsRefused() throws {
+        var older = bytes
+        older[8] = 1
+        older.overwrite(uint32: CRC32C.checksum(Array(older[8..<Int(older[9]) * 8])), at: 4)
+        let found = try #require(error(older))
+        #expect(found.code == "not_supported" && found.description.contains("written before the first release"))
     }
 
     @Test func trap39_headerOfAnotherStateIsDamage() {

@@ -24,7 +24,7 @@ struct PeersTests {
         #expect(peers.links.map(\.id) == [NodeID(2), NodeID(3)], "a node has no link to itself")
         _ = peers[0].completeHandshake(on: connection(7), now: .zero)
         let routes = [NodeID(2), NodeID(3)].map { peers.route(to: $0)?.connection }
-        #expect(routes == [connection(7), nil] && peers[0].hasSent)
+        #expect(routes == [connection(7), nil])
         // The open connection is kept, although the address has changed.
         var unused = peers.setLinks(to: [member(2, at: "new:1")])
         #expect(unused == [])

@@ -169,7 +169,8 @@ def bad_frames(address):
     greetings = [
         (wire.request(1, wire.GET, wire.get_body(NAME)), "handshake_expected", "a request before the handshake"),
         (ping, "handshake_expected", "a ping before the handshake"),
-        (wire.client_hello(7, oldest=2, newest=9), "protocol_unsupported", "versions from 2 on"),
+        (wire.client_hello(7, oldest=3, newest=9), "protocol_unsupported", "versions from 3 on"),
+        (wire.frame(wire.CLIENT_HELLO, b"\1\0\1\0" + bytes(37)), "protocol_unsupported", "the hello of version 1"),
         (wire.client_hello(7, oldest=3, newest=2), "malformed", "versions from 3 to 2"),
         (wire.client_hello(7, cluster=b"\x01" * 16), "wrong_cluster", "a hello to another cluster"),
         (wire.client_hello(7, method=7), "authentication", "an unknown way to authenticate"),
@@ -214,7 +215,7 @@ def bad_peers(cluster, node, chance):
         (b"\xff" * 64, "frame_length", "a length of 4 GiB at a peer's port"),
         (wire.frame(200), "kind_unknown", "an unknown kind at a peer's port"),
         (wire.frame(wire.PEER_HELLO, bytes(10)), "malformed", "a truncated hello at a peer's port"),
-        (wire.peer_hello(other, node.id, own, oldest=2, newest=3), "protocol_unsupported", "a peer of version 2"),
+        (wire.peer_hello(other, node.id, own, oldest=3, newest=4), "protocol_unsupported", "a peer of version 3"),
         (wire.peer_hello(other, other, own), "wrong_node", "a hello to another node"),
         (wire.peer_hello(other, node.id, own, meant=77), "wrong_node", "a hello to another directory"),
         (wire.peer_hello(other, node.id, own), "wrong_node", "a hello from another directory of a member"),

@@ -101,7 +101,7 @@ def removed_node(cluster, admin, folder):
         connection, (kind, _) = greet(node, identity, sender, levels=(99, 99))
         expect_equal(kind, wire.PEER_HELLO_ANSWER, "response to a removed node")
         # The response to the ping shows that the node has read everything before it.
-        connection.send(b"".join(usurping_frames(sender, before)) + wire.ping(1))
+        connection.send(b"".join(usurping_frames(sender, before)) + wire.peer_ping(1))
         while (frame := connection.receive(5))[0] != wire.PING:
             expect(frame[0] != wire.CONNECTION_ERROR, f"a message was not well-formed: {frame[1]!r}")
         connection.close()

@@ -44,7 +44,7 @@ extension ClientSession {
             let (timeout, last) = (remaining, holders.last?.claimID ?? ClaimID(0))
             let answer = try perform { (core, now) throws(SubmissionError) in
                 try core.get(
-                    name: name, stale: stale, after: last, wantsCompletion: true, wantsRecordVersion: true,
+                    name: name, stale: stale, after: last,
                     timeout: timeout, now: now)
             }
             guard case .lease(var lease) = answer else { throw Self.unexpectedAnswerError(answer) }

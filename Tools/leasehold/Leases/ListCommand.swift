@@ -41,7 +41,7 @@ extension ClientSession {
         let timeout = remaining
         let answer = try perform { (core, now) throws(SubmissionError) in
             try core.list(
-                prefix: prefix, after: after, stale: stale, wantsPrincipals: wantsPrincipals, wantsRecordVersions: true,
+                prefix: prefix, after: after, stale: stale, wantsPrincipals: wantsPrincipals,
                 timeout: timeout,
                 now: now)
         }

@@ -24,7 +24,7 @@ extension ClusterStatus {
             ? "\nno leases are granted for another \(formatRemaining(quarantineRemaining)): the cluster was "
                 + "restored from a backup; see leasehold quarantine end --help\n" : ""
         let rejections = nodes.compactMap { node in
-            node.status?.protection?.certificateRejection.map { "\nnode \(node.id) keeps its old certificate: \($0)\n" }
+            node.status?.protection.certificateRejection.map { "\nnode \(node.id) keeps its old certificate: \($0)\n" }
         }
         return "cluster \(cluster)\n\n" + table.text + notice + rejections.joined()
     }
@@ -37,7 +37,7 @@ extension ClusterStatus {
 
     /// Heartbeat interval and election timeout in milliseconds.
     private func timing(_ status: NodeStatus?) -> String {
-        status?.timing.map { "\($0.heartbeat.milliseconds)/\($0.electionTimeout.milliseconds) ms" } ?? ""
+        status.map { "\($0.timing.heartbeat.milliseconds)/\($0.timing.electionTimeout.milliseconds) ms" } ?? ""
     }
 
     /// The kind of protection, with the time until the certificate expires and, during a migration, the connections

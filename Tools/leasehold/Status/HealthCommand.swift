@@ -100,7 +100,7 @@ package struct NodeHealth: Sendable {
             ("reason", .nullable(notReadyReason.map { .string($0) })),
             ("role", .nullable(status.map { .string($0.role.name) })),
             ("leader", .nullable(status?.leader.map { .number($0.rawValue) })),
-            ("staleness_ms", .nullable(status?.staleness.map { .number($0.milliseconds) })),
+            ("staleness_ms", .nullable(status.map { .number($0.staleness.milliseconds) })),
         ])
     }
 

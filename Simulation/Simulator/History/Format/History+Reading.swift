@@ -311,7 +311,8 @@ extension LeaseView {
             holders: holders,
             holderCount: fields.has("holderCount")
                 ? UInt32(try fields.number("holderCount", max: UInt64(UInt32.max))) : nil,
-            waiterCount: UInt32(try fields.number("waiters", max: UInt64(UInt32.max))))
+            waiterCount: UInt32(try fields.number("waiters", max: UInt64(UInt32.max))),
+            recordVersion: fields.has("recordVersion") ? try fields.number("recordVersion", max: .max) : 0)
     }
 }
 

@@ -294,7 +294,7 @@ extension LeaseView {
         }
         return .object([
             field("name", name), field("capacity", UInt64(capacity)), field("waiters", UInt64(waiterCount)),
-            field("holderCount", UInt64(holderCount)),
+            field("holderCount", UInt64(holderCount)), field("recordVersion", recordVersion),
             ("holders", .array(holders)),
         ])
     }

@@ -5,7 +5,8 @@ import LeaseholdBase
 extension ReferenceModel {
     /// A reader's view of a lease, with the holders after `claim`.
     func lease(_ name: String, after claim: ClaimID = ClaimID(0)) -> LeaseView {
-        let unknown = LeaseView(name: name, capacity: 1, holders: [], waiterCount: 0)
+        let version = records[name]?.shown.version ?? 0
+        let unknown = LeaseView(name: name, capacity: 1, holders: [], waiterCount: 0, recordVersion: version)
         guard exists(name), let capacity = capacity(of: name) else { return unknown }
         let holders = claims.filter { $0.name == name && $0.grant != nil && isAlive($0) }
         let shown = holders.filter { $0.id > claim }.prefix(Limits.holdersPerView)
@@ -15,7 +16,7 @@ extension ReferenceModel {
                 LeaseView.Holder(
                     claimID: claim.id, token: claim.grant?.token ?? FencingToken(0), label: claim.holder,
                     value: claim.value, ttl: claim.ttl, remaining: claim.deadline - logTime)
-            }, holderCount: UInt32(holders.count), waiterCount: UInt32(queue(for: name).count))
+            }, holderCount: UInt32(holders.count), waiterCount: UInt32(queue(for: name).count), recordVersion: version)
     }
 
     /// Whether the lease has a holder, a waiter or a blocked slot.

@@ -7,7 +7,7 @@ import Testing
 
 /// Programs with different command levels in one cluster.
 struct UpgradeTests {
-    private func cluster(_ levels: [UInt64]) -> World {
+    private func cluster(_ levels: [UInt64], runningFor time: Nanoseconds = .seconds(5)) -> World {
         var plan = Plan(seed: 3)
         plan.nodes = levels.count
         plan.core = Array(0..<levels.count)
@@ -15,7 +15,7 @@ struct UpgradeTests {
         for (index, level) in levels.enumerated() { world.nodes[index].knownLevel = level }
         world.startAll()
         world.addClient()
-        world.run(for: .seconds(5))
+        world.run(for: time)
         return world
     }
 
@@ -29,6 +29,44 @@ struct UpgradeTests {
         node.knownLevel = level
         world.start(node)
         world.run(for: .seconds(3))
+    }
+
+    /// Runs a cluster, and expects that no node that has the first entry is ever at another level.
+    private func expectOnly(_ level: UInt64, in world: World) {
+        var seen: Set<UInt64> = []
+        world.run(for: .seconds(3)) {
+            for node in world.nodes where node.replica?.isInitialized == true {
+                seen.insert(node.replica?.machine.settings.level ?? 0)
+            }
+            return false
+        }
+        #expect(seen == [level] && world.violations == [])
+        #expect(world.nodes.allSatisfy { $0.replica?.appliedIndex ?? .zero > .zero })
+    }
+
+    @Test(arguments: [[2], [2, 2, 2], [3, 2, 3], [2, 3, 3], [2, 2, 1]] as [[UInt64]])
+    func newClusterBeginsAtTheLevelOfItsOldestFounder(levels: [UInt64]) throws {
+        expectOnly(try #require(levels.min()), in: cluster(levels, runningFor: .zero))
+    }
+
+    /// A leader could not raise the level without this node.
+    @Test func founderThatCrashesAfterTheBootstrapDoesNotHoldTheLevelBack() {
+        let world = cluster([2, 2, 2], runningFor: .zero)
+        let node = world.nodes[2]
+        world.run(for: .seconds(5)) { node.replica?.isInitialized == true }
+        #expect(node.replica?.appliedIndex == .zero)
+        world.crash(node, losingPower: true)
+        world.run(for: .seconds(3))
+        #expect(levels(world) == [2, 2, nil])
+        world.start(node)
+        expectOnly(2, in: world)
+    }
+
+    @Test func foundingLevelIsReplayedFromTheLog() {
+        let world = cluster([2, 2, 2], runningFor: .seconds(2))
+        for node in world.nodes { world.crash(node, losingPower: true) }
+        world.startAll()
+        expectOnly(2, in: world)
     }
 
     @Test func rollingUpgradeRaisesTheCommandLevel() {

@@ -113,6 +113,13 @@ package struct StateMachine: Sendable {
         recordStore = RecordStore(hash: SeededHash(seed: hashSeed ^ 6))
     }
 
+    /// Sets the command level of a new cluster, before its first entry is applied.
+    package mutating func begin(atLevel level: UInt64) throws(UnsupportedCommandError) {
+        precondition(appliedIndex == .zero, "only a command changes the level of a running cluster")
+        guard level <= knownLevel else { throw UnsupportedCommandError(level: level, known: knownLevel) }
+        settings[.level] = level
+    }
+
     /// The log time at which the next deadline, wait, lock-delay, grace period or TTL of a record ends, or zero if a
     /// waiter can be granted now. Nil if nothing is pending. The leader appends an empty entry when its log clock
     /// reaches this time.

@@ -127,19 +127,19 @@ struct BackupVisitor: JournalVisitor {
     private mutating func apply(_ entry: Entry) {
         let header = entry.header
         let stamp = EntryStamp(index: header.index, logTime: header.logTime, wallTime: header.wallTime)
-        switch header.kind {
-        case .command:
-            do throws(UnsupportedCommandError) {
-                try unsafe machine.apply(entry.payload.span.bytes, at: stamp, into: &output)
-            } catch {
-                _ = fail(.unknownCommand(header.index, error))
-                return
+        do throws(UnsupportedCommandError) {
+            switch header.kind {
+            case .command: try unsafe machine.apply(entry.payload.span.bytes, at: stamp, into: &output)
+            case .membership:
+                (membership, membershipIndex) = (entry.payload, header.index)
+                if position == .zero { bootstrapPayload = entry.payload }
+                try unsafe machine.begin(with: entry.payload.span.bytes)
+                machine.applyEmpty(at: stamp, into: &output)
+            case .empty: machine.applyEmpty(at: stamp, into: &output)
             }
-        case .membership:
-            (membership, membershipIndex) = (entry.payload, header.index)
-            if position == .zero { bootstrapPayload = entry.payload }
-            machine.applyEmpty(at: stamp, into: &output)
-        case .empty: machine.applyEmpty(at: stamp, into: &output)
+        } catch {
+            _ = fail(.unknownCommand(header.index, error))
+            return
         }
         position = LogPosition(index: header.index, term: header.term)
     }

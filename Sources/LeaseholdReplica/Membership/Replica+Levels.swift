@@ -1,5 +1,5 @@
-internal import LeaseModel
-internal import LeaseStateMachine
+package import LeaseModel
+package import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdPeerWire
 internal import LeaseholdWire
@@ -7,13 +7,18 @@ internal import Raft
 
 /// The command level: which commands the cluster may use, so that nodes of different versions apply the same log.
 ///
-/// Each node supports commands up to a level, which it reports in its handshake. The leader raises the cluster's level
-/// once all members support a higher one. From then on, older versions are refused.
+/// Each node supports commands up to a level, which it reports in its handshake. A new cluster begins at the highest
+/// level that all its founders support. The leader raises it once all members support a higher one. From then on, older
+/// versions are refused.
 extension Replica {
     /// The levels that this node reports to others.
     var levels: CommandLevels {
         CommandLevels(supported: configuration.knownLevel, active: machine.settings.level)
     }
+
+    /// The highest level that all listed nodes support. A bootstrap needs an announcement from each of them, and their
+    /// handshakes precede those.
+    var foundingLevel: UInt64 { peers.links.reduce(configuration.knownLevel) { min($0, $1.knownLevel ?? 1) } }
 
     // MARK: Raising the level
 
@@ -103,5 +108,16 @@ extension Replica {
         output.hit(.stoppedAsTooOld)
         log(.error, "program_too_old", message)
         terminate(.programTooOld(message))
+    }
+}
+
+extension StateMachine {
+    /// Adopts the level of a cluster's first entry. Does nothing once an entry is applied.
+    ///
+    /// The first entry is never replaced. So a founder calls this as soon as it has the entry, and neither reports nor
+    /// validates at a lower level while the entry is uncommitted.
+    package mutating func begin(with firstEntry: RawSpan) throws(UnsupportedCommandError) {
+        guard appliedIndex == .zero, let entry = try? BootstrapEntry(payload: firstEntry) else { return }
+        try begin(atLevel: entry.applicationVersion)
     }
 }

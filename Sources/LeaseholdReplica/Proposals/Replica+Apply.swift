@@ -70,7 +70,10 @@ extension Replica {
         #endif
         switch header.kind {
         case .command: try machine.apply(log.payload(at: header.index), at: stamp, into: &output)
-        case .empty, .membership: machine.applyEmpty(at: stamp, into: &output)
+        case .membership:
+            try machine.begin(with: log.payload(at: header.index))
+            machine.applyEmpty(at: stamp, into: &output)
+        case .empty: machine.applyEmpty(at: stamp, into: &output)
         }
     }
 

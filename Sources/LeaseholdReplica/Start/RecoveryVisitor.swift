@@ -92,6 +92,10 @@ struct RecoveryVisitor: JournalVisitor {
         if isFirst {
             bootstrapPayload = payload.copiedBytes
             eventLog.firstIndex = header.index
+            do throws(UnsupportedCommandError) { try machine.begin(with: payload) } catch {
+                (failure, unsupported) = ("it \(error)", (header.index, error))
+                return false
+            }
         }
         return true
     }

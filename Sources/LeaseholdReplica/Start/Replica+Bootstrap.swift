@@ -1,3 +1,5 @@
+internal import LeaseModel
+internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdPeerWire
@@ -76,6 +78,8 @@ extension Replica {
 
     private mutating func stepBootstrap(_ event: BootstrapEvent, now: TimeReading) {
         var effects: [BootstrapEffect] = []
+        let level = foundingLevel
+        bootstrap.process?.value.applicationVersion = level
         bootstrap.process?.value.step(event, now: now, into: &effects)
         for effect in effects {
             switch effect {
@@ -120,6 +124,9 @@ extension Replica {
 
     /// Starts consensus. The cluster's first entry is durable on this node.
     private mutating func startConsensus(with entry: BootstrapEntry, now: TimeReading) {
+        do throws(UnsupportedCommandError) { try unsafe machine.begin(with: entry.payload.span.bytes) } catch {
+            return stopAsTooOld("entry \(entry.header.index) \(error)")
+        }
         var recovery = RaftRecovery(logMemoryBytes: configuration.logMemoryBytes)
         do throws(RecoveryError) { try recovery.recordBootstrap(entry) } catch {
             preconditionFailure("this node has created or checked the bootstrap entry: \(error)")

@@ -38,6 +38,8 @@ public struct Bootstrap: Sendable {
 
     /// The node's identity and its list of nodes.
     public let configuration: BootstrapConfiguration
+    /// The ``BootstrapEntry/applicationVersion`` of the entry, if this node creates it. The driver keeps it current.
+    public var applicationVersion: UInt64 = 1
     private let nodeIDs: [NodeID]
     private var stage = Stage.discovering
     private var observedNodes: [ObservedNode]
@@ -198,10 +200,9 @@ public struct Bootstrap: Sendable {
         #if PLANTED_BUGS
         if planted(.bootstrapReusesTokens) { return store(BootstrapEntry(membership), into: &effects) }
         #endif
-        let entry =
-            configuration.hasSmallTokens
-            ? BootstrapEntry(membership)
-            : BootstrapEntry(membership, index: LogIndex(ticksAt: time.wall), wallTime: time.wall)
+        let (index, wallTime) =
+            configuration.hasSmallTokens ? (LogIndex(1), WallTime.zero) : (LogIndex(ticksAt: time.wall), time.wall)
+        let entry = BootstrapEntry(membership, index: index, wallTime: wallTime, applicationVersion: applicationVersion)
         store(entry, into: &effects)
     }
 

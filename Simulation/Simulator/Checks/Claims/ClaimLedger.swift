@@ -1,6 +1,7 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
+import LeaseholdReplica
 import Raft
 
 /// Checks what the committed log does to leases, entry by entry.
@@ -158,6 +159,8 @@ final class ClaimLedger {
             }
         }
         guard header.kind == .command else {
+            // The ledger supports every level.
+            try? machine.begin(with: payload)
             machine.applyEmpty(at: stamp, into: &output)
             return checkOutput(entry, nil, &findings)
         }

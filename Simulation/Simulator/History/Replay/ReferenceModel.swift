@@ -177,6 +177,9 @@ struct ReferenceModel {
 
     /// Applies the next entry.
     mutating func apply(_ header: EntryHeader, _ payload: [UInt8]) -> Result {
+        if index == .zero, let first = unsafe try? BootstrapEntry(payload: payload.span.bytes) {
+            settings[.level] = first.applicationVersion
+        }
         index = header.index
         logTime = max(logTime, header.logTime)
         wallTime = header.wallTime

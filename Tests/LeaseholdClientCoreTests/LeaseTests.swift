@@ -414,7 +414,7 @@ struct LeaseTests {
         var sent = cancels(harness.takeRequests())
         #expect(sent.count == 1 && sent.first?.connection == connection)
         let resultCount = harness.results.count
-        harness.run(.seconds(2))
+        harness.runAnsweringPings(.seconds(2))
         sent += cancels(harness.takeRequests())
         #expect(sent.count >= 2 && Set(sent.map(\.body)).count == 1)
         harness.answer(try #require(sent.last), .cancelled(.ended(claim: ClaimID(11))))

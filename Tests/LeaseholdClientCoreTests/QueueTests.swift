@@ -31,7 +31,10 @@ struct QueueTests {
 
     /// Runs until the next renewal.
     private func nextRenewal(_ harness: inout ClientHarness) throws -> SentRequest {
-        for _ in 0..<1_000 where harness.requests.isEmpty { harness.run(until: harness.core.deadline) }
+        for _ in 0..<1_000 where harness.requests.isEmpty {
+            harness.run(until: harness.core.deadline)
+            for ping in harness.takePings() { harness.pong(ping, leader: harness.leader) }
+        }
         return try #require(harness.takeRequests().first { !claims($0).isEmpty })
     }
 

@@ -72,21 +72,16 @@ struct LevelTests {
 
     @Test func olderProgramCannotJoin() throws {
         var node = try raised()
-        func ask(_ known: UInt64?) throws -> SingleNode.Response? {
+        func ask(_ known: UInt64) throws -> SingleNode.Response? {
             var body: [UInt8] = []
-            let request = MembershipChangeRequest(.addLearner(second), supportedLevel: known ?? 1)
-            request.encode(into: &body)
-            // A version that reports no level supports level 1.
-            if known == nil { body = Array(body.dropLast(10)) + [0, 0] }
+            MembershipChangeRequest(.addLearner(second), supportedLevel: known).encode(into: &body)
             return try node.request(.changeMembers, body)
         }
-        for known in [nil, 1] as [UInt64?] {
-            let response = try #require(try ask(known))
-            #expect(response.header.kind == .refused)
-            let refusal = try Refusal(decoding: response.body.span.bytes)
-            #expect(refusal.code == .levelUnsupported && !refusal.code.isTransient)
-            #expect(refusal.message.contains("level 2") && refusal.message.contains("levels up to 1"))
-        }
+        let response = try #require(try ask(1))
+        #expect(response.header.kind == .refused)
+        let refusal = try Refusal(decoding: response.body.span.bytes)
+        #expect(refusal.code == .levelUnsupported && !refusal.code.isTransient)
+        #expect(refusal.message.contains("level 2") && refusal.message.contains("levels up to 1"))
         #expect(try ask(2)?.header.kind == .members)
     }
 

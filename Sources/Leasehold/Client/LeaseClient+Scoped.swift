@@ -73,7 +73,6 @@ extension LeaseClient {
     ///   - body: The work under the lease.
     /// - Returns: The result of the body, or nil if another client has run it in this period.
     /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``.
-    ///   `.refused(.notSupported)` means that a node of the cluster runs an older version.
     public func withLease<Result: ~Copyable>(
         _ name: String, oncePer period: Duration, ttl: Duration, value: some Sequence<UInt8> = [UInt8](),
         wait: LeaseWait? = nil, renewal: Lease.Renewal = .always, onLoss: LossPolicy = .waitForBody,

@@ -239,7 +239,6 @@ def administrators(stage, cluster, folder):
     """The owner of the CA key can always make another administrator. Nodes are no clients."""
     CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=f"{folder}/node-2").failure(77, "denied", "acquire", "a")
     first = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=f"{folder}/admin-ana")
-    wait_for(lambda: all(node["level"] >= 3 for node in first.value(None, "status")["nodes"]), 10, "the level of rights")
     second = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=add(stage, folder, "admin", "bea"))
     second.value(None, "rights", "block", "admin/ana")
     first.failure(77, "unauthenticated", "rights", "show")

@@ -19,7 +19,6 @@ def records(stage):
     cluster = Cluster(stage, "records", http=True)
     cluster.start()
     line = CommandLine(stage.binary, cluster.endpoints)
-    wait_for(lambda: all(node["level"] >= 4 for node in line.value(None, "status")["nodes"]), 10, "level 4")
     # This check needs a cluster without records.
     keyed_grant_notice(cluster)
     fenced(line)

@@ -86,13 +86,7 @@ extension Runner {
 
     private mutating func acquisition(_ result: RequestResult) throws(CommandError) -> Acquisition {
         switch result {
-        case .notDone(let reason):
-            let failure = session.notDoneError(reason)
-            guard failure.code == .notSupported, plan.acquire.oncePer != nil else { throw failure }
-            throw CommandError(
-                .notSupported,
-                "the cluster does not support --once-per yet, because a node runs an earlier version: upgrade all "
-                    + "nodes until leasehold status shows level 2")
+        case .notDone(let reason): throw session.notDoneError(reason)
         case .unknown: throw session.unknownAcquireError(plan.acquire.name)
         case .done(.acquired(let acquired)):
             switch AcquireOutcome(acquired, in: session.loop.cores[session.coreIndex]) {

@@ -220,6 +220,10 @@ extension ClusterProbe {
                 if let refusal = CommandError(identityRefusal: error, at: [targets[index].endpoint]) {
                     identityError = refusal
                     finish(index)
+                } else if error.code == .protocolUnsupported {
+                    let message = "the node at \(targets[index].endpoint) uses an incompatible protocol version"
+                    identityError = CommandError(.notSupported, message)
+                    finish(index)
                 } else {
                     handleClosed(connection)
                 }

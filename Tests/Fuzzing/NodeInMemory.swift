@@ -44,10 +44,10 @@ struct NodeInMemory {
             RequestHeader(request: RequestID.of(9, sequence), lowestUnanswered: RequestSequence(1), newestSeen: .zero)
         }
         return [
-            .acquire(header(1), Acquire(name: "jobs/a", holder: "h", ttl: .seconds(20), value: [1, 2])),
-            .acquire(header(2), Acquire(name: "jobs/a", holder: "i", ttl: .seconds(20), wait: .forever)),
-            .update(header(3), Update(claim: ClaimReference(id: ClaimID(7), name: "jobs/a"), value: [9])),
-            .quota(header(4), Quota(prefix: "jobs/", maxClaims: 9)),
+            Command(header(1), .acquire(Acquire(name: "jobs/a", holder: "h", ttl: .seconds(20), value: [1, 2]))),
+            Command(header(2), .acquire(Acquire(name: "jobs/a", holder: "i", ttl: .seconds(20), wait: .forever))),
+            Command(header(3), .update(Update(claim: ClaimReference(id: ClaimID(7), name: "jobs/a"), value: [9]))),
+            Command(header(4), .quota(Quota(prefix: "jobs/", maxClaims: 9))),
             .renew([Renewal(claimID: ClaimID(7), name: "jobs/a")]),
         ]
     }()

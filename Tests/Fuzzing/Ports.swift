@@ -69,7 +69,7 @@ extension FuzzTarget {
             let id = RequestID.of(9, UInt64(index) + 20)
             let header = RequestHeader(
                 request: id, lowestUnanswered: id.sequence, newestSeen: .zero, principal: "admin/a")
-            return request(.command, Command.changeRights(header, change).bytes, 1)
+            return request(.command, Command(header, .changeRights(change)).bytes, 1)
         }
         let watch = bytes { WatchRequest.encode(.prefix("jobs/"), after: nil, into: &$0) }
         return step(.connect, 0, [1]) + step(.greet) + request(.watch, watch) + step(.connect, 1, [2]) + step(.greet, 1)

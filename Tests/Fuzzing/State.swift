@@ -10,8 +10,8 @@ extension FuzzTarget {
             RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
             RightsRule(principal: "*", right: .manage, prefix: ""),
         ]
-        log.apply(.changeRights(log.header(), .setRules(rules, replacing: 0)))
-        log.apply(.changeRights(log.header(), .block("client/eve")))
+        log.apply(Command(log.header(), .changeRights(.setRules(rules, replacing: 0))))
+        log.apply(Command(log.header(), .changeRights(.block("client/eve"))))
         log.acquire("consul-session/s")
         let session = ClaimReference(id: ClaimID(log.index), name: "consul-session/s")
         for write in [
@@ -19,7 +19,7 @@ extension FuzzTarget {
             RecordWrite(
                 name: "consul/a", content: [2],
                 claim: .lock(session: session, lockDelay: .seconds(1), deletesWithSession: false)),
-        ] { log.apply(.writeRecord(log.header(), write)) }
+        ] { log.apply(Command(log.header(), .writeRecord(write))) }
         return log
     }()
 

@@ -22,7 +22,7 @@ import Testing
     ) -> Outcome? {
         var header = log.header(UInt64(principal.utf8.count) + 1)
         header.principal = principal
-        return log.apply(.changeBearerTokens(header, change))
+        return log.apply(Command(header, .changeBearerTokens(change)))
     }
 
     private func create(
@@ -84,8 +84,8 @@ import Testing
 
     @Test func commandsRoundTrip() throws {
         let header = Fixtures.header
-        let command = Command.changeBearerTokens(
-            header, .create(try hash(5), principal: "client/é", note: "what for"))
+        let command = Command(
+            header, .changeBearerTokens(.create(try hash(5), principal: "client/é", note: "what for")))
         var bytes: [UInt8] = []
         command.encode(into: &bytes)
         #expect(try Command(decoding: bytes.span.bytes) == command)

@@ -262,18 +262,19 @@ struct BudgetTests {
             "the lease would depend on itself")
         let nameless = Acquire(
             name: "d", holder: "h", ttl: .seconds(9), budget: BudgetRule(of: "", .maxUnavailable(.count(1))))
-        #expect(log.apply(.acquire(log.header(1), nameless)) == .refused(.nameInvalid))
+        #expect(log.apply(Command(log.header(1), .acquire(nameless))) == .refused(.nameInvalid))
         #expect(log.violations == [])
     }
 
     @Test func numberOfBudgetsPerServiceIsLimited() {
         var log = service(2)
         for client in 1...UInt64(Limits.budgetsPerService) {
-            let command = Command.acquire(
+            let command = Command(
                 log.header(client),
-                Acquire(
-                    name: "d", holder: "h", ttl: .seconds(60), wait: .forever,
-                    budget: BudgetRule(of: "s", .maxUnavailable(.count(1)))))
+                .acquire(
+                    Acquire(
+                        name: "d", holder: "h", ttl: .seconds(60), wait: .forever,
+                        budget: BudgetRule(of: "s", .maxUnavailable(.count(1))))))
             log.index += 1
             try? log.machine.apply(command.bytes.span.bytes, at: log.stamp, into: &log.output)
         }
@@ -344,9 +345,11 @@ extension TestLog {
         _ client: UInt64, ttl: Nanoseconds = .seconds(600), lockDelay: Nanoseconds = .zero
     ) -> Outcome? {
         apply(
-            .acquire(
+            Command(
                 header(client),
-                Acquire(name: "s", holder: "m\(client)", ttl: ttl, capacity: Limits.unlimited, lockDelay: lockDelay)))
+                .acquire(
+                    Acquire(name: "s", holder: "m\(client)", ttl: ttl, capacity: Limits.unlimited, lockDelay: lockDelay)
+                )))
     }
 
     /// Acquires a lease with a disruption budget for the service `s`.
@@ -355,10 +358,11 @@ extension TestLog {
         wait: Wait = .forever, ttl: Nanoseconds = .seconds(10)
     ) -> Outcome? {
         apply(
-            .acquire(
+            Command(
                 header(client),
-                Acquire(
-                    name: name, holder: "h\(client)", ttl: ttl, capacity: capacity, wait: wait,
-                    budget: BudgetRule(of: "s", limit, member: member.map { ClaimID($0) }))))
+                .acquire(
+                    Acquire(
+                        name: name, holder: "h\(client)", ttl: ttl, capacity: capacity, wait: wait,
+                        budget: BudgetRule(of: "s", limit, member: member.map { ClaimID($0) })))))
     }
 }

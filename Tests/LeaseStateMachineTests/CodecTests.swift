@@ -141,11 +141,12 @@ struct MutatedBytesTests {
         let claim = ClaimID(index - min(index, random.below(30)))
         return switch random.below(5) {
         case 0: .renew([Renewal(claimID: claim), Renewal(claimID: claim, name: "n\(random.below(60))")])
-        case 1: .release(header, ClaimReference(id: claim))
-        case 2: .update(header, Update(claim: ClaimReference(id: claim), value: [1, 2, 3]))
+        case 1: Command(header, .release(ClaimReference(id: claim)))
+        case 2: Command(header, .update(Update(claim: ClaimReference(id: claim), value: [1, 2, 3])))
         default:
-            .acquire(
-                header, Acquire(name: "n\(random.below(60))", holder: "h", ttl: .seconds(Int64(1 + random.below(9)))))
+            Command(
+                header,
+                .acquire(Acquire(name: "n\(random.below(60))", holder: "h", ttl: .seconds(Int64(1 + random.below(9))))))
         }
     }
 

@@ -90,15 +90,15 @@ struct CommandSemanticsTests {
         log.acquire("a", value: [1])
         log.now = .seconds(1)
         let update = Update(claim: ClaimReference(id: ClaimID(1)), value: [2, 3])
-        #expect(log.apply(.update(log.header(), update)) == .updated(claim: ClaimID(1)))
+        #expect(log.apply(Command(log.header(), .update(update))) == .updated(claim: ClaimID(1)))
         #expect(log.events == ["updated a 1"])
         let view = log.machine.lease(named: "a")
         #expect(view.holders.map(\.value) == [[2, 3]])
         #expect(view.holders.map(\.remaining) == [.seconds(9)] && view.holders.map(\.token) == [FencingToken(1)])
         log.now = .seconds(10)
-        #expect(log.apply(.update(log.header(), update)) == .refused(.ended(.expired)))
+        #expect(log.apply(Command(log.header(), .update(update))) == .refused(.ended(.expired)))
         let unknown = Update(claim: ClaimReference(id: ClaimID(77)), value: [])
-        #expect(log.apply(.update(log.header(), unknown)) == .refused(.claimUnknown))
+        #expect(log.apply(Command(log.header(), .update(unknown))) == .refused(.claimUnknown))
         #expect(log.violations == [])
     }
 }

@@ -117,13 +117,13 @@ struct CompletionTests {
     @Test func retriedCompletionGetsTheFirstOutcome() {
         var log = TestLog()
         log.acquireWithOptions("a", 1, oncePer: Self.hour)
-        let command = Command.complete(log.header(1), ClaimReference(id: ClaimID(1), name: "a"))
+        let command = Command(log.header(1), .complete(ClaimReference(id: ClaimID(1), name: "a")))
         let first = log.apply(command)
         let digest = log.machine.completion(of: "a")?.completion
         #expect(log.apply(command) == first && log.machine.completion(of: "a")?.completion == digest)
         // A release after a failure is a different command, so it cannot reuse the request ID.
-        guard case .complete(let header, let claim) = command else { return }
-        #expect(log.apply(.release(header, claim)) == .refused(.requestReused) && log.violations == [])
+        guard case .complete(let claim) = command.operation else { return }
+        #expect(log.apply(Command(command.header, .release(claim))) == .refused(.requestReused) && log.violations == [])
     }
 
     @Test func snapshotPreservesPeriodsAndSuccesses() throws {
@@ -203,12 +203,12 @@ struct QuarantineTests {
         #expect(log.machine.quarantineRemaining == .seconds(60))
         #expect(log.acquireWithOptions("b", 2) == .refused(.quarantined(remaining: .seconds(60))))
         log.now = .seconds(10)
-        #expect(log.apply(.endQuarantine(log.header(3))) == .quarantineEnded(remaining: .seconds(50)))
+        #expect(log.apply(Command(log.header(3), .endQuarantine)) == .quarantineEnded(remaining: .seconds(50)))
         #expect(log.machine.quarantineRemaining == .zero)
         // The claims in the backup keep their slots until their deadlines.
         #expect(log.acquireWithOptions("a", 2, wait: .none) == held("a", 2, .seconds(20), holder: "h1"))
         #expect(log.acquireWithOptions("b", 2) == granted(log.index))
-        #expect(log.apply(.endQuarantine(log.header(3))) == .quarantineEnded(remaining: .zero))
+        #expect(log.apply(Command(log.header(3), .endQuarantine)) == .quarantineEnded(remaining: .zero))
         #expect(log.violations == [])
     }
 

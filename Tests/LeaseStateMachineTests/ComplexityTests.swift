@@ -27,10 +27,10 @@ struct ComplexityTests {
         let claim = ClaimReference(id: ClaimID(1), name: "other")
         // The claims with higher IDs expire first, so the others belong in front of them.
         log.now = .seconds(1)
-        let first = seconds { log.applyAlone(.release(log.header(), claim)) }
+        let first = seconds { log.applyAlone(Command(log.header(), .release(claim))) }
         #expect(log.output.events.count == Int(count))
         log.now = .seconds(101)
-        let second = seconds { log.applyAlone(.release(log.header(), claim)) }
+        let second = seconds { log.applyAlone(Command(log.header(), .release(claim))) }
         #expect(log.output.events.count == Int(count) && log.machine.claimCount == 0)
         #expect(second < 5 * first, "\(second) s, but \(first) s without earlier lock-delays")
     }
@@ -40,7 +40,7 @@ struct ComplexityTests {
         func newcomers(_ count: UInt64) -> Double {
             var log = TestLog()
             let limit = SettingChange(.claimsPerLease, count)
-            log.applyAlone(.settings(log.header(1), [limit]))
+            log.applyAlone(Command(log.header(1), .settings([limit])))
             for member in 1...count { log.join("s", member, ttl: .seconds(1), lockDelay: .seconds(1_000)) }
             log.now = .seconds(2)
             log.join("s", count + 1, ttl: .seconds(60))
@@ -63,7 +63,8 @@ struct ComplexityTests {
         func cancel(_ name: String) -> Double {
             let commands = (0..<100).map { _ in
                 let header = log.header(9_001)
-                return Command.cancel(header, Cancel(target: .of(9_002, header.request.sequence.rawValue), name: name))
+                return Command(
+                    header, .cancel(Cancel(target: .of(9_002, header.request.sequence.rawValue), name: name)))
             }
             return seconds { for command in commands { log.applyAlone(command) } }
         }
@@ -86,8 +87,8 @@ extension TestLog {
         _ name: String, _ client: UInt64, ttl: Nanoseconds, lockDelay: Nanoseconds = .zero
     ) {
         applyAlone(
-            .acquire(
+            Command(
                 header(client),
-                Acquire(name: name, holder: "h", ttl: ttl, capacity: Limits.unlimited, lockDelay: lockDelay)))
+                .acquire(Acquire(name: name, holder: "h", ttl: ttl, capacity: Limits.unlimited, lockDelay: lockDelay))))
     }
 }

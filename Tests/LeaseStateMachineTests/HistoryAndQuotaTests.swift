@@ -47,10 +47,11 @@ struct HistoryAndQuotaTests {
         var log = TestLog()
         var (worker, admin) = (log.header(1), log.header(2))
         (worker.principal, admin.principal) = ("client/worker", "admin/ana")
-        log.apply(.acquire(worker, Acquire(name: "a", holder: "h", ttl: .seconds(10))))
+        log.apply(Command(worker, .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(10)))))
         log.apply(
-            .forceEnd(
-                admin, ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: .revokedNow, by: "Ana", note: "why")))
+            Command(
+                admin,
+                .forceEnd(ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: .revokedNow, by: "Ana", note: "why"))))
         let tenure = try #require(history(log, "a").first)
         #expect(tenure.principal == "client/worker" && tenure.note == EndNote(by: "admin/ana", note: "Ana: why"))
         let copy = try StateMachine(snapshot: log.machine.snapshotBytes())
@@ -68,7 +69,7 @@ struct HistoryAndQuotaTests {
         }
         #expect(history(log, "a").map(\.claimID) == [ClaimID(7), ClaimID(5)])
         #expect(history(log, "b").count == 2 && history(log, "c").count == 1 && log.machine.tenureCount == 5)
-        log.apply(.settings(log.header(), [SettingChange(.tenures, 0)]))
+        log.apply(Command(log.header(), .settings([SettingChange(.tenures, 0)])))
         for _ in 0..<3 {
             log.acquire("d")
             log.release(log.index)
@@ -95,7 +96,7 @@ struct HistoryAndQuotaTests {
         settings.expirationsPerEntry = 2
         var log = TestLog(settings: settings)
         for number in 1...5 { log.acquire("jobs/\(number)") }
-        #expect(log.apply(.quota(log.header(9), Quota(prefix: "jobs/", maxClaims: 7))) == .quotaChanged)
+        #expect(log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: 7)))) == .quotaChanged)
         // A new quota counts the existing claims of two leases per entry. A snapshot includes the progress.
         #expect(log.acquire("jobs/0") == granted(7))
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
@@ -104,13 +105,13 @@ struct HistoryAndQuotaTests {
         log.pulse()
         #expect(log.machine.quotas.map(\.claimCount) == [7])
         let error = Outcome.refused(.quotaExceeded(prefix: "jobs/", limit: 7))
-        let next = Command.acquire(log.header(2), Acquire(name: "jobs/10", holder: "h", ttl: .seconds(10)))
+        let next = Command(log.header(2), .acquire(Acquire(name: "jobs/10", holder: "h", ttl: .seconds(10))))
         #expect(log.apply(next) == error)
         #expect(log.acquire("job") == granted(11), "a different prefix")
         #expect(log.renew(1) == [holding(1)], "only acquires are refused")
         log.release(1)
         #expect(log.apply(next) == granted(14), "a retry of the same request")
-        #expect(log.apply(.quota(log.header(9), Quota(prefix: "jobs/", maxClaims: nil))) == .quotaChanged)
+        #expect(log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: nil)))) == .quotaChanged)
         #expect(log.acquire("jobs/11") == granted(16) && log.machine.quotas == [])
         #expect(log.violations == [])
     }
@@ -122,7 +123,8 @@ struct HistoryAndQuotaTests {
         func acquire(_ name: String, _ client: UInt64, as principal: String) -> Outcome? {
             var header = log.header(client)
             header.principal = "client/\(principal)"
-            return log.apply(.acquire(header, Acquire(name: name, holder: "h", ttl: .seconds(10), wait: .forever)))
+            return log.apply(
+                Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), wait: .forever))))
         }
         #expect(acquire("a", 1, as: "p") == granted(1))
         #expect(acquire("a", 2, as: "p") == queued(2, at: 1), "waiting claims count")
@@ -136,10 +138,11 @@ struct HistoryAndQuotaTests {
     @Test func numberOfQuotasIsLimited() {
         var log = TestLog()
         for number in 1...64 {
-            #expect(log.apply(.quota(log.header(), Quota(prefix: "\(number)/", maxClaims: 1))) == .quotaChanged)
+            #expect(
+                log.apply(Command(log.header(), .quota(Quota(prefix: "\(number)/", maxClaims: 1)))) == .quotaChanged)
         }
-        #expect(log.apply(.quota(log.header(), Quota(prefix: "x", maxClaims: 1))) == .refused(.overloaded))
-        #expect(log.apply(.quota(log.header(), Quota(prefix: "7/", maxClaims: 2))) == .quotaChanged)
+        #expect(log.apply(Command(log.header(), .quota(Quota(prefix: "x", maxClaims: 1)))) == .refused(.overloaded))
+        #expect(log.apply(Command(log.header(), .quota(Quota(prefix: "7/", maxClaims: 2)))) == .quotaChanged)
         #expect(log.machine.quotas.count == 64 && log.violations == [])
     }
 }

@@ -32,7 +32,7 @@ struct HostileClientTests {
         #expect(log.acquire(.named("b", value: [1, 2]), as: "client/b") == granted(3))
         for (size, outcome) in [(5, .refused(.overloaded)), (1, .updated(claim: ClaimID(1)))] as [(Int, Outcome)] {
             let update = Update(claim: ClaimReference(id: ClaimID(1)), value: Array(repeating: 0, count: size))
-            #expect(log.apply(.update(log.header(of: "client/a"), update)) == outcome)
+            #expect(log.apply(Command(log.header(of: "client/a"), .update(update))) == outcome)
         }
         #expect(log.acquire(.named("c", value: [1, 2, 3]), as: "client/a") == granted(6))
     }
@@ -66,9 +66,11 @@ struct HostileClientTests {
     @Test func requestsOfPrincipalsWithoutRightsAreNotStored() {
         var log = log()
         let claim = ClaimReference(id: ClaimID(9))
-        #expect(log.apply(.release(log.header(of: "cn/a"), claim)) == .refused(.claimUnknown))
-        #expect(log.apply(.update(log.header(of: "cn/b"), Update(claim: claim, value: []))) == .refused(.claimUnknown))
-        let outcome = log.apply(.cancel(log.header(of: "cn/c"), Cancel(target: .of(5, 1), name: "a")))
+        #expect(log.apply(Command(log.header(of: "cn/a"), .release(claim))) == .refused(.claimUnknown))
+        #expect(
+            log.apply(Command(log.header(of: "cn/b"), .update(Update(claim: claim, value: []))))
+                == .refused(.claimUnknown))
+        let outcome = log.apply(Command(log.header(of: "cn/c"), .cancel(Cancel(target: .of(5, 1), name: "a"))))
         #expect(outcome == .refused(.denied(principal: "cn/c", .hold, name: "a")))
         #expect(log.machine.instanceCount == 0)
     }
@@ -76,7 +78,7 @@ struct HostileClientTests {
     @Test func budgetErrorHidesAServiceThatTheCallerMayNotRead() {
         var log = log()
         let rule = RightsRule(principal: "client/a", right: .hold, prefix: "drain/")
-        log.apply(.changeRights(log.header(of: "admin/ana"), .setRules([rule], replacing: 0)))
+        log.apply(Command(log.header(of: "admin/ana"), .changeRights(.setRules([rule], replacing: 0))))
         log.acquire(.drain(of: "secret"), as: "admin/ana")
         for (principal, service) in [("client/a", ""), ("admin/ana", "secret")] {
             let outcome = log.acquire(.named("drain/secret"), as: principal)
@@ -87,7 +89,7 @@ struct HostileClientTests {
     @Test func revokingAnUnknownClaimNeedsTheRightToAllLeases() throws {
         var log = log()
         let end = ForcedEnd(claim: ClaimReference(id: ClaimID(9)), mode: .revokedNow, by: "eve")
-        let bytes = Command.forceEnd(log.header(of: "client/a"), end).bytes
+        let bytes = Command(log.header(of: "client/a"), .forceEnd(end)).bytes
         let error = log.machine.authorizationError(for: try CommandView(bytes.span.bytes))
         #expect(error == .denied(principal: "client/a", .manage, name: ""))
     }
@@ -100,7 +102,7 @@ struct HostileClientTests {
         for index in 0...Limits.completions {
             let principal = index == 0 ? "client/victim" : "client/a"
             log.acquire(Acquire(name: "\(index)", holder: "h", ttl: .seconds(1), oncePer: .seconds(60)), as: principal)
-            log.apply(.complete(log.header(of: principal), ClaimReference(id: ClaimID(log.index))))
+            log.apply(Command(log.header(of: principal), .complete(ClaimReference(id: ClaimID(log.index)))))
             if index == 10 { log.machine = try StateMachine(snapshot: log.machine.snapshotBytes()) }
         }
         let isStored = ["0", "25000", "25001"].map {
@@ -119,7 +121,7 @@ extension TestLog {
     }
 
     @discardableResult fileprivate mutating func acquire(_ acquire: Acquire, as principal: String) -> Outcome? {
-        apply(.acquire(header(of: principal), acquire))
+        apply(Command(header(of: principal), .acquire(acquire)))
     }
 }
 

@@ -48,7 +48,7 @@ struct LevelTests {
 
     @Test func clientsCannotRaiseTheLevel() throws {
         var log = log(knowing: 2)
-        let command = Command.settings(log.header(), [SettingChange(.level, 2), SettingChange(.pulse, 250_000_000)])
+        let command = Command(log.header(), .settings([SettingChange(.level, 2), SettingChange(.pulse, 250_000_000)]))
         let bytes = command.bytes
         let view = try CommandView(bytes.span.bytes)
         let error = view.validationError(under: log.machine.settings, knownLevel: 2)

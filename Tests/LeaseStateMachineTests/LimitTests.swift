@@ -9,7 +9,8 @@ struct LimitTests {
 
     private func update(_ log: inout TestLog, _ claim: UInt64, _ client: UInt64, to bytes: Int) -> Outcome? {
         let value = [UInt8](repeating: 7, count: bytes)
-        return log.apply(.update(log.header(client), Update(claim: ClaimReference(id: ClaimID(claim)), value: value)))
+        return log.apply(
+            Command(log.header(client), .update(Update(claim: ClaimReference(id: ClaimID(claim)), value: value))))
     }
 
     @Test func releaseSucceedsWithoutRoomToStoreItsOutcome() {
@@ -22,7 +23,7 @@ struct LimitTests {
         #expect(log.renew(1) == [holding(1)] && log.machine.instanceCount == 0)
         #expect(log.acquire("b", 2) == granted(4))
         #expect(log.acquire("c", 1) == .refused(.overloaded))
-        let release = Command.release(log.header(1), ClaimReference(id: ClaimID(1), name: "a"))
+        let release = Command(log.header(1), .release(ClaimReference(id: ClaimID(1), name: "a")))
         for events in [["released a 1"], []] {
             #expect(log.apply(release) == .released(claim: ClaimID(1), .released))
             #expect(log.events == events, "the second attempt has no effect")
@@ -39,10 +40,10 @@ struct LimitTests {
         #expect(update(&log, 1, 3, to: 1) == .refused(.overloaded), "only commands that end no claim are refused")
         #expect(log.forceEnd(1, .revokedNow) == .endForced(claim: ClaimID(1), .ended(.revoked, note: note)))
         #expect(log.forceEnd(1, .revokedNow) == .refused(.ended(.revoked)))
-        let undone = Command.cancel(log.header(4), Cancel(target: .of(2, 1), name: "b"))
+        let undone = Command(log.header(4), .cancel(Cancel(target: .of(2, 1), name: "b")))
         for _ in 0..<2 { #expect(log.apply(undone) == .cancelled(.ended(claim: ClaimID(2)))) }
         // A cancel that arrives before its acquire has no effect unless it is stored.
-        let early = Command.cancel(log.header(4), Cancel(target: .of(2, 9), name: "b"))
+        let early = Command(log.header(4), .cancel(Cancel(target: .of(2, 9), name: "b")))
         #expect(log.apply(early) == .refused(.overloaded))
         #expect(log.machine.claimCount == 0 && log.machine.requestCount == 2 && log.violations == [])
     }
@@ -54,7 +55,7 @@ struct LimitTests {
         func joins(_ client: UInt64, ttl: Nanoseconds = .seconds(600)) -> Bool {
             let member = Acquire(
                 name: "s", holder: "m\(client)", ttl: ttl, capacity: Limits.unlimited, lockDelay: .seconds(60))
-            if case .acquired = log.apply(.acquire(log.header(client), member)) { return true }
+            if case .acquired = log.apply(Command(log.header(client), .acquire(member))) { return true }
             return false
         }
         #expect(joins(1, ttl: .seconds(1)) && joins(2) && !joins(3))
@@ -69,7 +70,7 @@ struct LimitTests {
         var settings = Settings.initial
         settings.expirationsPerEntry = 1
         var log = TestLog(settings: settings)
-        log.apply(.quota(log.header(9), Quota(prefix: "jobs/", maxClaims: 1)))
+        log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: 1))))
         log.pulse()
         log.acquire("a", 1, ttl: .seconds(1))
         log.acquire("jobs/a", 2, ttl: .seconds(1))
@@ -84,7 +85,7 @@ struct LimitTests {
         var log = TestLog()
         log.acquire("a", 1)
         func cancel(_ sequence: UInt64) -> Outcome? {
-            log.apply(.cancel(log.header(2), Cancel(target: .of(1, sequence), name: "a")))
+            log.apply(Command(log.header(2), .cancel(Cancel(target: .of(1, sequence), name: "a"))))
         }
         #expect(cancel(Limits.sequenceWindow) == .cancelled(.remembered))
         #expect(cancel(Limits.sequenceWindow + 1) == .refused(.malformed))
@@ -103,7 +104,7 @@ struct LimitTests {
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
         #expect(update(&log, 3, 2, to: 1) == .refused(.overloaded))
         // The limit is now below the current size. Values that do not grow are still accepted.
-        #expect(log.apply(.settings(log.header(9), [SettingChange(.valueBytes, 4)])) == .settingsChanged)
+        #expect(log.apply(Command(log.header(9), .settings([SettingChange(.valueBytes, 4)]))) == .settingsChanged)
         for bytes in [10, 9] { #expect(update(&log, 1, 1, to: bytes) == .updated(claim: ClaimID(1))) }
         #expect(update(&log, 1, 1, to: 10) == .refused(.overloaded))
         log.release(1, 1)
@@ -118,7 +119,7 @@ struct LimitTests {
             if limit == 1 { settings.claimsPerPrincipal = 1 }
             if limit == 2 { settings.valueBytes = 1 }
             var log = TestLog(settings: settings)
-            if limit == 3 { log.apply(.quota(log.header(9), Quota(prefix: "jobs/", maxClaims: 1))) }
+            if limit == 3 { log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: 1)))) }
             log.acquire("jobs/a", 1, ttl: .seconds(1), value: [1])
             let first = log.index
             #expect(log.acquire("jobs/b", 1, value: [1]) != granted(log.index), "limit \(limit)")
@@ -139,7 +140,7 @@ struct LimitTests {
         #expect(log.acquire("d") == granted(4))
         #expect(log.events == ["expired a 1", "granted d 4"])
         // A growing value triggers the same early expirations.
-        log.apply(.settings(log.header(9), [SettingChange(.valueBytes, 2)]))
+        log.apply(Command(log.header(9), .settings([SettingChange(.valueBytes, 2)])))
         #expect(log.events == ["expired b 2"])
         #expect(update(&log, 4, 1, to: 2) == .updated(claim: ClaimID(4)))
         #expect(log.events == ["expired c 3", "updated d 4"])
@@ -155,7 +156,7 @@ struct LimitTests {
             func acquire(_ name: String, _ client: UInt64, _ principal: String) -> Outcome? {
                 var header = log.header(client)
                 header.principal = principal
-                return log.apply(.acquire(header, Acquire(name: name, holder: "h", ttl: .seconds(10))))
+                return log.apply(Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10)))))
             }
             #expect(acquire("a", 1, "client/a") == granted(1) && acquire("b", 2, "client/a") == granted(2))
             #expect(acquire("c", 3, "client/a") == .refused(.overloaded))
@@ -166,7 +167,7 @@ struct LimitTests {
             }
             var header = log.header(9)
             header.principal = "client/a"
-            let release = Command.release(header, ClaimReference(id: ClaimID(1)))
+            let release = Command(header, .release(ClaimReference(id: ClaimID(1))))
             #expect(log.apply(release) == .released(claim: ClaimID(1), .released))
             log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
             #expect(acquire("c", 10, "client/a") == .refused(.overloaded) && log.violations == [])

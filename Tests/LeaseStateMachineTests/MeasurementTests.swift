@@ -83,9 +83,11 @@ struct MeasurementTests {
         for number in 0..<count {
             let order = Int((UInt64(number) &* 0x9E37_79B9_7F4A_7C15) % UInt64(count * 16))
             commands.append(
-                .acquire(
+                Command(
                     header(number + 1),
-                    Acquire(name: name(order * 8 + number % 8), holder: "host-12345678:pid-99", ttl: .seconds(3600))))
+                    .acquire(
+                        Acquire(name: name(order * 8 + number % 8), holder: "host-12345678:pid-99", ttl: .seconds(3600))
+                    )))
         }
         return commands
     }
@@ -137,7 +139,8 @@ struct MeasurementTests {
         Self.time("first renewal after it", operations: 1) { run.apply(single) }
         Self.time("10,000 renewals after it", operations: spread.count) { run.apply(spread) }
         var acquire = Commands()
-        acquire.append(.acquire(Self.header(1, client: 99), Acquire(name: "late", holder: "h", ttl: .seconds(3600))))
+        acquire.append(
+            Command(Self.header(1, client: 99), .acquire(Acquire(name: "late", holder: "h", ttl: .seconds(3600)))))
         Self.time("first acquire after it", operations: 1) { run.apply(acquire) }
         #expect(frozen[0].digest == digest && run.machine.digest != digest)
     }
@@ -148,10 +151,11 @@ struct MeasurementTests {
         for number in 0..<count {
             let claim = run.index + UInt64(2 * number) + 1
             commands.append(
-                .acquire(
+                Command(
                     Self.header(2 * number + 1, client: 8),
-                    Acquire(name: "cycle-\(number % 64)", holder: "host-12345678:pid-99", ttl: .seconds(60))))
-            commands.append(.release(Self.header(2 * number + 2, client: 8), ClaimReference(id: ClaimID(claim))))
+                    .acquire(Acquire(name: "cycle-\(number % 64)", holder: "host-12345678:pid-99", ttl: .seconds(60)))))
+            commands.append(
+                Command(Self.header(2 * number + 2, client: 8), .release(ClaimReference(id: ClaimID(claim)))))
         }
         let done = run.done
         Self.time("acquire or release in a cycle", operations: commands.count) { run.apply(commands) }
@@ -160,9 +164,10 @@ struct MeasurementTests {
         for number in 0..<100_000 {
             let order = Int((UInt64(number) &* 0xD6E8_FEB8_6659_FD93) % 1_000_000_000)
             acquires.append(
-                .acquire(
+                Command(
                     Self.header(number + 1, client: 9),
-                    Acquire(name: "tenant-\(order % 97 + 100)/new-\(order)", holder: "h", ttl: .seconds(3600))))
+                    .acquire(Acquire(name: "tenant-\(order % 97 + 100)/new-\(order)", holder: "h", ttl: .seconds(3600)))
+                ))
         }
         Self.time("acquire of a new random name", operations: acquires.count) { run.apply(acquires) }
     }

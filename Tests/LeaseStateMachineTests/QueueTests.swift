@@ -72,7 +72,7 @@ struct QueueTests {
         log.acquireWithOptions("a", 4)
         #expect(log.release(2, 2) == .released(claim: ClaimID(2), .released))
         #expect(log.events == ["released a 2"], "a waiter had no slot that could become free")
-        let undone = Command.cancel(log.header(3), Cancel(target: .of(3, 1), name: "a"))
+        let undone = Command(log.header(3), .cancel(Cancel(target: .of(3, 1), name: "a")))
         #expect(log.apply(undone) == .cancelled(.ended(claim: ClaimID(3))))
         #expect(log.renew(4) == [.waiting(position: 1)])
         #expect(log.violations == [])
@@ -94,9 +94,12 @@ struct QueueTests {
     @Test func holdersOfAnUnlimitedLeaseAreReadInPages() {
         var log = TestLog()
         for member in 1...2_500 as ClosedRange<UInt64> {
-            let command = Command.acquire(
+            let command = Command(
                 log.header(member),
-                Acquire(name: "s", holder: "m\(member)", ttl: .seconds(60), capacity: Limits.unlimited, wait: .forever))
+                .acquire(
+                    Acquire(
+                        name: "s", holder: "m\(member)", ttl: .seconds(60), capacity: Limits.unlimited, wait: .forever))
+            )
             log.index += 1
             try? log.machine.apply(command.bytes.span.bytes, at: log.stamp, into: &log.output)
         }
@@ -119,7 +122,7 @@ struct QueueTests {
         let value = [UInt8](repeating: 7, count: 4_096)
         for member in 1...200 as ClosedRange<UInt64> {
             let acquire = Acquire(name: "s", holder: "m", ttl: .seconds(60), value: value, capacity: Limits.unlimited)
-            log.apply(.acquire(log.header(member), acquire))
+            log.apply(Command(log.header(member), .acquire(acquire)))
         }
         var bytes: [UInt8] = []
         log.machine.encodeList(prefix: RawSpan(), after: RawSpan(), limit: 10, into: &bytes)
@@ -149,7 +152,7 @@ struct QueueTests {
             log.acquireWithOptions("s", client, capacity: 2, ttl: .seconds(client < 3 ? 5 : 60))
         }
         log.now = .seconds(5)
-        let late = Command.acquire(log.header(4), Acquire(name: "s", holder: "h", ttl: .seconds(10), capacity: 2))
+        let late = Command(log.header(4), .acquire(Acquire(name: "s", holder: "h", ttl: .seconds(10), capacity: 2)))
         #expect(log.apply(late) == .refused(.overloaded))
         #expect(log.events == ["expired s 1", "expired s 2", "granted s 3"])
         #expect(log.apply(late) == granted(5), "a retry of the same request")
@@ -206,8 +209,8 @@ struct QueueTests {
     @Test func queuePositionIsCountedUpToItsMaximum() {
         var log = TestLog()
         for client in 1...1_200 as ClosedRange<UInt64> {
-            let command = Command.acquire(
-                log.header(client), Acquire(name: "a", holder: "h", ttl: .seconds(60), wait: .forever))
+            let command = Command(
+                log.header(client), .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(60), wait: .forever)))
             log.index += 1
             try? log.machine.apply(command.bytes.span.bytes, at: log.stamp, into: &log.output)
         }
@@ -222,8 +225,8 @@ struct QueueTests {
     @Test func queuePositionsPerEntryAreLimited() {
         var log = TestLog()
         for client in 1...1_000 as ClosedRange<UInt64> {
-            let command = Command.acquire(
-                log.header(client), Acquire(name: "a", holder: "h", ttl: .seconds(60), wait: .forever))
+            let command = Command(
+                log.header(client), .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(60), wait: .forever)))
             log.index += 1
             try? log.machine.apply(command.bytes.span.bytes, at: log.stamp, into: &log.output)
         }

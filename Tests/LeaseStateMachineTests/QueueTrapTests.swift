@@ -80,7 +80,7 @@ struct QueueTrapTests {
         settings.claimsPerLease = 4
         var log = TestLog(settings: settings)
         for client in 1...4 as ClosedRange<UInt64> { log.acquireWithOptions("a", client) }
-        let fifth = Command.acquire(log.header(5), Acquire(name: "a", holder: "h", ttl: .seconds(10), wait: .forever))
+        let fifth = Command(log.header(5), .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(10), wait: .forever)))
         #expect(log.apply(fifth) == .refused(.overloaded))
         #expect(log.renew(4) == [.waiting(position: 3)], "existing waiters stay in the queue")
         log.release(1, 1)

@@ -13,7 +13,7 @@ struct RecordTests {
     ) -> Outcome? {
         let write = RecordWrite(name: name, content: content, version: version, claim: claim, ttl: ttl)
         defer { #expect(log.violations == []) }
-        return log.apply(.writeRecord(log.header(client), write))
+        return log.apply(Command(log.header(client), .writeRecord(write)))
     }
 
     private func record(_ name: String = "a") -> StoredRecord? {
@@ -77,7 +77,7 @@ struct RecordTests {
 
     @Test mutating func repeatedWriteReportsTheRemainingTime() {
         let write = RecordWrite(name: "a", content: [], version: 0, claim: .acquire(holder: "h", ttl: .seconds(10)))
-        let command = Command.writeRecord(log.header(), write)
+        let command = Command(log.header(), .writeRecord(write))
         log.apply(command)
         log.now = .seconds(4)
         let status = ClaimStatus.holding(token: FencingToken(1), validFor: .seconds(6))
@@ -99,7 +99,7 @@ struct RecordTests {
         #expect(
             write("a", [UInt8](repeating: 0, count: Limits.recordBytes + 1), version: 0) == .refused(.recordTooLong))
         write("jobs/a", version: 0)
-        log.apply(.quota(log.header(), Quota(prefix: "jobs/", maxClaims: 1)))
+        log.apply(Command(log.header(), .quota(Quota(prefix: "jobs/", maxClaims: 1))))
         #expect(write("jobs/b", version: 0) == .refused(.recordQuotaExceeded(prefix: "jobs/")))
         write("jobs/a", [1, 2], version: 2)
         #expect(record("jobs/a")?.content == [1, 2])
@@ -144,7 +144,7 @@ struct RecordTests {
         for instance in UInt64(10)...11 {
             let request = RequestID(instance: ClientInstance(instance), sequence: .keyed)
             let header = RequestHeader(request: request, lowestUnanswered: .keyed, newestSeen: .zero)
-            let command = Command.acquire(header, Acquire(name: "\(instance)", holder: "h", ttl: .seconds(10)))
+            let command = Command(header, .acquire(Acquire(name: "\(instance)", holder: "h", ttl: .seconds(10))))
             // The setting limits the keys too, but they are counted separately.
             let expected = instance == 10 ? granted(1) : .refused(.overloaded)
             #expect(log.apply(command) == expected)

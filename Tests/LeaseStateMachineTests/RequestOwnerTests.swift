@@ -13,7 +13,7 @@ struct RequestOwnerTests {
     }
 
     private func acquire(_ name: String, _ header: RequestHeader) -> Command {
-        .acquire(header, Acquire(name: name, holder: "h", ttl: .seconds(10)))
+        Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10))))
     }
 
     @Test func principalsShareNoRequestIDs() {
@@ -32,10 +32,10 @@ struct RequestOwnerTests {
         for name in ["", "jobs/a"] {
             var foreign = log.header(9)
             foreign.principal = "client/b"
-            #expect(log.apply(.cancel(foreign, Cancel(target: target, name: name))) == .cancelled(.remembered))
+            #expect(log.apply(Command(foreign, .cancel(Cancel(target: target, name: name)))) == .cancelled(.remembered))
             // Nor does it block a later one.
             let next = RequestID(instance: ClientInstance(7), sequence: RequestSequence(3))
-            _ = log.apply(.cancel(foreign, Cancel(target: next, name: name)))
+            _ = log.apply(Command(foreign, .cancel(Cancel(target: next, name: name))))
         }
         #expect(log.machine.claimCount == 1)
         guard case .acquired(_, .holding)? = log.apply(acquire("jobs/b", header("client/a", 3, log))) else {
@@ -43,7 +43,7 @@ struct RequestOwnerTests {
             return
         }
         #expect(
-            log.apply(.cancel(header("client/a", 4, log), Cancel(target: target, name: "jobs/a")))
+            log.apply(Command(header("client/a", 4, log), .cancel(Cancel(target: target, name: "jobs/a"))))
                 == .cancelled(.ended(claim: ClaimID(1))))
         #expect(log.violations == [])
     }

@@ -69,7 +69,7 @@ struct RightsTests {
         #expect(readable("client/web", "s") == ["services/", "shop/"])
         #expect(readable("client/web", "jobs/a") == ["public/", "services/", "shop/"])
         #expect(readable("client/web", "services/b") == nil && readable("node/1", "") == [])
-        _ = log.apply(.changeRights(header(&log, "admin/ana"), .block("client/web")))
+        _ = log.apply(Command(header(&log, "admin/ana"), .changeRights(.block("client/web"))))
         #expect(readable("client/web", "") == [])
     }
 
@@ -107,12 +107,12 @@ struct RightsTests {
 
     private func set(_ rules: [RightsRule], as principal: String = "admin/ana", _ log: inout TestLog) -> Outcome? {
         let version = log.machine.rights.version
-        return log.apply(.changeRights(header(&log, principal), .setRules(rules, replacing: version)))
+        return log.apply(Command(header(&log, principal), .changeRights(.setRules(rules, replacing: version))))
     }
 
     private func acquire(_ name: String, as principal: String, wait: Wait = .none, _ log: inout TestLog) -> Outcome? {
         log.apply(
-            .acquire(header(&log, principal), Acquire(name: name, holder: "h", ttl: .seconds(10), wait: wait)))
+            Command(header(&log, principal), .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), wait: wait))))
     }
 
     @Test func commandsAreCheckedWhenTheyAreApplied() throws {
@@ -125,16 +125,18 @@ struct RightsTests {
         let claim = ClaimReference(id: ClaimID(3))
         let end = ForcedEnd(claim: claim, mode: .revokedNow, by: "x")
         #expect(
-            log.apply(.forceEnd(header(&log, "client/worker-2"), end))
+            log.apply(Command(header(&log, "client/worker-2"), .forceEnd(end)))
                 == .refused(.denied(principal: "client/worker-2", .manage, name: "jobs/a")))
         let setting = [SettingChange(.pulse, 250_000_000)]
         for principal in ["", "client/boss"] {
             #expect(
-                log.apply(.settings(header(&log, principal), setting))
+                log.apply(Command(header(&log, principal), .settings(setting)))
                     == .refused(.denied(principal: principal, .administer, name: "")))
         }
-        #expect(log.apply(.settings(header(&log, "admin/ana"), setting)) == .settingsChanged)
-        #expect(log.apply(.release(header(&log, "client/worker-1"), claim)) == .released(claim: claim.id, .released))
+        #expect(log.apply(Command(header(&log, "admin/ana"), .settings(setting))) == .settingsChanged)
+        #expect(
+            log.apply(Command(header(&log, "client/worker-1"), .release(claim)))
+                == .released(claim: claim.id, .released))
         #expect(log.violations == [])
     }
 
@@ -146,7 +148,7 @@ struct RightsTests {
         }
         #expect(set(Self.rules, &log) == .rightsChanged(version: 4))
         // Somebody else has changed the rules since version 0.
-        let outdated = Command.changeRights(header(&log, "admin/ben"), .setRules([], replacing: 0))
+        let outdated = Command(header(&log, "admin/ben"), .changeRights(.setRules([], replacing: 0)))
         #expect(log.apply(outdated) == .rightsUnchanged(version: 4) && log.machine.rights.rules == Self.rules)
     }
 
@@ -171,7 +173,9 @@ struct RightsTests {
 
     @Test func blockDeniesEverything() throws {
         var log = log()
-        #expect(log.apply(.changeRights(header(&log, "admin/ana"), .block("admin/eve"))) == .rightsChanged(version: 0))
+        #expect(
+            log.apply(Command(header(&log, "admin/ana"), .changeRights(.block("admin/eve"))))
+                == .rightsChanged(version: 0))
         #expect(
             acquire("a", as: "admin/eve", &log) == .refused(.denied(principal: "admin/eve", .hold, name: "a")))
         #expect(set([], as: "admin/eve", &log) == .refused(.denied(principal: "admin/eve", .administer, name: "")))
@@ -180,14 +184,15 @@ struct RightsTests {
         #expect(loaded.rights == log.machine.rights && loaded.digest == log.machine.digest)
         log.machine = loaded
         #expect(
-            log.apply(.changeRights(header(&log, "admin/ana"), .unblock("admin/eve"))) == .rightsChanged(version: 4))
+            log.apply(Command(header(&log, "admin/ana"), .changeRights(.unblock("admin/eve"))))
+                == .rightsChanged(version: 4))
         #expect(acquire("a", as: "admin/eve", &log) == granted(log.index) && log.violations == [])
     }
 
     // MARK: Waiters without a right
 
     private func block(_ principal: String, _ log: inout TestLog) {
-        log.apply(.changeRights(header(&log, "admin/ana"), .block(principal)))
+        log.apply(Command(header(&log, "admin/ana"), .changeRights(.block(principal))))
     }
 
     @Test func slotGoesToTheFirstWaiterWithTheRight() {
@@ -196,7 +201,7 @@ struct RightsTests {
             _ = acquire("jobs/a", as: principal, wait: .forever, &log)
         }
         block("client/b", &log)
-        log.apply(.release(header(&log, "client/a"), ClaimReference(id: ClaimID(1))))
+        log.apply(Command(header(&log, "client/a"), .release(ClaimReference(id: ClaimID(1)))))
         #expect(log.events == ["released jobs/a 1", "revoked jobs/a 2", "granted jobs/a 3"])
         // The same after an expiration. No waiter is left, and so no lease.
         _ = acquire("jobs/a", as: "client/d", wait: .forever, &log)
@@ -212,7 +217,7 @@ struct RightsTests {
         for _ in 0..<5 { _ = acquire("jobs/a", as: "client/b", wait: .forever, &log) }
         _ = acquire("jobs/a", as: "client/c", wait: .forever, &log)
         block("client/b", &log)
-        log.apply(.release(header(&log, "client/a"), ClaimReference(id: ClaimID(1))))
+        log.apply(Command(header(&log, "client/a"), .release(ClaimReference(id: ClaimID(1)))))
         #expect(log.events == ["released jobs/a 1", "revoked jobs/a 2", "revoked jobs/a 3"])
         #expect(log.machine.nextDue == .zero)
         log.pulse()
@@ -226,7 +231,7 @@ struct RightsTests {
         for principal in ["client/a", "client/b"] { _ = acquire("jobs/a", as: principal, wait: .forever, &log) }
         block("client/b", &log)
         let transfer = LeaseTransfer(claim: ClaimReference(id: ClaimID(1)), successor: ClaimID(2))
-        #expect(log.apply(.transfer(header(&log, "client/a"), transfer)) == .refused(.notWaiting))
+        #expect(log.apply(Command(header(&log, "client/a"), .transfer(transfer))) == .refused(.notWaiting))
         #expect(log.events == ["revoked jobs/a 2"])
         #expect(log.machine.status(of: ClaimID(1)) == holding(1) && log.violations == [])
     }

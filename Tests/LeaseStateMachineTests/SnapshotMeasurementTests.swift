@@ -77,7 +77,7 @@ struct SnapshotMeasurementTests {
             var entry = Figures.Commands()
             let claim = UInt64(number * 9 % Figures.leases + (isTaking ? 1 : 2))
             let header = Figures.header(number + 1, client: isTaking ? 21 : 22)
-            entry.append(.release(header, ClaimReference(id: ClaimID(claim))))
+            entry.append(Command(header, .release(ClaimReference(id: ClaimID(claim)))))
             entries.append(entry)
         }
         steps("release", entries, &run, isTaking: isTaking, every: 100)

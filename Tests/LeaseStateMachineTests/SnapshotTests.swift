@@ -195,16 +195,16 @@ struct SnapshotTests {
         log.acquire("b", 2, ttl: .seconds(10))
         let header = log.header(3)
         let acquire = Acquire(name: "c", holder: "h", ttl: .seconds(10))
-        log.apply(.acquire(header, acquire))
+        log.apply(Command(header, .acquire(acquire)))
         var restored = log
         restored.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
         restored.index = try restored.machine.restore(at: WallTime(0), quarantine: .zero).rawValue
         #expect(restored.machine.violations().isEmpty && restored.machine.digest != log.machine.digest)
         #expect(restored.renew(1) == [.ended(.restored)])
-        #expect(restored.apply(.acquire(header, acquire)) == .acquired(claim: ClaimID(3), .ended(.restored)))
+        #expect(restored.apply(Command(header, .acquire(acquire))) == .acquired(claim: ClaimID(3), .ended(.restored)))
         #expect(restored.acquire("a", 4) == held("a", 1, .seconds(10)), "the slot stays taken")
         let update = Update(claim: ClaimReference(id: ClaimID(2)), value: [1])
-        #expect(restored.apply(.update(restored.header(2), update)) == .refused(.ended(.restored)))
+        #expect(restored.apply(Command(restored.header(2), .update(update))) == .refused(.ended(.restored)))
         #expect(
             restored.release(2, 2) == .released(claim: ClaimID(2), .released),
             "releasing a claim that holds nothing is allowed")
@@ -221,7 +221,7 @@ struct SnapshotTests {
         settings.ttlMaximum = .seconds(20)
         var log = TestLog(settings: settings)
         log.acquire("a", 1, ttl: .seconds(20))
-        log.apply(.settings(log.header(1), [SettingChange(.ttlMaximum, 5_000_000_000)]))
+        log.apply(Command(log.header(1), .settings([SettingChange(.ttlMaximum, 5_000_000_000)])))
         log.index = try log.machine.restore(at: WallTime(0), quarantine: .seconds(86_400)).rawValue
         // The setting may have been raised after the backup, and a lease granted with the longer TTL.
         #expect(log.machine.quarantineUntil == .zero + Limits.ttl.upperBound && log.machine.hasPendingDeadlines)
@@ -232,9 +232,9 @@ struct SnapshotTests {
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
         let header = log.header(3)
         let acquire = Acquire(name: "x", holder: "h", ttl: .seconds(1))
-        #expect(log.apply(.acquire(header, acquire)) == .refused(.quarantined(remaining: .seconds(1))))
+        #expect(log.apply(Command(header, .acquire(acquire))) == .refused(.quarantined(remaining: .seconds(1))))
         log.now = log.now + .seconds(1)
-        guard case .acquired(_, .holding) = log.apply(.acquire(header, acquire)) else {
+        guard case .acquired(_, .holding) = log.apply(Command(header, .acquire(acquire))) else {
             Issue.record("the quarantine did not end")
             return
         }
@@ -255,7 +255,8 @@ struct SnapshotTests {
             let header = RequestHeader(
                 request: RequestID(instance: ClientInstance(100 + number), sequence: RequestSequence(1)),
                 lowestUnanswered: RequestSequence(1), newestSeen: .zero)
-            Command.acquire(header, Acquire(name: "a/\(number)", holder: "h", ttl: .seconds(10))).encode(into: &command)
+            Command(header, .acquire(Acquire(name: "a/\(number)", holder: "h", ttl: .seconds(10)))).encode(
+                into: &command)
             log.index += 1
             try log.machine.apply(command.span.bytes, at: log.stamp, into: &log.output)
         }

@@ -36,7 +36,7 @@ struct SnapshotTrapTests {
                 case 0: log.renew(claim, claim + 1)
                 case 1:
                     let update = Update(claim: ClaimReference(id: ClaimID(claim)), value: [UInt8(claim)])
-                    log.apply(.update(log.header(7), update))
+                    log.apply(Command(log.header(7), .update(update)))
                 case 2: log.release(claim, 8)
                 default: log.acquire("jobs/\(claim)", 9)
                 }

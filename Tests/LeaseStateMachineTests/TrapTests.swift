@@ -7,7 +7,7 @@ import Testing
 struct MachineTrapTests {
     @Test func trap24_retryTakesEffectOnceAndGetsTheFirstOutcome() {
         var log = TestLog()
-        let command = Command.acquire(log.header(), Acquire(name: "a", holder: "owner", ttl: .seconds(10)))
+        let command = Command(log.header(), .acquire(Acquire(name: "a", holder: "owner", ttl: .seconds(10))))
         #expect(log.apply(command) == granted(1))
         log.now = .seconds(4)
         // The retry reports the current state of its own claim, not that the lease is held.
@@ -22,7 +22,7 @@ struct MachineTrapTests {
 
         // All retries receive the stored refusal, although the lease is free by now.
         log.acquire("b", 1)
-        let refused = Command.acquire(log.header(2), Acquire(name: "b", holder: "late", ttl: .seconds(10)))
+        let refused = Command(log.header(2), .acquire(Acquire(name: "b", holder: "late", ttl: .seconds(10))))
         #expect(log.apply(refused) == held("b", 4, .seconds(10)))
         log.release(4, 1)
         #expect(log.apply(refused) == held("b", 4, .seconds(10)))
@@ -33,7 +33,7 @@ struct MachineTrapTests {
         var settings = Settings.initial
         settings.retention = .seconds(100)
         var log = TestLog(settings: settings)
-        let first = Command.acquire(log.header(), Acquire(name: "a", holder: "h", ttl: .seconds(10)))
+        let first = Command(log.header(), .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(10))))
         log.apply(first)
         log.release(1)
         #expect(
@@ -54,13 +54,13 @@ struct MachineTrapTests {
 
     @Test func trap24_longerRetentionDoesNotReacceptOutdatedRequests() {
         var log = TestLog()
-        let first = Command.acquire(log.header(1), Acquire(name: "a", holder: "h", ttl: .seconds(1)))
+        let first = Command(log.header(1), .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(1))))
         log.apply(first)
         let retention = SettingChange(.retention, 2_000_000_000)
-        log.apply(.settings(log.header(2), [retention]))
+        log.apply(Command(log.header(2), .settings([retention])))
         log.pulse(after: .seconds(5))
         #expect(log.machine.instanceCount == 0)
-        log.apply(.settings(log.header(2), [SettingChange(.retention, 600_000_000_000)]))
+        log.apply(Command(log.header(2), .settings([SettingChange(.retention, 600_000_000_000)])))
         #expect(log.apply(first) == .refused(.requestExpired))
         #expect(log.machine.claimCount == 0)
     }
@@ -68,16 +68,16 @@ struct MachineTrapTests {
     @Test func trap24_reusedRequestIDIsRefused() {
         var log = TestLog()
         let header = log.header()
-        log.apply(.acquire(header, Acquire(name: "a", holder: "h", ttl: .seconds(10))))
+        log.apply(Command(header, .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(10)))))
         for other in [
             Acquire(name: "b", holder: "h", ttl: .seconds(10)), Acquire(name: "a", holder: "i", ttl: .seconds(10)),
             Acquire(name: "a", holder: "h", ttl: .seconds(11)),
             Acquire(name: "a", holder: "h", ttl: .seconds(10), value: [0]),
         ] {
-            #expect(log.apply(.acquire(header, other)) == .refused(.requestReused))
+            #expect(log.apply(Command(header, .acquire(other))) == .refused(.requestReused))
         }
         #expect(
-            log.apply(.release(header, ClaimReference(id: ClaimID(1)))) == .refused(.requestReused))
+            log.apply(Command(header, .release(ClaimReference(id: ClaimID(1))))) == .refused(.requestReused))
         #expect(log.machine.claimCount == 1)
     }
 
@@ -100,7 +100,7 @@ struct MachineTrapTests {
         log.acquire("b")
         log.acquire("c")
         log.release(1)
-        log.apply(.cancel(log.header(), Cancel(target: RequestID.of(1, 2), name: "b")))
+        log.apply(Command(log.header(), .cancel(Cancel(target: RequestID.of(1, 2), name: "b"))))
         log.now = .seconds(10)
         #expect(log.renew(1, 2, 3) == [.ended(.released), .ended(.cancelled), .ended(.expired)])
         #expect(log.events == ["expired c 3"])
@@ -150,7 +150,7 @@ struct MachineTrapTests {
         settings.claims = 3
         var log = TestLog(settings: settings)
         for number in 0..<3 { log.acquire("n\(number)") }
-        let fourth = Command.acquire(log.header(), Acquire(name: "n3", holder: "h", ttl: .seconds(10)))
+        let fourth = Command(log.header(), .acquire(Acquire(name: "n3", holder: "h", ttl: .seconds(10))))
         #expect(log.apply(fourth) == .refused(.overloaded))
         #expect(LeaseError.overloaded.code == "overloaded")
         // Commands that free room or need none are not refused. Afterwards the same request is granted.
@@ -166,10 +166,10 @@ struct MachineTrapTests {
         settings.instances = 2
         var log = TestLog(settings: settings)
         func command(_ client: UInt64, _ sequence: UInt64) -> Command {
-            .acquire(
+            Command(
                 RequestHeader(
                     request: RequestID.of(client, sequence), lowestUnanswered: RequestSequence(1), newestSeen: .zero),
-                Acquire(name: "n\(client)-\(sequence)", holder: "h", ttl: .seconds(10)))
+                .acquire(Acquire(name: "n\(client)-\(sequence)", holder: "h", ttl: .seconds(10))))
         }
         for sequence in 1...4 { #expect(log.apply(command(1, UInt64(sequence))) == granted(UInt64(sequence))) }
         #expect(log.apply(command(1, 5)) == .refused(.overloaded))
@@ -186,7 +186,7 @@ struct MachineTrapTests {
         #expect(log.apply(command(4, 1)) == .refused(.overloaded))
         // A client makes room by reporting the answers that it has received.
         let seen = RequestHeader(request: .of(1, 2), lowestUnanswered: RequestSequence(2), newestSeen: .zero)
-        #expect(log.apply(.acquire(seen, Acquire(name: "b", holder: "h", ttl: .seconds(10)))) == granted(6))
+        #expect(log.apply(Command(seen, .acquire(Acquire(name: "b", holder: "h", ttl: .seconds(10))))) == granted(6))
         #expect(log.violations == [])
     }
 
@@ -196,7 +196,7 @@ struct MachineTrapTests {
         var output = ApplyOutput()
         let header = RequestHeader(
             request: RequestID.of(1, 1), lowestUnanswered: RequestSequence(1), newestSeen: .zero)
-        let bytes = Command.acquire(header, Acquire(name: "a", holder: "h", ttl: .seconds(1))).bytes
+        let bytes = Command(header, .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(1)))).bytes
         let walls: [UInt64] = [5, 0, .max, 1_700_000_000_000_000_000, 3]
         for (step, wall) in walls.enumerated() {
             let index = LogIndex(UInt64(step + 1))
@@ -230,7 +230,7 @@ struct MachineTrapTests {
         var header = log.header()
         header.principal = "other"
         #expect(
-            log.apply(.release(header, ClaimReference(id: ClaimID(2), name: "a"))) == .refused(.claimUnknown))
+            log.apply(Command(header, .release(ClaimReference(id: ClaimID(2), name: "a")))) == .refused(.claimUnknown))
         #expect(log.machine.claimCount == 2)
         #expect(log.violations == [])
     }
@@ -256,8 +256,8 @@ struct MachineTrapTests {
 
     @Test func trap66_acquireAfterItsCancelHasNoEffect() {
         var log = TestLog()
-        let acquire = Command.acquire(log.header(1), Acquire(name: "a", holder: "h", ttl: .seconds(10)))
-        let cancel = Command.cancel(log.header(2), Cancel(target: RequestID.of(1, 1), name: "a"))
+        let acquire = Command(log.header(1), .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(10))))
+        let cancel = Command(log.header(2), .cancel(Cancel(target: RequestID.of(1, 1), name: "a")))
         #expect(log.apply(cancel) == .cancelled(.remembered))
         #expect(log.apply(acquire) == .refused(.ended(.cancelled)))
         #expect(log.machine.claimCount == 0)
@@ -269,19 +269,19 @@ struct MachineTrapTests {
     @Test func trap66_cancelEndsALateGrant() {
         var log = TestLog()
         log.acquire("a", 1)
-        let cancel = Command.cancel(log.header(2), Cancel(target: RequestID.of(1, 1), name: "a"))
+        let cancel = Command(log.header(2), .cancel(Cancel(target: RequestID.of(1, 1), name: "a")))
         #expect(log.apply(cancel) == .cancelled(.ended(claim: ClaimID(1))))
         #expect(log.events == ["cancelled a 1"])
         #expect(log.acquire("a", 3) == granted(3))
         // A second cancel reports what happened to the acquire, and does not affect the next holder.
-        let again = Command.cancel(log.header(2), Cancel(target: RequestID.of(1, 1), name: "a"))
+        let again = Command(log.header(2), .cancel(Cancel(target: RequestID.of(1, 1), name: "a")))
         #expect(log.apply(again) == .cancelled(.ended(claim: ClaimID(1))))
         #expect(log.machine.claimCount == 1)
 
         // The acquire is found through its lease, although the client has long received its answer.
         log.acquire("b", 1)
         log.acquire("c", 1)
-        let late = Command.cancel(log.header(2), Cancel(target: RequestID.of(1, 2), name: "b"))
+        let late = Command(log.header(2), .cancel(Cancel(target: RequestID.of(1, 2), name: "b")))
         #expect(log.apply(late) == .cancelled(.ended(claim: ClaimID(5))))
         #expect(log.machine.claimCount == 2)
         #expect(log.violations == [])

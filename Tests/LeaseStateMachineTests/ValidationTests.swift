@@ -10,12 +10,11 @@ struct ValidationTests {
     private static func acquire(_ change: (inout Acquire) -> Void) -> Command {
         var acquire = Acquire(name: "a", holder: "h", ttl: .seconds(10))
         change(&acquire)
-        return .acquire(header, acquire)
+        return Command(header, .acquire(acquire))
     }
 
     private static func forceEnd(_ end: ForcedEndMode, by: String, note: String) -> Command {
-        .forceEnd(
-            header, ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: end, by: by, note: note))
+        Command(header, .forceEnd(ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: end, by: by, note: note)))
     }
 
     private static let header = RequestHeader(
@@ -61,47 +60,55 @@ struct ValidationTests {
         ("a long note", forceEnd(.revokedNow, by: "a", note: long), .malformed),
         (
             "a hand-over",
-            .transfer(header, LeaseTransfer(claim: ClaimReference(id: ClaimID(1)), successor: ClaimID(2))),
+            Command(header, .transfer(LeaseTransfer(claim: ClaimReference(id: ClaimID(1)), successor: ClaimID(2)))),
             nil
         ),
-        ("a release under a bad name", .release(header, ClaimReference(id: ClaimID(1), name: long)), .nameInvalid),
         (
-            "a cancel of itself", .cancel(header, Cancel(target: header.request, name: "a")), .malformed
+            "a release under a bad name", Command(header, .release(ClaimReference(id: ClaimID(1), name: long))),
+            .nameInvalid
+        ),
+        (
+            "a cancel of itself", Command(header, .cancel(Cancel(target: header.request, name: "a"))), .malformed
         ),
         (
             "a cancel of what the cluster asks",
-            .cancel(header, Cancel(target: RequestID(instance: .cluster, sequence: RequestSequence(2)), name: "a")),
+            Command(
+                header, .cancel(Cancel(target: RequestID(instance: .cluster, sequence: RequestSequence(2)), name: "a"))),
             .malformed
         ),
-        ("a cancel of nothing", .cancel(header, Cancel(target: .of(0, 1), name: "a")), .malformed),
+        ("a cancel of nothing", Command(header, .cancel(Cancel(target: .of(0, 1), name: "a"))), .malformed),
         (
             "a long value for a claim",
-            .update(header, Update(claim: ClaimReference(id: ClaimID(1)), value: [UInt8](repeating: 0, count: 5000))),
+            Command(
+                header,
+                .update(Update(claim: ClaimReference(id: ClaimID(1)), value: [UInt8](repeating: 0, count: 5000)))),
             .valueTooLong
         ),
-        ("an empty change of settings", .settings(header, []), nil),
-        ("no expiries an entry", .settings(header, [SettingChange(.expirationsPerEntry, 0)]), .settingInvalid),
-        ("a TTL above the limit", .settings(header, [SettingChange(.ttlMaximum, .max)]), .settingInvalid),
-        ("level 0", .settings(header, [SettingChange(.level, 0)]), .settingInvalid),
-        ("the level there is", .settings(header, [SettingChange(.level, 1)]), nil),
+        ("an empty change of settings", Command(header, .settings([])), nil),
+        ("no expiries an entry", Command(header, .settings([SettingChange(.expirationsPerEntry, 0)])), .settingInvalid),
+        ("a TTL above the limit", Command(header, .settings([SettingChange(.ttlMaximum, .max)])), .settingInvalid),
+        ("level 0", Command(header, .settings([SettingChange(.level, 0)])), .settingInvalid),
+        ("the level there is", Command(header, .settings([SettingChange(.level, 1)])), nil),
         (
             "a TTL range that is none",
-            .settings(header, [SettingChange(.ttlMinimum, 9_000_000_000), SettingChange(.ttlMaximum, 8_000_000_000)]),
+            Command(
+                header,
+                .settings([SettingChange(.ttlMinimum, 9_000_000_000), SettingChange(.ttlMaximum, 8_000_000_000)])),
             .settingInvalid
         ),
         (
-            "too many settings", .settings(header, (0..<65).map { _ in SettingChange(.level, 1) }), .malformed
+            "too many settings", Command(header, .settings((0..<65).map { _ in SettingChange(.level, 1) })), .malformed
         ),
-        ("sequence 0", .release(header(1, 0, 0), ClaimReference(id: ClaimID(1))), .malformed),
-        ("instance 0", .release(header(0, 1, 1), ClaimReference(id: ClaimID(1))), .malformed),
-        ("a mark above the request", .release(header(1, 1, 2), ClaimReference(id: ClaimID(1))), .malformed),
+        ("sequence 0", Command(header(1, 0, 0), .release(ClaimReference(id: ClaimID(1)))), .malformed),
+        ("instance 0", Command(header(0, 1, 1), .release(ClaimReference(id: ClaimID(1)))), .malformed),
+        ("a mark above the request", Command(header(1, 1, 2), .release(ClaimReference(id: ClaimID(1)))), .malformed),
         (
             "as many under way as may be",
-            .release(header(1, Limits.sequenceWindow, 1), ClaimReference(id: ClaimID(1))), nil
+            Command(header(1, Limits.sequenceWindow, 1), .release(ClaimReference(id: ClaimID(1)))), nil
         ),
         (
             "one more under way",
-            .release(header(1, Limits.sequenceWindow + 1, 1), ClaimReference(id: ClaimID(1))), .malformed
+            Command(header(1, Limits.sequenceWindow + 1, 1), .release(ClaimReference(id: ClaimID(1)))), .malformed
         ),
         ("the longest renewal", .renew((1...1_000).map { Renewal(claimID: ClaimID($0)) }), nil),
     ]
@@ -147,10 +154,10 @@ struct ValidationTests {
             [0xE2, 0x28, 0xA1], [0xE2, 0x82, 0x28], [0xF0, 0x90, 0x28, 0xBC], [0x00], [0x1F], [0x7F], [0xC2, 0x80],
             [0xC2, 0x9F],
         ]
-        for name in bad { #expect(CommandView.validationError(forName: name.span.bytes) == .nameInvalid, "\(name)") }
+        for name in bad { #expect(name.span.bytes.leaseNameError == .nameInvalid, "\(name)") }
         let good = ["a", "é", "€", "𝄞", "日本語", "\u{A0}", "\u{10FFFF}", "\u{D7FF}", "\u{E000}", "~ "]
         for name in good {
-            #expect(CommandView.validationError(forName: Array(name.utf8).span.bytes) == nil, "\(name)")
+            #expect(Array(name.utf8).span.bytes.leaseNameError == nil, "\(name)")
         }
         // Compares with the standard library on random bytes near the limits of the encoding.
         var random = RandomSource(seed: 1)
@@ -162,14 +169,14 @@ struct ValidationTests {
             let name = (0..<random.integer(in: 1...5)).map { _ in edges[random.integer(in: 0...edges.count - 1)] }
             let text = String(validating: name, as: UTF8.self)
             let plain = text.map { !$0.unicodeScalars.contains { (0x80...0x9F).contains($0.value) } } ?? false
-            #expect((CommandView.validationError(forName: name.span.bytes) == nil) == plain, "\(name)")
+            #expect((name.span.bytes.leaseNameError == nil) == plain, "\(name)")
             if plain { accepted += 1 }
         }
         #expect(accepted > 1_000)
     }
 
     @Test func unknownCommandsStopTheNode() throws {
-        let release = Command.release(Self.header, ClaimReference(id: ClaimID(1))).bytes
+        let release = Command(Self.header, .release(ClaimReference(id: ClaimID(1)))).bytes
         for (offset, value) in [(0, UInt8(2)), (1, 0), (1, 100), (1, 255)] {
             var bytes = release
             bytes[offset] = value
@@ -178,7 +185,7 @@ struct ValidationTests {
         }
         // An unknown setting or level stops the node when it is applied. Before the proposal it is only refused.
         for change in [SettingChange(key: 999, value: 1), SettingChange(.level, Settings.knownLevel + 1)] {
-            let bytes = Command.settings(Self.header, [change]).bytes
+            let bytes = Command(Self.header, .settings([change])).bytes
             #expect(try Self.validationError(bytes) == .notSupported)
             #expect(throws: UnsupportedCommandError.self) { try Self.applied(bytes) }
         }
@@ -193,7 +200,7 @@ struct ValidationTests {
     }
 
     @Test func unknownCommandExtensionsAreSkipped() throws {
-        var bytes = Command.release(Self.header, ClaimReference(id: ClaimID(9))).bytes
+        var bytes = Command(Self.header, .release(ClaimReference(id: ClaimID(9)))).bytes
         bytes[2] = 3
         bytes += [1, 2, 3]
         #expect(try Self.applied(bytes) == .refused(.claimUnknown))
@@ -207,22 +214,22 @@ struct ValidationTests {
             RequestHeader(request: .of(instance, sequence), lowestUnanswered: RequestSequence(1), newestSeen: .zero)
         }
         let tight = [SettingChange(.instances, 1), SettingChange(.requestsPerInstance, 1)]
-        #expect(log.apply(.settings(header(1, 1), tight)) == .settingsChanged)
+        #expect(log.apply(Command(header(1, 1), .settings(tight))) == .settingsChanged)
         let acquire = Acquire(name: "a", holder: "h", ttl: .seconds(10))
-        #expect(log.apply(.acquire(header(1, 2), acquire)) == .refused(.overloaded))
-        #expect(log.apply(.acquire(header(2, 1), acquire)) == .refused(.overloaded))
+        #expect(log.apply(Command(header(1, 2), .acquire(acquire))) == .refused(.overloaded))
+        #expect(log.apply(Command(header(2, 1), .acquire(acquire))) == .refused(.overloaded))
         // Whether the client has reached its own limit or is new.
         for instance in 1...2 as ClosedRange<UInt64> {
             let same = [SettingChange(.instances, 1)]
-            #expect(log.apply(.settings(header(instance, 3), same)) == .settingsChanged)
+            #expect(log.apply(Command(header(instance, 3), .settings(same))) == .settingsChanged)
         }
-        #expect(log.apply(.acquire(header(2, 4), acquire)) == .refused(.overloaded))
+        #expect(log.apply(Command(header(2, 4), .acquire(acquire))) == .refused(.overloaded))
         let wide = [SettingChange(.instances, 10), SettingChange(.requestsPerInstance, 10)]
-        #expect(log.apply(.settings(header(3, 1), wide)) == .settingsChanged)
-        #expect(log.apply(.acquire(header(2, 5), acquire)) != .refused(.overloaded))
+        #expect(log.apply(Command(header(3, 1), .settings(wide))) == .settingsChanged)
+        #expect(log.apply(Command(header(2, 5), .acquire(acquire))) != .refused(.overloaded))
         // The reserve is limited as well.
-        #expect(log.apply(.settings(header(1, 4), tight)) == .settingsChanged)
-        let many = (5...40 as ClosedRange<UInt64>).map { log.apply(.settings(header(1, $0), tight)) }
+        #expect(log.apply(Command(header(1, 4), .settings(tight))) == .settingsChanged)
+        let many = (5...40 as ClosedRange<UInt64>).map { log.apply(Command(header(1, $0), .settings(tight))) }
         #expect(many.last == .refused(.overloaded))
     }
 
@@ -244,8 +251,8 @@ struct ValidationTests {
         let last = RequestHeader(
             request: .of(.max, .max), lowestUnanswered: RequestSequence(.max), newestSeen: LogTime(.max),
             principal: "p")
-        log.apply(.acquire(last, Acquire(name: "b", holder: "h", ttl: .seconds(86_400))))
-        log.apply(.release(last, ClaimReference(id: ClaimID(.max))))
+        log.apply(Command(last, .acquire(Acquire(name: "b", holder: "h", ttl: .seconds(86_400)))))
+        log.apply(Command(last, .release(ClaimReference(id: ClaimID(.max)))))
         log.now = .max
         #expect(log.renew(1, .max) == [.ended(.expired), .unknown])
         var output = ApplyOutput()

@@ -44,7 +44,7 @@ struct WorkTests {
             let acquire = Acquire(
                 name: name, holder: "h", ttl: .seconds(ttl), capacity: capacity, wait: .forever,
                 lockDelay: .seconds(lockDelay), budget: budget, oncePer: oncePer)
-            apply { .acquire($0, acquire) }
+            apply { Command($0, .acquire(acquire)) }
             return ClaimID(log.index)
         }
 
@@ -55,7 +55,7 @@ struct WorkTests {
 
         @discardableResult
         mutating func transfer(_ holder: ClaimID, to successor: ClaimID) -> Int {
-            apply { .transfer($0, LeaseTransfer(claim: ClaimReference(id: holder), successor: successor)) }
+            apply { Command($0, .transfer(LeaseTransfer(claim: ClaimReference(id: holder), successor: successor))) }
         }
     }
 
@@ -66,7 +66,7 @@ struct WorkTests {
         for _ in 0..<2_000 { bench.acquire("service", ttl: 1, capacity: 100_000, lockDelay: 3_600) }
         let member = bench.acquire("service", capacity: 100_000)
         bench.acquire("drain", budget: BudgetRule(of: "service", .maxUnavailable(.count(100_000)), member: member))
-        bench.apply { .release($0, ClaimReference(id: member)) }
+        bench.apply { Command($0, .release(ClaimReference(id: member))) }
         let (holder, waiter) = (bench.acquire("x"), bench.acquire("x", budget: never))
         bench.recordExpirations(after: 2)
         #expect(bench.transfer(holder, to: waiter) < 2 * Work.entry)
@@ -79,7 +79,7 @@ struct WorkTests {
         var bench = Bench()
         for number in 0..<300 { bench.acquire("drain/\(number)", budget: never) }
         let member = bench.acquire("service", capacity: Limits.unlimited)
-        #expect(bench.apply { .release($0, ClaimReference(id: member)) } > 300 * Work.visit)
+        #expect(bench.apply { Command($0, .release(ClaimReference(id: member))) } > 300 * Work.visit)
     }
 
     /// Each holder that fails belongs at the other end of the lock-delays than the one before it.
@@ -104,7 +104,8 @@ struct WorkTests {
         for (holder, successor) in zip(holders.suffix(200), waiters.suffix(200)) {
             bench.transfer(holder, to: successor)
         }
-        let work = holders.prefix(200).map { holder in bench.apply { .release($0, ClaimReference(id: holder)) } }
+        let work = holders.prefix(200).map { holder in bench.apply { Command($0, .release(ClaimReference(id: holder))) }
+        }
         #expect(work.dropFirst().allSatisfy { $0 < 2 * Work.entry + 2 * Work.claimChange })
         #expect(bench.log.machine.violations() == [])
     }
@@ -112,25 +113,26 @@ struct WorkTests {
     @Test func completionIsChargedForTheWaitersThatItEnds() {
         var bench = Bench()
         let claims = (0..<500).map { _ in bench.acquire("job", oncePer: .seconds(60)) }
-        #expect(bench.apply { .complete($0, ClaimReference(id: claims[0])) } > 500 * Work.claimChange)
+        #expect(bench.apply { Command($0, .complete(ClaimReference(id: claims[0]))) } > 500 * Work.claimChange)
     }
 
     @Test func sessionsAreChargedForTheirKeys() {
         var bench = Bench()
         let name = "consul-session/s"
         bench.apply {
-            .writeRecord($0, RecordWrite(name: name, content: [], claim: .acquire(holder: "h", ttl: .seconds(60))))
+            Command(
+                $0, .writeRecord(RecordWrite(name: name, content: [], claim: .acquire(holder: "h", ttl: .seconds(60)))))
         }
         let session = ClaimReference(id: ClaimID(bench.log.index), name: name)
         for number in 0..<200 {
             let write = RecordWrite(
                 name: "consul/\(number)", content: [],
                 claim: .lock(session: session, lockDelay: .zero, deletesWithSession: true))
-            bench.apply { .writeRecord($0, write) }
+            bench.apply { Command($0, .writeRecord(write)) }
         }
         bench.log.now = .seconds(1)
         #expect(bench.apply { _ in .renew([Renewal(claimID: session.id)]) } > 200 * Work.visit)
-        #expect(bench.apply { .release($0, session) } > 200 * Work.claimChange)
+        #expect(bench.apply { Command($0, .release(session)) } > 200 * Work.claimChange)
     }
 
     @Test func acknowledgementIsChargedForTheRequestsThatItVisits() {
@@ -138,7 +140,7 @@ struct WorkTests {
         func release(_ sequence: UInt64, lowestUnanswered: UInt64) -> Command {
             let header = RequestHeader(
                 request: .of(7, sequence), lowestUnanswered: RequestSequence(lowestUnanswered), newestSeen: .zero)
-            return .release(header, ClaimReference(id: ClaimID(1 << 40)))
+            return Command(header, .release(ClaimReference(id: ClaimID(1 << 40))))
         }
         for number in 0..<1_000 as Range<UInt64> { bench.apply { _ in release(900_000 + number, lowestUnanswered: 1) } }
         #expect(bench.apply { _ in release(901_000, lowestUnanswered: 5_000) } > 1_000 * Work.visit)
@@ -147,15 +149,15 @@ struct WorkTests {
     /// A client can send the commands that make a state expensive together with those that use it.
     @Test func estimatesIncludeWhatPendingEntriesAdd() throws {
         var bench = Bench()
-        let budgeted = Command.acquire(
-            bench.log.header(), Acquire(name: "drain", holder: "h", ttl: .seconds(9), budget: never)
+        let budgeted = Command(
+            bench.log.header(), .acquire(Acquire(name: "drain", holder: "h", ttl: .seconds(9), budget: never))
         ).bytes
         var pending = PendingGrowth()
         for _ in 0..<100 { pending.add(PendingGrowth(try CommandView(budgeted.span.bytes))) }
         let join = Acquire(name: "service", holder: "h", ttl: .seconds(9), capacity: Limits.unlimited)
-        let estimate = bench.estimate(of: Command.acquire(bench.log.header(), join).bytes, pending: pending)
+        let estimate = bench.estimate(of: Command(bench.log.header(), .acquire(join)).bytes, pending: pending)
         for number in 0..<100 { bench.acquire("drain/\(number)", budget: never) }
-        #expect(bench.apply { .acquire($0, join) } <= estimate)
+        #expect(bench.apply { Command($0, .acquire(join)) } <= estimate)
     }
 
     @Test func dueWorkIsSplitBetweenEntries() {
@@ -184,7 +186,7 @@ struct WorkTests {
         bench.acquire("service", capacity: Limits.unlimited)
         // The work grows in proportion to the budgets, and the first new member sorts all missing ones.
         let sorting = bench.log.machine.workOfLastEntry
-        let budgets = 10 * bench.apply { .release($0, ClaimReference(id: members[0])) }
+        let budgets = 10 * bench.apply { Command($0, .release(ClaimReference(id: members[0]))) }
         #expect(sorting > count * Work.visit && sorting + budgets < Work.maxRepeatable)
         let renewals = (256 << 10) * Work.byte + Limits.claimsPerRenewalEntry * Work.renewal
         #expect(renewals + Limits.records * 4 * Work.visit < Work.maxRepeatable, "each record may be a key")
@@ -193,7 +195,7 @@ struct WorkTests {
     @Test func longExtensionIsMalformed() {
         var log = TestLog()
         for (length, outcome) in [(16, Outcome.refused(.claimUnknown)), (17, .refused(.malformed))] {
-            var bytes = Command.release(log.header(), ClaimReference(id: ClaimID(99))).bytes
+            var bytes = Command(log.header(), .release(ClaimReference(id: ClaimID(99)))).bytes
             bytes[2] = UInt8(length)
             #expect(log.apply(bytes: bytes + [UInt8](repeating: 0, count: length)) == outcome)
         }

@@ -220,8 +220,8 @@ struct ClusterChangeTests {
         let renew = try world.harness.core.renew(
             [Renewal(claimID: ClaimID(10), name: "jobs/b")], timeout: long, now: now)
         let release = try world.harness.core.release(claim, timeout: long, now: now)
-        let update = try world.harness.core.update(Update(claim: claim, value: []), timeout: long, now: now)
-        let settings = try world.harness.core.changeSettings([], timeout: long, now: now)
+        let update = try world.harness.core.submit(.update(Update(claim: claim, value: [])), timeout: long, now: now)
+        let settings = try world.harness.core.submit(.settings([]), timeout: long, now: now)
         let get = try world.harness.core.get(name: "jobs/c", timeout: long, now: now)
         world.run(.seconds(14))
         #expect(world.harness.core.clusterID == Self.other)
@@ -237,7 +237,7 @@ struct ClusterChangeTests {
         #expect(Set(sent.map(\.operation)) == [.command, .get])
         for request in sent {
             guard let command = request.command else { continue }
-            guard case .acquire(let header, let wanted) = command else {
+            guard let header = request.header, case .acquire(let wanted) = command else {
                 Issue.record("\(command)")
                 continue
             }

@@ -331,7 +331,7 @@ struct LeaseTests {
         harness.turn()
         #expect(harness.losses(of: lease) == [.released])
         let release = try #require(harness.requests.last)
-        guard case .release(_, let claim) = release.command else {
+        guard case .release(let claim) = release.command else {
             Issue.record("no release")
             return
         }
@@ -365,7 +365,7 @@ struct LeaseTests {
         var (harness, _, _) = try holding()
         _ = try harness.acquire("jobs/b", ttl: .seconds(15))
         let asked = try #require(harness.takeRequests().last)
-        guard case .acquire(let header, _) = asked.command else { throw ByteDecodingError.invalid }
+        guard let header = asked.header, case .acquire = asked.command else { throw ByteDecodingError.invalid }
         _ = try harness.core.cancel(Cancel(target: header.request, name: "jobs/b"), now: harness.now)
         harness.turn()
         harness.answer(asked, .acquired(claim: ClaimID(11), .holding(token: FencingToken(11), validFor: .seconds(15))))
@@ -384,7 +384,7 @@ struct LeaseTests {
         var (harness, _, connection) = try holding()
         _ = try harness.acquire("jobs/b", ttl: .seconds(15))
         let asked = try #require(harness.takeRequests().last)
-        guard case .acquire(let header, _) = asked.command else { throw ByteDecodingError.invalid }
+        guard let header = asked.header, case .acquire = asked.command else { throw ByteDecodingError.invalid }
         let cancel = try harness.core.cancel(
             Cancel(target: header.request, name: "jobs/b"), timeout: .milliseconds(100), now: harness.now)
         if cancelEnds == .notDone(.abandoned) { harness.core.abandon(cancel, now: harness.now) }
@@ -408,7 +408,7 @@ struct LeaseTests {
         // No caller can release the claim any more. The client cancels it until that is answered.
         func cancels(_ requests: [SentRequest]) -> [SentRequest] {
             requests.filter {
-                if case .cancel(_, let cancel) = $0.command { cancel.target == header.request } else { false }
+                if case .cancel(let cancel) = $0.command { cancel.target == header.request } else { false }
             }
         }
         var sent = cancels(harness.takeRequests())
@@ -425,7 +425,7 @@ struct LeaseTests {
         var (harness, _, _) = try holding()
         _ = try harness.acquire("jobs/b", ttl: .seconds(15))
         let asked = try #require(harness.takeRequests().last)
-        guard case .acquire(let header, _) = asked.command else { throw ByteDecodingError.invalid }
+        guard let header = asked.header, case .acquire = asked.command else { throw ByteDecodingError.invalid }
         _ = try harness.core.cancel(Cancel(target: header.request, name: "jobs/b"), now: harness.now)
         harness.turn()
         // The client had seen no log time for longer than the cluster remembers requests.
@@ -469,7 +469,7 @@ struct LeaseTests {
         }
         // The loss is reported after the grant, and the claim is released.
         #expect(harness.order == [false, true] && harness.losses(of: lease) == [.expiredLocally])
-        guard case .release(_, let claim) = harness.requests.last?.command else {
+        guard case .release(let claim) = harness.requests.last?.command else {
             Issue.record("no release")
             return
         }

@@ -116,7 +116,7 @@ struct QueueTests {
         harness.turn()
         #expect(harness.results.last?.result == .unknown)
         let cancel = try #require(harness.takeRequests().last)
-        guard case .cancel(_, let undone) = cancel.command else { throw ByteDecodingError.invalid }
+        guard case .cancel(let undone) = cancel.command else { throw ByteDecodingError.invalid }
         #expect(undone.name == "jobs/10" && undone.target.instance == harness.core.instance)
         harness.run(.milliseconds(1_100))
         for ping in harness.takePings() { harness.pong(ping, leader: 1) }
@@ -143,7 +143,7 @@ struct QueueTests {
         harness.answer(second, .renewed, statuses: [.ended(.cancelled)])
         // The last acquire does not wait, so that the answer names the holder.
         let last = try #require(harness.takeRequests().last)
-        guard case .acquire(_, let acquire) = last.command else { throw ByteDecodingError.invalid }
+        guard case .acquire(let acquire) = last.command else { throw ByteDecodingError.invalid }
         #expect(acquire.wait == .none && harness.results.isEmpty)
         let held = LeaseError.CurrentHolder(
             name: "jobs/10", holder: "other", token: FencingToken(9), remaining: .seconds(3))
@@ -177,7 +177,9 @@ struct QueueTests {
             harness.answer(renewal, .renewed, statuses: [status])
             harness.run(.seconds(1))
             let again = try #require(harness.takeRequests().last)
-            guard case .acquire(let header, let acquire) = again.command, case .upTo(let left) = acquire.wait else {
+            guard let header = again.header, case .acquire(let acquire) = again.command,
+                case .upTo(let left) = acquire.wait
+            else {
                 throw ByteDecodingError.invalid
             }
             #expect(header.request.sequence == RequestSequence(2) && left < .seconds(56) && left > .seconds(50))
@@ -261,7 +263,7 @@ struct QueueTests {
             let request = try harness.acquire("jobs/10", wait: .forever)
             let sent = try #require(harness.takeRequests().last)
             harness.answer(sent, .acquired(claim: ClaimID(10), .waiting(position: 1)))
-            guard case .acquire(let header, _) = sent.command else { throw ByteDecodingError.invalid }
+            guard let header = sent.header, case .acquire = sent.command else { throw ByteDecodingError.invalid }
             if isReleased {
                 _ = try harness.core.release(ClaimReference(id: ClaimID(10)), now: harness.now)
             } else {

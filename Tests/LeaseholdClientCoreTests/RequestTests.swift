@@ -18,7 +18,7 @@ struct RequestTests {
         let requestSent = harness.takeRequests().first
         let request = try #require(requestSent)
         #expect(request.connection == connection && request.remaining == .seconds(10))
-        guard case .acquire(let header, let acquire) = request.command else {
+        guard let header = request.header, case .acquire(let acquire) = request.command else {
             Issue.record("no acquire")
             return
         }
@@ -257,7 +257,7 @@ struct RequestTests {
         #expect(harness.results.first?.request == handle)
         let cancelSent = harness.takeRequests().first
         let cancel = try #require(cancelSent)
-        guard case .cancel(let header, let cancelled) = cancel.command else {
+        guard let header = cancel.header, case .cancel(let cancelled) = cancel.command else {
             Issue.record("no cancel")
             return
         }
@@ -273,7 +273,7 @@ struct RequestTests {
         _ = try harness.acquire()
         let nextSent = harness.takeRequests().first
         let next = try #require(nextSent)
-        guard case .acquire(let nextHeader, _) = next.command else {
+        guard let nextHeader = next.header, case .acquire = next.command else {
             Issue.record("no acquire")
             return
         }
@@ -311,7 +311,8 @@ struct RequestTests {
         let old = try #require(harness.takeRequests().last)
         harness.answer(old, .refused(.requestExpired))
         let retry = try #require(harness.takeRequests().last)
-        guard case .cancel(let before, let cancelled) = old.command, case .cancel(let after, let other) = retry.command
+        guard let before = old.header, case .cancel(let cancelled) = old.command, let after = retry.header,
+            case .cancel(let other) = retry.command
         else {
             Issue.record("no cancels")
             return
@@ -329,7 +330,7 @@ struct RequestTests {
         let acquire = try #require(harness.takeRequests().first)
         harness.answer(acquire, .acquired(claim: ClaimID(7), .ending(.broken, validFor: .seconds(3_600))))
         #expect(harness.results.count == 1 && harness.core.managedLeaseCount == 0)
-        guard case .release(_, let claim) = harness.takeRequests().first?.command else {
+        guard case .release(let claim) = harness.takeRequests().first?.command else {
             Issue.record("no release")
             return
         }
@@ -399,7 +400,7 @@ struct RequestTests {
             requests[0], .acquired(claim: ClaimID(7), .holding(token: FencingToken(7), validFor: .seconds(15))))
         harness.run(.milliseconds(500))
         let again = harness.takeRequests().first
-        guard case .acquire(let header, let acquire) = try #require(again).command else {
+        guard let header = try #require(again).header, case .acquire(let acquire) = try #require(again).command else {
             Issue.record("no acquire")
             return
         }
@@ -417,7 +418,7 @@ struct RequestTests {
         let granted = Outcome.acquired(claim: ClaimID(7), .holding(token: FencingToken(7), validFor: .seconds(15)))
         func mark() throws -> RequestSequence {
             _ = try harness.acquire("x", keep: false)
-            guard case .acquire(let header, _) = harness.takeRequests().first?.command else {
+            guard let sent = harness.takeRequests().first, let header = sent.header, case .acquire = sent.command else {
                 return RequestSequence(0)
             }
             return header.lowestUnanswered
@@ -489,8 +490,8 @@ struct RequestTests {
             _ = try harness.acquire(String(repeating: "x", count: 256))
         }
         #expect(throws: SubmissionError.invalid(.valueTooLong)) {
-            _ = try harness.core.update(
-                Update(claim: ClaimReference(id: ClaimID(1)), value: [UInt8](repeating: 0, count: 4_097)),
+            _ = try harness.core.submit(
+                .update(Update(claim: ClaimReference(id: ClaimID(1)), value: [UInt8](repeating: 0, count: 4_097))),
                 now: harness.now)
         }
         let many = (0..<1_001).map { Renewal(claimID: ClaimID(UInt64($0))) }
@@ -538,7 +539,7 @@ struct RequestTests {
         var harness = try Self.connectedWorker {
             _ = try $0.core.renew([Renewal(claimID: ClaimID(5), principal: "admin/x")], now: $0.now)
         }
-        let renewal = Command.renew([Renewal(claimID: ClaimID(5), principal: "client/worker")])
+        let renewal = Command.Operation.renew([Renewal(claimID: ClaimID(5), principal: "client/worker")])
         #expect(harness.takeRequests().map(\.command) == [renewal])
     }
 
@@ -548,7 +549,7 @@ struct RequestTests {
         let lease = try harness.holding(10, "jobs/a")
         #expect(lease != nil)
         _ = try harness.acquire("jobs/b")
-        guard case .acquire(let header, _)? = harness.takeRequests().first?.command else {
+        guard let sent = harness.takeRequests().first, let header = sent.header, case .acquire = sent.command else {
             Issue.record("no acquire was sent")
             return
         }

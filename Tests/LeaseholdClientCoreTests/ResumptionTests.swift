@@ -67,7 +67,7 @@ struct ResumptionTests {
         let sent = try #require(harness.takeRequests().last)
         harness.answer(sent, .renewed, statuses: [status])
         let next = try #require(harness.takeRequests().last)
-        guard case .acquire(_, let acquire) = next.command else {
+        guard case .acquire(let acquire) = next.command else {
             Issue.record("it sends \(String(describing: next.command))")
             return
         }

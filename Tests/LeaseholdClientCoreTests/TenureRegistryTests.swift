@@ -74,7 +74,7 @@ struct TenureRegistryTests {
         func takeReleases() -> [(request: SentRequest, claim: ClaimReference)] {
             harness.turn()
             return harness.takeRequests().compactMap { request in
-                if case .release(_, let claim) = request.command { return (request, claim) }
+                if case .release(let claim) = request.command { return (request, claim) }
                 return nil
             }
         }

@@ -22,7 +22,7 @@ struct TransferTests {
     @Test func trap60_leaseIsNotHeldDuringItsTransfer() throws {
         var (harness, lease, request, sent) = try transferring()
         #expect(!harness.core.isHeld(lease, at: harness.now) && harness.losses(of: lease).isEmpty)
-        guard case .transfer(_, let transfer) = sent.command else { throw ByteDecodingError.invalid }
+        guard case .transfer(let transfer) = sent.command else { throw ByteDecodingError.invalid }
         #expect(
             transfer == LeaseTransfer(claim: ClaimReference(id: ClaimID(10), name: "jobs/a"), successor: ClaimID(20)))
         #expect(try harness.core.transfer(lease, to: ClaimID(21), now: harness.now) == nil)
@@ -70,12 +70,12 @@ struct TransferTests {
         _ = harness.lead()
         let forcedEnd = ForcedEnd(
             claim: ClaimReference(id: ClaimID(10), name: "jobs/a"), mode: .broken(grace: .seconds(5)), by: "ann")
-        _ = try harness.core.forceEnd(forcedEnd, now: harness.now)
-        _ = try harness.core.setQuota(Quota(prefix: "jobs/", maxClaims: 5), now: harness.now)
+        _ = try harness.core.submit(.forceEnd(forcedEnd), now: harness.now)
+        _ = try harness.core.submit(.quota(Quota(prefix: "jobs/", maxClaims: 5)), now: harness.now)
         harness.turn()
         let sent = harness.takeRequests()
-        guard case .forceEnd(_, forcedEnd) = sent.first?.command,
-            case .quota(_, Quota(prefix: "jobs/", maxClaims: 5)) = sent.last?.command
+        guard case .forceEnd(forcedEnd) = sent.first?.command,
+            case .quota(Quota(prefix: "jobs/", maxClaims: 5)) = sent.last?.command
         else { throw ByteDecodingError.invalid }
         harness.answer(sent[0], .endForced(claim: ClaimID(10), .ending(.broken, validFor: .seconds(9))))
         harness.answer(sent[1], .quotaChanged)
@@ -83,7 +83,7 @@ struct TransferTests {
         #expect(throws: SubmissionError.invalid(.malformed)) {
             var verbose = forcedEnd
             verbose.by = String(repeating: "a", count: Limits.noteBytes + 1)
-            _ = try harness.core.forceEnd(verbose, now: harness.now)
+            _ = try harness.core.submit(.forceEnd(verbose), now: harness.now)
         }
     }
 }

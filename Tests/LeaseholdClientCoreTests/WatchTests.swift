@@ -20,9 +20,9 @@ struct WatchTests {
         var output = ApplyOutput()
         let request = RequestID(instance: ClientInstance(1), sequence: RequestSequence(1))
         var payload: [UInt8] = []
-        Command.acquire(
+        Command(
             RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: .zero),
-            Acquire(name: event.name, holder: event.holder, ttl: .seconds(2))
+            .acquire(Acquire(name: event.name, holder: event.holder, ttl: .seconds(2)))
         ).encode(into: &payload)
         let stamp = EntryStamp(index: event.position.index, logTime: LogTime(1), wallTime: .zero)
         try machine.apply(payload.span.bytes, at: stamp, into: &output)

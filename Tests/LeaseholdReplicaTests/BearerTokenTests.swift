@@ -30,7 +30,7 @@ import Testing
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
             principal: "admin/ana")
         node.client = administrator
-        node.receiveFromClient(node.frame(.changeBearerTokens(header, change), correlation: 7))
+        node.receiveFromClient(node.frame(Command(header, .changeBearerTokens(change)), correlation: 7))
         node.runTurn()
         return try #require(try node.takeResponses().first).outcome().0
     }

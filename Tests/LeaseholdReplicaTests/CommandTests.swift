@@ -220,7 +220,7 @@ struct CommandTests {
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(90_001))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime)
-        node.receiveFromClient(node.frame(.release(header, ClaimReference(id: claim)), correlation: 90_001))
+        node.receiveFromClient(node.frame(Command(header, .release(ClaimReference(id: claim))), correlation: 90_001))
         node.runTurn()
         let release = try #require(try node.takeResponses().first)
         #expect(try release.outcome().0 == .released(claim: claim, .released))

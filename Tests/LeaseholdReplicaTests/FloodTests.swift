@@ -33,7 +33,7 @@ struct FloodTests {
         mutating func allow(_ principals: [String]) throws {
             let rules = principals.map { RightsRule(principal: $0, right: .hold, prefix: "") }
             let version = node.replica.machine.rights.version
-            send(as: "admin/ana") { .changeRights($0, .setRules(rules, replacing: version)) }
+            send(as: "admin/ana") { Command($0, .changeRights(.setRules(rules, replacing: version))) }
             _ = try responses(to: "admin/ana")
         }
 
@@ -57,7 +57,9 @@ struct FloodTests {
         }
 
         mutating func acquire(_ name: String, as principal: String, ttl: Int64 = 60, value: [UInt8] = []) {
-            send(as: principal) { .acquire($0, Acquire(name: name, holder: "h", ttl: .seconds(ttl), value: value)) }
+            send(as: principal) {
+                Command($0, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(ttl), value: value)))
+            }
         }
 
         mutating func renew(_ claim: ClaimID, as principal: String) {
@@ -102,7 +104,7 @@ struct FloodTests {
         #expect(scene.refusalCount(of: "client/tenant") > 1_000 && scene.node.replica.pendingProposalWork <= 600_000)
         scene.renew(claim, as: "client/victim")
         scene.acquire("victim/b", as: "client/victim")
-        scene.send(as: "admin/ana") { .changeRights($0, .block("client/tenant")) }
+        scene.send(as: "admin/ana") { Command($0, .changeRights(.block("client/tenant"))) }
         #expect(scene.refusalCount(of: "admin/ana") == 0)
         #expect(try scene.responses(to: "client/victim").map(\.header.kind) == [.outcome, .outcome])
         #expect(scene.node.replica.machine.rights.blocked == ["client/tenant"])
@@ -114,11 +116,11 @@ struct FloodTests {
         let own = try scene.claim("victim/a", as: "client/victim")
         let held = try scene.claim("tenant/a", as: "client/tenant")
         let waiter = Acquire(name: "tenant/a", holder: "h", ttl: .seconds(60), wait: .forever)
-        for _ in 0..<100 { scene.send(as: "client/tenant") { .acquire($0, waiter) } }
+        for _ in 0..<100 { scene.send(as: "client/tenant") { Command($0, .acquire(waiter)) } }
         _ = try scene.responses(to: "client/tenant")
         if isQueueInUse { scene.renew(own, as: "client/victim") }
         for _ in 0..<3 {
-            scene.send(as: "client/tenant") { .complete($0, ClaimReference(id: held, name: "tenant/b")) }
+            scene.send(as: "client/tenant") { Command($0, .complete(ClaimReference(id: held, name: "tenant/b"))) }
         }
         scene.renew(own, as: "client/victim")
         #expect(scene.refusalCount(of: "client/tenant") == 2 && scene.refusalCount(of: "client/victim") == 0)
@@ -130,7 +132,7 @@ struct FloodTests {
         for principal in ["client/tenant", "client/victim"] {
             let write = RecordWrite(
                 name: principal, content: [UInt8](repeating: 1, count: Limits.recordBytes), version: 0)
-            scene.send(as: principal) { .writeRecord($0, write) }
+            scene.send(as: principal) { Command($0, .writeRecord(write)) }
             var renewal = Renewal(claimID: try scene.claim(principal, as: principal), principal: principal)
             renewal.wantsRecord = true
             renewals.append((principal, renewal))
@@ -156,7 +158,7 @@ struct FloodTests {
             RightsRule(principal: "client/tenant", right: .read, prefix: "\($0)/" + String(repeating: "a", count: 250))
         }
         let version = scene.node.replica.machine.rights.version
-        scene.send(as: "admin/ana") { .changeRights($0, .setRules(rules, replacing: version)) }
+        scene.send(as: "admin/ana") { Command($0, .changeRights(.setRules(rules, replacing: version))) }
         _ = try scene.responses(to: "admin/ana")
         for _ in 0..<200 { scene.send(.get, get("b", isStale: true), as: "client/tenant") }
         #expect((1 << 20..<ReplicaLimits.localReadBytesPerTurn).contains(scene.node.replica.outgoing.count))
@@ -165,7 +167,7 @@ struct FloodTests {
     @Test func readsOfSettingsAreChargedForTheQuotas() throws {
         var scene = try Scene()
         for number in 0..<Limits.quotas {
-            scene.send(as: "admin/ana") { .quota($0, Quota(prefix: "\(number)/", maxClaims: 1)) }
+            scene.send(as: "admin/ana") { Command($0, .quota(Quota(prefix: "\(number)/", maxClaims: 1))) }
         }
         _ = try scene.responses(to: "admin/ana")
         for _ in 0..<200 { scene.send(.settings, [], as: "client/nobody") }
@@ -265,13 +267,13 @@ struct FloodTests {
         let decoded = BearerTokenHash(secret.span.bytes)
         let hash = try #require(decoded)
         scene.send(as: "admin/ana") {
-            .changeBearerTokens($0, .create(hash, principal: "client/victim", note: ""))
+            Command($0, .changeBearerTokens(.create(hash, principal: "client/victim", note: "")))
         }
         _ = try scene.responses(to: "admin/ana")
         let token = BearerTokenID(scene.node.replica.appliedIndex.rawValue)
         #expect(scene.node.replica.refusal(ofBearerToken: token) == nil)
         for number in 0..<20 { scene.acquire("tenant/\(number)", as: "client/tenant") }
-        scene.send(as: "admin/ana") { .changeBearerTokens($0, .revoke(token)) }
+        scene.send(as: "admin/ana") { Command($0, .changeBearerTokens(.revoke(token))) }
         scene.node.runTurn()
         #expect(scene.node.replica.refusal(ofBearerToken: token)?.code == .notReady)
     }
@@ -298,12 +300,15 @@ struct FloodTests {
         let claim = ClaimReference(id: try scene.claim("victim/a", as: "client/victim"))
         let (last, nobody) = (scene.node.replica.raft.lastIndex, "client/nobody")
         let unknown = ClaimReference(id: ClaimID(1 << 40))
-        scene.send(as: nobody) { .release($0, claim) }
-        scene.send(as: nobody) { .complete($0, claim) }
-        scene.send(as: nobody) { .update($0, Update(claim: unknown, value: [1])) }
-        scene.send(as: nobody) { .transfer($0, LeaseTransfer(claim: unknown, successor: claim.id)) }
+        scene.send(as: nobody) { Command($0, .release(claim)) }
+        scene.send(as: nobody) { Command($0, .complete(claim)) }
+        scene.send(as: nobody) { Command($0, .update(Update(claim: unknown, value: [1]))) }
+        scene.send(as: nobody) { Command($0, .transfer(LeaseTransfer(claim: unknown, successor: claim.id))) }
         scene.send(as: nobody) {
-            .cancel($0, Cancel(target: RequestID(instance: ClientInstance(1), sequence: RequestSequence(1)), name: "a"))
+            Command(
+                $0,
+                .cancel(Cancel(target: RequestID(instance: ClientInstance(1), sequence: RequestSequence(1)), name: "a"))
+            )
         }
         scene.renew(claim.id, as: nobody)
         let outcomes = try scene.responses(to: nobody).map { try $0.outcome() }
@@ -318,7 +323,7 @@ struct FloodTests {
         var scene = try Scene()
         let claim = try scene.claim("victim/a", as: "client/victim")
         try scene.allow(["client/tenant"])
-        scene.send(as: "client/victim") { .release($0, ClaimReference(id: claim)) }
+        scene.send(as: "client/victim") { Command($0, .release(ClaimReference(id: claim))) }
         #expect(try scene.responses(to: "client/victim").first?.outcome().0 == .released(claim: claim, .released))
         let last = scene.node.replica.raft.lastIndex
         scene.renew(claim, as: "client/victim")
@@ -332,13 +337,13 @@ struct FloodTests {
         let version = scene.node.replica.machine.rights.version
         let rule = RightsRule(principal: "client/*", right: .hold, prefix: "")
         for number in 0..<20 { scene.acquire("tenant/\(number)", as: "client/tenant") }
-        scene.send(as: "admin/ana") { .changeRights($0, .setRules([rule], replacing: version)) }
+        scene.send(as: "admin/ana") { Command($0, .changeRights(.setRules([rule], replacing: version))) }
         let header = RequestHeader(
             request: RequestID(instance: ClientInstance(5), sequence: RequestSequence(1)),
             lowestUnanswered: RequestSequence(1), newestSeen: scene.node.replica.appliedLogTime,
             principal: "client/nobody")
         var acquire: [UInt8] = []
-        Command.acquire(header, Acquire(name: "a", holder: "h", ttl: .seconds(60))).encode(into: &acquire)
+        Command(header, .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(60)))).encode(into: &acquire)
         // As an earlier leader would have appended it.
         _ = scene.node.replica.raft.propose(.command, payload: acquire.span.bytes, now: scene.node.now)
         let claim = ClaimID(scene.node.replica.raft.lastIndex.rawValue)

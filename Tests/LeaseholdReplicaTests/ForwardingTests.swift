@@ -214,7 +214,7 @@ struct ForwardingTests {
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime)
         var command: [UInt8] = []
-        Command.acquire(header, Acquire(name: "jobs/a", holder: "far:1", ttl: .seconds(5))).encode(into: &command)
+        Command(header, .acquire(Acquire(name: "jobs/a", holder: "far:1", ttl: .seconds(5)))).encode(into: &command)
         var frame: [UInt8] = []
         _ = ForwardedRequest.encodeFrame(
             .command, body: command.span.bytes, as: RawSpan(), correlation: CorrelationID(9), timeout: .seconds(5),

@@ -19,7 +19,7 @@ struct PrincipalTests {
     }
 
     private func acquire(_ node: SingleNode, as principal: String) -> Command {
-        .acquire(header(node, as: principal), Acquire(name: "jobs/a", holder: "a:1", ttl: .seconds(9)))
+        Command(header(node, as: principal), .acquire(Acquire(name: "jobs/a", holder: "a:1", ttl: .seconds(9))))
     }
 
     private func respond(_ node: inout SingleNode, to command: Command) throws -> SingleNode.Response {

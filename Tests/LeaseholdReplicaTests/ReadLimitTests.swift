@@ -17,7 +17,7 @@ struct ReadLimitTests {
                 request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime)
             let value = [UInt8](repeating: 7, count: Limits.valueBytes)
             let acquire = Acquire(name: "jobs/\(sequence)", holder: "test:1", ttl: .seconds(600), value: value)
-            node.receiveFromClient(node.frame(.acquire(header, acquire), correlation: sequence))
+            node.receiveFromClient(node.frame(Command(header, .acquire(acquire)), correlation: sequence))
             node.runTurn()
         }
         let responses = try node.takeResponses()
@@ -60,7 +60,7 @@ struct ReadLimitTests {
             let header = RequestHeader(
                 request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime)
             let acquire = Acquire(name: "service", holder: "test:1", ttl: .seconds(600), capacity: Limits.unlimited)
-            node.receiveFromClient(node.frame(.acquire(header, acquire), correlation: sequence))
+            node.receiveFromClient(node.frame(Command(header, .acquire(acquire)), correlation: sequence))
             node.runTurn()
         }
         #expect(try node.takeResponses().count == 200 && node.replica.machine.claimCount == 200)

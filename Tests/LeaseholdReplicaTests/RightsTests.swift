@@ -28,7 +28,7 @@ struct RightsTests {
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
             principal: "admin/ana")
-        return .changeRights(header, change)
+        return Command(header, .changeRights(change))
     }
 
     /// Changes the rights as the administrator.
@@ -110,7 +110,7 @@ struct RightsTests {
         }
         for (number, prefix) in [(UInt64(1), "jobs/"), (2, "secret/")] {
             let quota = Quota(prefix: prefix, maxClaims: 5)
-            let frame = node.frame(.quota(header(number, "admin/ana"), quota), correlation: number)
+            let frame = node.frame(Command(header(number, "admin/ana"), .quota(quota)), correlation: number)
             _ = node.replica.received(connections.admin, frame.span.bytes, now: node.now)
             node.runTurn()
         }
@@ -118,7 +118,7 @@ struct RightsTests {
             .setRules([RightsRule(principal: "client/*", right: .hold, prefix: "jobs/")], replacing: 0), &node,
             sequence: 3)
         let acquire = Acquire(name: "jobs/a", holder: "h", ttl: .seconds(9))
-        node.receiveFromClient(node.frame(.acquire(header(4, "client/worker"), acquire), correlation: 4))
+        node.receiveFromClient(node.frame(Command(header(4, "client/worker"), .acquire(acquire)), correlation: 4))
         node.runTurn()
         _ = try node.takeResponses()
         func read() throws -> (quotas: [String], principals: [String]) {

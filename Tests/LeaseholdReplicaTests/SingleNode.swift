@@ -168,7 +168,7 @@ struct SingleNode {
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: replica.appliedLogTime)
-        let command = Command.acquire(header, Acquire(name: name, holder: "test:1", ttl: ttl))
+        let command = Command(header, .acquire(Acquire(name: name, holder: "test:1", ttl: ttl)))
         receiveFromClient(frame(command, correlation: sequence))
         runTurn()
         return try takeResponses().first

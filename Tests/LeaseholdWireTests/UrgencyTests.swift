@@ -26,9 +26,29 @@ struct UrgencyTests {
         let request = RequestID(instance: ClientInstance(1), sequence: RequestSequence(1))
         let header = RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: .zero)
         var bytes: [UInt8] = []
-        Command.writeRecord(header, RecordWrite(name: "k8s/a/b", content: [], version: 4, claim: action))
+        Command(header, .writeRecord(RecordWrite(name: "k8s/a/b", content: [], version: 4, claim: action)))
             .encode(into: &bytes)
         let found = RequestOperation.command.isUrgent(bytes.span.bytes)
         #expect(found == isUrgent)
+    }
+
+    /// A client asks the value, a follower the bytes and the leader the view.
+    @Test(arguments: [
+        (Command.Operation.release(ClaimReference(id: ClaimID(4))), true), (.renew([]), true), (.endQuarantine, false),
+        (.transfer(LeaseTransfer(claim: ClaimReference(id: ClaimID(4)), successor: ClaimID(5))), true),
+        (.writeRecord(RecordWrite(name: "a", content: [], claim: .complete(ClaimID(4)))), true),
+        (.writeRecord(RecordWrite(name: "a", content: [], claim: .keep(ClaimID(4)))), false),
+        (.changeRights(.block("client/a")), true), (.acquire(Acquire(name: "a", holder: "h", ttl: .seconds(1))), false),
+    ])
+    func clientsFollowersAndTheLeaderAgreeOnPriority(operation: Command.Operation, isUrgent: Bool) throws {
+        let request = RequestID(instance: ClientInstance(1), sequence: RequestSequence(1))
+        var bytes: [UInt8] = []
+        Command(RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: .zero), operation)
+            .encode(into: &bytes)
+        let answers = [
+            operation.traits.priority == .urgent, RequestOperation.command.isUrgent(bytes.span.bytes),
+            try CommandView(bytes.span.bytes).traits.priority == .urgent,
+        ]
+        #expect(answers == [isUrgent, isUrgent, isUrgent])
     }
 }

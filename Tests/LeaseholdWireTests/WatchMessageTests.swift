@@ -18,8 +18,8 @@ struct WatchMessageTests {
         let acquire = Acquire(name: "jobs/a", holder: "host:1", ttl: .seconds(2), value: [1, 2, 0xFF])
         let claim = ClaimReference(id: ClaimID(1), name: "jobs/a")
         let commands: [Command] = [
-            .acquire(makeHeader(1), acquire), .update(makeHeader(2), Update(claim: claim, value: [])),
-            .release(makeHeader(3), claim),
+            Command(makeHeader(1), .acquire(acquire)), Command(makeHeader(2), .update(Update(claim: claim, value: []))),
+            Command(makeHeader(3), .release(claim)),
         ]
         for (number, command) in commands.enumerated() {
             var payload: [UInt8] = []

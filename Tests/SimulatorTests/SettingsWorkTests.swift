@@ -82,7 +82,7 @@ struct SettingsWorkTests {
                 request: RequestID(instance: ClientInstance(1), sequence: RequestSequence(sequence)),
                 lowestUnanswered: RequestSequence(sequence), newestSeen: .zero)
             var bytes: [UInt8] = []
-            Command.settings(header, changes).encode(into: &bytes)
+            Command(header, .settings(changes)).encode(into: &bytes)
             let stamp = EntryStamp(index: LogIndex(sequence), logTime: .zero, wallTime: WallTime(0))
             try machine.apply(bytes.span.bytes, at: stamp, into: &output)
             let entry = EntryHeader(

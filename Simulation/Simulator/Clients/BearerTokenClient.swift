@@ -158,7 +158,7 @@ final class BearerTokenClient: SimulatedProcess {
         let requestHeader = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: LogTime(world.checks.claims.logTime),
             principal: Self.principal)
-        Command.release(requestHeader, ClaimReference(id: ClaimID(1 << 50))).encode(into: &bytes)
+        Command(requestHeader, .release(ClaimReference(id: ClaimID(1 << 50)))).encode(into: &bytes)
         FrameWriter.finish(at: start, in: &bytes)
         world.send(from: processIndex, session.connection, bytes)
     }

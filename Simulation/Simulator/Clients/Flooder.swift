@@ -100,24 +100,25 @@ final class Flooder: SimulatedProcess {
             newestSeen: LogTime(world.checks.claims.logTime), principal: plan.principal)
         let claim = claims.isEmpty ? ClaimReference(id: ClaimID(1)) : claims[random.integer(in: 0...claims.count - 1)]
         switch random.below(claims.count < 24 ? 6 : 3) {
-        case 0: return .release(header, claim)
+        case 0: return Command(header, .release(claim))
         case 1:
-            return .update(
-                header, Update(claim: claim, value: [UInt8](repeating: 7, count: random.integer(in: 0...40))))
+            return Command(
+                header, .update(Update(claim: claim, value: [UInt8](repeating: 7, count: random.integer(in: 0...40)))))
         case 2:
             let successor = claims.last { $0.name == claim.name }?.id ?? ClaimID(1)
-            return .transfer(header, LeaseTransfer(claim: claim, successor: successor))
+            return Command(header, .transfer(LeaseTransfer(claim: claim, successor: successor)))
         case 3:
-            return .acquire(
+            return Command(
                 header,
-                Acquire(
-                    name: "flood/service", holder: "x", ttl: .seconds(2), capacity: Limits.unlimited,
-                    lockDelay: .seconds(1)))
+                .acquire(
+                    Acquire(
+                        name: "flood/service", holder: "x", ttl: .seconds(2), capacity: Limits.unlimited,
+                        lockDelay: .seconds(1))))
         default:
             var acquire = Acquire(
                 name: "flood/\(random.below(2))", holder: "x", ttl: .seconds(2), capacity: 3, wait: .forever)
             if random.chance(1, in: 2) { acquire.budget = BudgetRule(of: "flood/service", .maxUnavailable(.count(2))) }
-            return .acquire(header, acquire)
+            return Command(header, .acquire(acquire))
         }
     }
 }

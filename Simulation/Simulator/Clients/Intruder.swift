@@ -104,8 +104,8 @@ final class Intruder: SimulatedProcess {
         let reference = claim.map { ClaimReference(id: $0.tracked.claim, name: $0.name) }
         let principal = identities.principal(ofClient: victim.number).description
         switch random.below(14) {
-        case 0: return .cancel(header(as: principal), Cancel(target: next, name: ""))
-        case 9: return reference.map { .release(header(as: principal), $0) }
+        case 0: return Command(header(as: principal), .cancel(Cancel(target: next, name: "")))
+        case 9: return reference.map { Command(header(as: principal), .release($0)) }
         case 10: return .renew([Renewal(claimID: Self.forgedClaim, principal: principal)])
         case 11, 12:
             // One item of several is forged.
@@ -113,16 +113,20 @@ final class Intruder: SimulatedProcess {
             return .renew([own, Renewal(claimID: Self.forgedClaim, principal: principal), own])
         case 13:
             // The victim's next request gets the same ID.
-            return .acquire(header(next), Acquire(name: "intruder-\(attackCount % 4)", holder: "x", ttl: .seconds(2)))
-        case 1: return .cancel(header(), Cancel(target: next, name: ""))
+            return Command(
+                header(next), .acquire(Acquire(name: "intruder-\(attackCount % 4)", holder: "x", ttl: .seconds(2))))
+        case 1: return Command(header(), .cancel(Cancel(target: next, name: "")))
         case 2:
             let far = RequestID(instance: instance, sequence: next.sequence + random.below(1_000))
-            return .release(header(far), ClaimReference(id: ClaimID(1 << 50)))
-        case 6: return .settings(header(), [SettingChange(.ttlMaximum, 1_000_000_000)])
-        case 7: return reference.map { .forceEnd(header(), ForcedEnd(claim: $0, mode: .revokedNow, by: "intruder")) }
-        case 8: return .changeRights(header(), .block(identities.principal(ofClient: 1).description))
-        case 3: return reference.map { .release(header(), $0) }
-        case 4: return reference.map { .update(header(), Update(claim: $0, value: [6, 6, 6])) }
+            return Command(header(far), .release(ClaimReference(id: ClaimID(1 << 50))))
+        case 6: return Command(header(), .settings([SettingChange(.ttlMaximum, 1_000_000_000)]))
+        case 7:
+            return reference.map {
+                Command(header(), .forceEnd(ForcedEnd(claim: $0, mode: .revokedNow, by: "intruder")))
+            }
+        case 8: return Command(header(), .changeRights(.block(identities.principal(ofClient: 1).description)))
+        case 3: return reference.map { Command(header(), .release($0)) }
+        case 4: return reference.map { Command(header(), .update(Update(claim: $0, value: [6, 6, 6]))) }
         default: return reference.map { .renew([Renewal(claimID: $0.id, name: $0.name, principal: Self.principal)]) }
         }
     }

@@ -32,7 +32,7 @@ extension SimulatedClient {
             )
         }
         submit(summary, .other) { core throws(SubmissionError) in
-            try core.changeBearerTokens(change, timeout: .seconds(5), now: now)
+            try core.submit(.changeBearerTokens(change), timeout: .seconds(5), now: now)
         }
     }
 

@@ -125,7 +125,7 @@ extension SimulatedClient {
             note: random.chance(1, in: 2) ? "" : "maintenance \(operationCount)")
         let timeout = random.duration(in: .milliseconds(200)...(.seconds(8)))
         submitRecorded(.forceEnd(expected), .other, world) { core throws(SubmissionError) in
-            try core.forceEnd(expected, timeout: timeout, now: now)
+            try core.submit(.forceEnd(expected), timeout: timeout, now: now)
         }
         return true
     }
@@ -136,7 +136,7 @@ extension SimulatedClient {
         let quota = Quota(prefix: prefix, maxClaims: claims)
         submit("quota of \(prefix): \(claims?.description ?? "none")", .settingsChange) {
             core throws(SubmissionError) in
-            try core.setQuota(quota, timeout: .seconds(5), now: now)
+            try core.submit(.quota(quota), timeout: .seconds(5), now: now)
         }
     }
 }

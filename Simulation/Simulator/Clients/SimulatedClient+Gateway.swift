@@ -44,7 +44,9 @@ extension SimulatedClient {
         let end = ForcedEnd(
             claim: ClaimReference(id: holder.tracked.claim, name: Self.keyedName),
             mode: .broken(grace: random.duration(in: workload.ttl)), by: label)
-        submit("break \(Self.keyedName)", .other) { core throws(SubmissionError) in try core.forceEnd(end, now: now) }
+        submit("break \(Self.keyedName)", .other) { core throws(SubmissionError) in
+            try core.submit(.forceEnd(end), now: now)
+        }
     }
 
     private func makeKeyedAcquire(_ world: World) -> KeyedAcquire {

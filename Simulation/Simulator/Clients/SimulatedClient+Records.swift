@@ -91,7 +91,7 @@ extension SimulatedClient {
         let end = ForcedEnd(
             claim: ClaimReference(id: claim, name: name), mode: random.chance(1, in: 2) ? .revoked : .revokedNow,
             by: label)
-        submit("revoke \(name)", .other) { core throws(SubmissionError) in try core.forceEnd(end, now: now) }
+        submit("revoke \(name)", .other) { core throws(SubmissionError) in try core.submit(.forceEnd(end), now: now) }
     }
 
     /// Creates, renews or destroys the session, or locks a key with it.

@@ -21,7 +21,7 @@ extension SimulatedClient {
     ) {
         let request = submit("\(change)", .rightsChange(change, invokedAt: world.now, isRestore: isRestore)) {
             core throws(SubmissionError) in
-            try core.changeRights(change, timeout: .seconds(5), now: now)
+            try core.submit(.changeRights(change), timeout: .seconds(5), now: now)
         }
         guard isRestore else { return }
         if request == nil { retryRestoreRights(world) } else { world.scheduleTurn(self) }

@@ -11,7 +11,7 @@ extension SimulatedClient {
             let changes = own[settingsChangesMade].command
             settingsChangesMade += 1
             submitRecorded(.changeSettings(changes), .settingsChange, world) { core throws(SubmissionError) in
-                try core.changeSettings(changes, timeout: .seconds(5), now: now)
+                try core.submit(.settings(changes), timeout: .seconds(5), now: now)
             }
         }
     }
@@ -47,12 +47,12 @@ extension SimulatedClient {
             let changes = keys.map { SettingChange($0, Settings.initial[$0]) }
             request = submitRecorded(.changeSettings(changes), .settingsRestore, world) {
                 core throws(SubmissionError) in
-                try core.changeSettings(changes, timeout: .seconds(10), now: now)
+                try core.submit(.settings(changes), timeout: .seconds(10), now: now)
             }
         } else if removedQuotaCount < quotas.count {
             let quota = Quota(prefix: quotas[removedQuotaCount], maxClaims: nil)
             request = submit("remove the quota of \(quota.prefix)", .settingsRestore) { core throws(SubmissionError) in
-                try core.setQuota(quota, timeout: .seconds(10), now: now)
+                try core.submit(.quota(quota), timeout: .seconds(10), now: now)
             }
         } else {
             hasRestoredSettings = true

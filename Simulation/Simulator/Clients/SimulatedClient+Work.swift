@@ -203,7 +203,7 @@ extension SimulatedClient {
         let update = Update(claim: claim, value: uniqueValue())
         let timeout = randomTimeout()
         submitRecorded(.update(update), .other, world) { core throws(SubmissionError) in
-            try core.update(update, timeout: timeout, now: now)
+            try core.submit(.update(update), timeout: timeout, now: now)
         }
     }
 

@@ -14,7 +14,7 @@ enum ForwardedCommands {
                 let request = try? ForwardedRequest(decoding: rest.extracting(body)), request.operation == .command,
                 let command = try? CommandView(request.body), command.kind != .renew
             {
-                found.append(command.request.instance)
+                found.append(command.header.request.instance)
             }
             rest = rest.extracting(consumed..<rest.byteCount)
         }

@@ -24,15 +24,6 @@ package struct BearerToken: Hashable, Sendable {
     }
 }
 
-/// A change of the bearer tokens of a cluster.
-package enum BearerTokenChange: Hashable, Sendable {
-    /// Creates a token for a client. The caller keeps the secret. Another token with the same hash and principal is
-    /// returned instead, so that the command can be repeated.
-    case create(BearerTokenHash, principal: String, note: String)
-    /// Ends a token. Leases that are held through it run to their deadlines.
-    case revoke(BearerTokenID)
-}
-
 /// The result of creating or revoking a bearer token.
 package enum BearerTokenOutcome: Hashable, Sendable {
     /// There is a token with this hash.

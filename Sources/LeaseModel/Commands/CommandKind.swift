@@ -1,35 +1,108 @@
-/// The kind of a command. The numbers are part of the format and never reused. Number 10 is an acquire with a period
-/// (``Acquire/oncePer``).
+internal import LeaseholdBase
+
+/// The number of an operation in an encoded command. The numbers are part of the format and never reused.
 package enum CommandKind: UInt8, Sendable, CaseIterable {
-    /// Requests a lease.
     case acquire = 1
-    /// Extends claims.
     case renew = 2
-    /// Ends a claim.
     case release = 3
-    /// Cancels an acquire.
     case cancel = 4
-    /// Replaces the value of a claim.
     case update = 5
-    /// Changes replicated settings.
     case settings = 6
-    /// Ends any client's claim, on behalf of an administrator.
     case forceEnd = 7
-    /// Transfers a lease from its holder to a waiting claim.
     case transfer = 8
-    /// Limits the number of claims under a name prefix.
     case quota = 9
-    /// Ends a claim whose work has succeeded.
     case complete = 11
-    /// Ends the quarantine that follows a restore.
     case endQuarantine = 12
-    /// Changes who may do what.
     case changeRights = 13
-    /// Creates or revokes a bearer token.
     case changeBearerTokens = 14
-    /// Writes or deletes a record.
     case writeRecord = 15
 
-    /// The lowest level of a cluster that accepts the command.
-    var level: UInt64 { 1 }
+    /// Whether a ``RequestHeader`` precedes the operation.
+    package var hasHeader: Bool { CommandTraits(self).deduplication != .never }
+}
+
+/// How an operation is treated. Clients, followers, the leader and the state machine all read it here.
+package struct CommandTraits: Sendable {
+    /// The priority of a command under overload.
+    package enum Priority: Sendable {
+        /// The command waits for its turn, or is refused.
+        case normal
+        /// A delay could lose a lease, block one, or prolong a flood. The command may use the reserves of nodes, and
+        /// ignores the retry budget and the circuit breaker of its client.
+        case urgent
+    }
+
+    /// What a principal needs for a command.
+    package enum RequiredRight: Hashable, Sendable {
+        /// Nothing. The command acts only on claims of the principal.
+        case none
+        /// A right to the lease name or prefix in the command.
+        case toName(Right)
+        /// A right to the lease of the claim in the command.
+        case toClaim(Right)
+        /// The right to administer the cluster. Anonymous callers have it until there are rules.
+        case administer
+        /// The certificate of an administrator. An anonymous caller would lock itself out with the first rule.
+        case administratorCertificate
+    }
+
+    /// Whether the cluster stores the outcome of a command, so that a retry does not act twice (trap 24).
+    package enum Deduplication: Sendable {
+        /// The command is idempotent, and has no header.
+        case never
+        /// Without room for the outcome, the command is executed anyway. It ends one claim, so repeating it has no
+        /// further effect, and no limit may keep a client from releasing a claim.
+        case ifRoom
+        /// Without room for the outcome, the command is refused.
+        case always
+        /// Like `always`, with ``Limits/operatorReserve``. An operator needs the command to repair or protect a cluster
+        /// that has reached its limits.
+        case withReserve
+    }
+
+    package let priority: Priority
+    package let right: RequiredRight
+    package let deduplication: Deduplication
+    /// The lowest ``Settings/level`` at which a cluster accepts the command.
+    package let level: UInt64
+
+    /// Looks up the traits of an operation.
+    /// - Parameter action: What the write of a record does with a claim.
+    init(_ kind: CommandKind, _ action: RecordAction = .none) {
+        switch kind {
+        case .acquire: self.init(.normal, .toName(.hold), .always)
+        // The right is checked claim by claim, because the loss of one right must not end other leases.
+        case .renew: self.init(.urgent, .none, .never)
+        case .release, .complete, .cancel: self.init(.urgent, .none, .ifRoom)
+        case .update: self.init(.normal, .toClaim(.hold), .always)
+        case .transfer: self.init(.urgent, .toClaim(.hold), .always)
+        case .writeRecord: self.init(action.renewsOrReleases ? .urgent : .normal, .toName(.hold), .always)
+        case .forceEnd: self.init(.normal, .toClaim(.manage), .ifRoom)
+        case .quota: self.init(.normal, .toName(.manage), .always)
+        case .settings: self.init(.normal, .administer, .withReserve)
+        case .endQuarantine: self.init(.normal, .administer, .always)
+        case .changeRights: self.init(.urgent, .administratorCertificate, .withReserve)
+        case .changeBearerTokens: self.init(.urgent, .administer, .withReserve)
+        }
+    }
+
+    private init(_ priority: Priority, _ right: RequiredRight, _ deduplication: Deduplication, level: UInt64 = 1) {
+        (self.priority, self.right, self.deduplication, self.level) = (priority, right, deduplication, level)
+    }
+
+    /// Looks up the traits of an encoded command. Nil if its kind is unknown.
+    /// - Complexity: O(1).
+    package init?(ofEncoded command: RawSpan) {
+        guard command.byteCount >= 2, let kind = CommandKind(rawValue: command[1]) else { return nil }
+        if kind == .writeRecord, let view = try? CommandView(command) { self = view.traits } else { self.init(kind) }
+    }
+
+    /// Whether the command is an operator's, and so meant for one cluster only.
+    package var isAdministrative: Bool {
+        switch right {
+        case .none: false
+        case .toName(let right), .toClaim(let right): right >= .manage
+        case .administer, .administratorCertificate: true
+        }
+    }
 }

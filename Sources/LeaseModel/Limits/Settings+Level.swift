@@ -22,9 +22,9 @@ extension Settings {
     /// - Parameter newestSeen: The log time of the leader's last entry.
     package static func raiseLevel(to level: UInt64, newestSeen: LogTime) -> Command {
         let request = RequestID(instance: .cluster, sequence: RequestSequence(level))
-        return .settings(
+        return Command(
             RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: newestSeen),
-            [SettingChange(.level, level)])
+            .settings([SettingChange(.level, level)]))
     }
 }
 

@@ -128,3 +128,138 @@ package enum LeaseError: Error, Hashable, Sendable {
         }
     }
 }
+
+/// The encoding of an error: number 1, then by error
+///
+///     ttlOutOfRange   minimum 8, maximum 8
+///     quarantined     remaining time 8
+///     held            token 8, remaining time 8, name and label with a two-byte length each
+///     ended           reason 1, detail length 2, detail
+///     quotaExceeded   limit 8, prefix with a two-byte length
+///     budgetExceeded  available 4, expected 4, service with a two-byte length
+///     alreadyDone     ``Completion``
+///     versionMismatch      version 8
+///     recordQuotaExceeded  prefix with a two-byte length
+///     denied          right 1, principal and name with a two-byte length each, count 1, readable prefixes like the name
+extension LeaseError {
+    /// Appends the encoded error.
+    package func encode(into bytes: inout [UInt8]) {
+        bytes.append(number)
+        switch self {
+        case .ttlOutOfRange(let minimum, let maximum):
+            bytes.append(uint64: UInt64(bitPattern: minimum.rawValue))
+            bytes.append(uint64: UInt64(bitPattern: maximum.rawValue))
+        case .held(let held):
+            bytes.append(uint64: held.token.rawValue)
+            bytes.append(uint64: UInt64(bitPattern: held.remaining.rawValue))
+            bytes.append(shortText: held.name)
+            bytes.append(shortText: held.holder)
+        case .ended(let reason):
+            bytes.append(reason.rawValue)
+            bytes.append(uint16: 0)
+        case .quarantined(let remaining): bytes.append(uint64: UInt64(bitPattern: remaining.rawValue))
+        case .quotaExceeded(let prefix, let limit):
+            bytes.append(uint64: limit)
+            bytes.append(shortText: prefix)
+        case .budgetExceeded(let service, let available, let expected):
+            bytes.append(uint32: available)
+            bytes.append(uint32: expected)
+            bytes.append(shortText: service)
+        case .alreadyDone(let completion): completion.encode(into: &bytes)
+        case .versionMismatch(let version): bytes.append(uint64: version)
+        case .recordQuotaExceeded(let prefix): bytes.append(shortText: prefix)
+        case .denied(let principal, let right, let name, let readable):
+            bytes.append(right.rawValue)
+            bytes.append(shortText: principal)
+            bytes.append(shortText: name)
+            bytes.append(UInt8(clamping: readable.count))
+            for prefix in readable.prefix(Int(UInt8.max)) { bytes.append(shortText: prefix) }
+        default: break
+        }
+    }
+
+    /// Decodes an error.
+    @_lifetime(reader: copy reader)
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        switch try reader.byte() {
+        case 1: self = .nameInvalid
+        case 2: self = .holderInvalid
+        case 3: self = .valueTooLong
+        case 4:
+            let minimum = try reader.nanoseconds()
+            self = .ttlOutOfRange(minimum: minimum, maximum: try reader.nanoseconds())
+        case 5: self = .capacityMismatch
+        case 6: self = .notSupported
+        case 7:
+            let token = FencingToken(try reader.uint64())
+            let remaining = try reader.nanoseconds()
+            let name = try reader.shortText()
+            self = .held(CurrentHolder(name: name, holder: try reader.shortText(), token: token, remaining: remaining))
+        case 8: self = .claimUnknown
+        case 9:
+            let reason = try EndReason(decoding: &reader)
+            _ = try reader.slice(Int(try reader.uint16()))
+            self = .ended(reason)
+        case 10: self = .requestExpired
+        case 11: self = .requestReused
+        case 12: self = .overloaded
+        case 13: self = .malformed
+        case 14: self = .settingInvalid
+        case 15: self = .quarantined(remaining: try reader.nanoseconds())
+        case 16: self = .notWaiting
+        case 17:
+            let limit = try reader.uint64()
+            self = .quotaExceeded(prefix: try reader.shortText(), limit: limit)
+        case 18:
+            let available = try reader.uint32()
+            let expected = try reader.uint32()
+            self = .budgetExceeded(service: try reader.shortText(), available: available, expected: expected)
+        case 19: self = .budgetInvalid
+        case 20: self = .alreadyDone(try Completion(decoding: &reader))
+        case 21:
+            guard let right = Right(rawValue: try reader.byte()) else { throw .unsupported }
+            let principal = try reader.shortText()
+            let name = try reader.shortText()
+            var readable: [String] = []
+            for _ in 0..<(try reader.byte()) { readable.append(try reader.shortText()) }
+            self = .denied(principal: principal, right, name: name, readable: readable)
+        case 22: self = .recordTooLong
+        case 23: self = .versionMismatch(current: try reader.uint64())
+        case 24: self = .versionRequired
+        case 25: self = .recordQuotaExceeded(prefix: try reader.shortText())
+        case 26: self = .nameReserved
+        default: throw .unsupported
+        }
+    }
+
+    private var number: UInt8 {
+        switch self {
+        case .nameInvalid: 1
+        case .holderInvalid: 2
+        case .valueTooLong: 3
+        case .ttlOutOfRange: 4
+        case .capacityMismatch: 5
+        case .notSupported: 6
+        case .held: 7
+        case .claimUnknown: 8
+        case .ended: 9
+        case .requestExpired: 10
+        case .requestReused: 11
+        case .overloaded: 12
+        case .malformed: 13
+        case .settingInvalid: 14
+        case .quarantined: 15
+        case .notWaiting: 16
+        case .quotaExceeded: 17
+        case .budgetExceeded: 18
+        case .budgetInvalid: 19
+        case .alreadyDone: 20
+        case .denied: 21
+        case .recordTooLong: 22
+        case .versionMismatch: 23
+        case .versionRequired: 24
+        case .recordQuotaExceeded: 25
+        case .nameReserved: 26
+        }
+    }
+}

@@ -3,7 +3,9 @@ internal import LeaseholdBase
 
 extension StateMachine {
     /// Acquires a lease. The claim holds the lease immediately, waits in the queue, or is refused.
-    mutating func acquire(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
+    mutating func acquire(
+        _ command: borrowing AcquireView, _ header: borrowing RequestHeaderView, into output: inout ApplyOutput
+    ) -> Outcome {
         if let error = quarantineError {
             marks.hit(.quarantined)
             return .refused(error)
@@ -25,9 +27,9 @@ extension StateMachine {
             }
         }
         let reason = waitReason(for: command, on: lease)
-        if let reason, command.wait == .none { return refuseWaiting(reason, command, on: lease) }
-        if var error = limitError(for: command, on: lease, isGranted: reason == nil) {
-            if recordExpirationsToMakeRoom(into: &output) { return acquire(command, into: &output) }
+        if let reason, command.wait == .none { return refuseWaiting(reason, command, by: header.principal, on: lease) }
+        if var error = limitError(for: command, by: header.principal, on: lease, isGranted: reason == nil) {
+            if recordExpirationsToMakeRoom(into: &output) { return acquire(command, header, into: &output) }
             // More expirations may be due than one entry records, so a retry may find room.
             if case .quotaExceeded = error,
                 expirationsRecorded >= settings.expirationsPerEntry || hasReachedExpirationLimit
@@ -37,7 +39,7 @@ extension StateMachine {
             marks.hit(error == .overloaded ? .overloaded : .quotaReached)
             return .refused(error)
         }
-        let slot = addClaim(for: command, to: lease, isGranted: reason == nil, nameHash: nameHash)
+        let slot = addClaim(for: command, header, to: lease, isGranted: reason == nil, nameHash: nameHash)
         // If the claim waits only because this entry has already granted the lease, the next entry grants it.
         if reason != nil, let lease, claimStore.hasFreeSlot(lease) {
             if hasGrantedWaiter(ofLease: lease) { marks.hit(.grantDeferred) }
@@ -61,7 +63,7 @@ extension StateMachine {
         case budget
     }
 
-    private mutating func waitReason(for command: borrowing CommandView, on lease: UInt32?) -> WaitReason? {
+    private mutating func waitReason(for command: borrowing AcquireView, on lease: UInt32?) -> WaitReason? {
         if let lease {
             guard claimStore.hasFreeSlot(lease) else { return .held }
             if claimStore[.waiting, lease].count > 0 { return hasGrantedWaiter(ofLease: lease) ? .held : .budget }
@@ -72,10 +74,10 @@ extension StateMachine {
     }
 
     private mutating func refuseWaiting(
-        _ reason: WaitReason, _ command: borrowing CommandView, on lease: UInt32?
+        _ reason: WaitReason, _ command: borrowing AcquireView, by principal: RawSpan, on lease: UInt32?
     ) -> Outcome {
         switch reason {
-        case .budget: return .refused(budgetError(for: command, queuedOn: lease))
+        case .budget: return .refused(budgetError(for: command, by: principal, queuedOn: lease))
         case .held:
             guard let lease else { return refuseOverloaded() }
             marks.hit(.acquireFoundHeld)
@@ -91,16 +93,17 @@ extension StateMachine {
     }
 
     private mutating func addClaim(
-        for command: borrowing CommandView, to lease: UInt32?, isGranted: Bool, nameHash: UInt64
+        for command: borrowing AcquireView, _ header: borrowing RequestHeaderView, to lease: UInt32?, isGranted: Bool,
+        nameHash: UInt64
     ) -> UInt32 {
-        let ttl = Nanoseconds(Int64(clamping: command.ttl))
+        let ttl = command.ttl
         var claim = ClaimRecord(
-            id: ClaimID(appliedIndex.rawValue), deadline: logTime + ttl, ttl: ttl, request: command.request)
-        var details = ClaimDetails(lockDelay: Nanoseconds(Int64(clamping: command.lockDelay)))
+            id: ClaimID(appliedIndex.rawValue), deadline: logTime + ttl, ttl: ttl, request: header.request)
+        var details = ClaimDetails(lockDelay: command.lockDelay)
         longestHold.record(
             LongestHold.holdTime(ttl: ttl, lockDelay: details.lockDelay, capacity: command.capacity), at: logTime)
-        if command.oncePer > 0 {
-            details.oncePer = Nanoseconds(Int64(clamping: command.oncePer))
+        if command.oncePer > .zero {
+            details.oncePer = command.oncePer
             details.requestedAt = logTime
         }
         if isGranted {
@@ -116,7 +119,7 @@ extension StateMachine {
         }
         let lease = lease ?? claimStore.addLease(named: command.name, capacity: command.capacity, hash: nameHash)
         let slot = claimStore.add(
-            claim, to: lease, holder: command.holder, principal: command.principal, value: command.value,
+            claim, to: lease, holder: command.holder, principal: header.principal, value: command.value,
             details: details)
         quotaStore.add(slot, of: claimStore)
         if let budget = command.budget { claimStore.setBudget(of: slot, budget, service: command.service) }

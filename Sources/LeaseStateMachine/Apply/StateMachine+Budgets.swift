@@ -93,14 +93,16 @@ extension StateMachine {
     }
 
     /// Returns the error for an acquire that a disruption budget blocks: the budget of the first waiter, or its own.
-    mutating func budgetError(for command: borrowing CommandView, queuedOn lease: UInt32?) -> LeaseError {
+    mutating func budgetError(for command: borrowing AcquireView, by principal: RawSpan, queuedOn lease: UInt32?)
+        -> LeaseError
+    {
         marks.hit(.refusedByBudget)
         let first = lease.map { claimStore[.waiting, $0].first } ?? noSlot
         guard first != noSlot, let budget = claimStore.budget(ofClaim: first) else {
-            return budgetExceededError(forService: command.service, readBy: command.principal)
+            return budgetExceededError(forService: command.service, readBy: principal)
         }
         let service = claimStore.budgetStore.name(claimStore.budgetStore.budgets[budget].service).array
-        return unsafe budgetExceededError(forService: service.span.bytes, readBy: command.principal)
+        return unsafe budgetExceededError(forService: service.span.bytes, readBy: principal)
     }
 
     /// The budget may be that of another client. The error describes the service only if the principal may read it.

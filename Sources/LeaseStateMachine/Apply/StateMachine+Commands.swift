@@ -3,12 +3,12 @@ internal import LeaseholdBase
 
 /// The execution of commands that are new and valid.
 extension StateMachine {
-    mutating func renew(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
-        guard command.itemCount <= Limits.claimsPerRenewalEntry else { return .refused(.malformed) }
-        claimStore.work += command.itemCount * Work.renewal
-        var lookahead = ByteReader(command.items)
-        var reader = ByteReader(command.items)
-        var remaining = command.itemCount
+    mutating func renew(_ renewals: borrowing RenewalsView, into output: inout ApplyOutput) -> Outcome {
+        guard renewals.count <= Limits.claimsPerRenewalEntry else { return .refused(.malformed) }
+        claimStore.work += renewals.count * Work.renewal
+        var lookahead = ByteReader(renewals.items)
+        var reader = ByteReader(renewals.items)
+        var remaining = renewals.count
         do {
             while remaining > 0 {
                 // The claims of one client are spread over memory. Looking up a group before changing any of them lets
@@ -107,44 +107,49 @@ extension StateMachine {
         return .holding(token: record.token, validFor: record.deadline - logTime)
     }
 
-    mutating func release(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
+    mutating func release(_ claim: borrowing ClaimView, by principal: RawSpan, into output: inout ApplyOutput)
+        -> Outcome
+    {
         #if PLANTED_BUGS
-        if planted(.releaseByName), let lease = claimStore.lease(named: command.name),
+        if planted(.releaseByName), let lease = claimStore.lease(named: claim.name),
             claimStore.leases[lease].holders.first != noSlot
         {
             endClaim(claimStore.leases[lease].holders.first, .released, into: &output)
-            return .released(claim: command.claimID, .released)
+            return .released(claim: claim.id, .released)
         }
-        if planted(.failureRecordsSuccess) { return complete(command, into: &output) }
+        if planted(.failureRecordsSuccess) { return complete(claim, by: principal, into: &output) }
         #endif
-        let id = command.claimID
-        if let slot = findLiveClaim(id, name: command.name, principal: command.principal, into: &output) {
+        let id = claim.id
+        if let slot = findLiveClaim(id, name: claim.name, principal: principal, into: &output) {
             endClaimAndGrantWaiters(slot, .released, into: &output)
             return .released(claim: id, .released)
         }
-        return answerForEndedClaim(command)
+        return answerForEndedClaim(claim, by: principal)
     }
 
     /// The answer to a release or completion of a claim that has already ended.
-    mutating func answerForEndedClaim(_ command: borrowing CommandView) -> Outcome {
-        let id = command.claimID
-        guard let reason = endedClaimStore.reason(of: id, name: command.name, principal: command.principal) else {
+    mutating func answerForEndedClaim(_ claim: borrowing ClaimView, by principal: RawSpan) -> Outcome {
+        let id = claim.id
+        guard let reason = endedClaimStore.reason(of: id, name: claim.name, principal: principal) else {
             return .refused(.claimUnknown)
         }
         marks.hit(.releaseOfEnded)
         return .released(claim: id, reason)
     }
 
-    mutating func update(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
-        let id = command.claimID
-        guard let slot = findLiveClaim(id, name: command.name, principal: command.principal, into: &output) else {
-            let reason = endedClaimStore.reason(of: id, name: command.name, principal: command.principal)
+    mutating func update(_ command: borrowing UpdateView, by principal: RawSpan, into output: inout ApplyOutput)
+        -> Outcome
+    {
+        let id = command.claim.id
+        guard let slot = findLiveClaim(id, name: command.claim.name, principal: principal, into: &output) else {
+            let reason = endedClaimStore.reason(of: id, name: command.claim.name, principal: principal)
             return .refused(reason.map { .ended($0) } ?? .claimUnknown)
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
         let growth = command.value.byteCount - Int(claimStore.claims[slot].valueLength)
-        guard hasRoomForValue(growth, of: command.principal) else {
-            return recordExpirationsToMakeRoom(into: &output) ? update(command, into: &output) : refuseOverloaded()
+        guard hasRoomForValue(growth, of: principal) else {
+            return recordExpirationsToMakeRoom(into: &output)
+                ? update(command, by: principal, into: &output) : refuseOverloaded()
         }
         claimStore.setValue(slot, to: command.value)
         if claimStore.claims[slot].phase == .holding { output.appendEvent(.updated, slot, of: claimStore) }
@@ -154,23 +159,24 @@ extension StateMachine {
     /// Cancels an acquire. Finds it by its request ID, first among the stored requests and then among the claims of the
     /// named lease. If the acquire may still arrive, stores the cancel so that the acquire has no effect. Acquires of
     /// other principals are not found.
-    mutating func cancel(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
+    mutating func cancel(_ command: borrowing CancelView, by sender: RawSpan, into output: inout ApplyOutput) -> Outcome
+    {
         let target = command.target
-        let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
+        let principal = separatesRequestsByPrincipal ? sender : RawSpan()
         let instance = requestStore.instance(target.instance, of: principal)
         if let instance, let request = requestStore.request(target.sequence, of: instance) {
             let record = requestStore.requests[request]
             switch record.kind {
             case .cancelledInAdvance: return .cancelled(.remembered)
             case .answered: return .cancelled(.nothing)
-            case .acquired: return cancel(record.claimID, command, into: &output)
+            case .acquired: return cancel(record.claimID, named: command.name, by: sender, into: &output)
             }
         }
         if let lease = claimStore.lease(named: command.name),
             let claim = claimStore.claim(
                 of: target, inLease: lease, principal: principal, ofAnyPrincipal: !separatesRequestsByPrincipal)
         {
-            return cancel(claim, command, into: &output)
+            return cancel(claim, named: command.name, by: sender, into: &output)
         }
         if let instance {
             let lowestUnanswered = requestStore.instances[instance].lowestUnanswered
@@ -195,14 +201,14 @@ extension StateMachine {
     }
 
     private mutating func cancel(
-        _ id: ClaimID, _ command: borrowing CommandView, into output: inout ApplyOutput
+        _ id: ClaimID, named name: RawSpan, by principal: RawSpan, into output: inout ApplyOutput
     ) -> Outcome {
-        if let slot = findLiveClaim(id, name: command.name, principal: command.principal, into: &output) {
+        if let slot = findLiveClaim(id, name: name, principal: principal, into: &output) {
             marks.hit(.cancelEndedClaim)
             endClaimAndGrantWaiters(slot, .cancelled, into: &output)
             return .cancelled(.ended(claim: id))
         }
-        guard let reason = endedClaimStore.reason(of: id, name: command.name, principal: command.principal) else {
+        guard let reason = endedClaimStore.reason(of: id, name: name, principal: principal) else {
             return .refused(.claimUnknown)
         }
         marks.hit(.cancelOfEnded)

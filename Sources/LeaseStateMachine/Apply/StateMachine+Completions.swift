@@ -8,10 +8,12 @@ extension StateMachine {
     ///
     /// All of this happens in one entry, so that the lease is never free before the success is recorded. A claim that
     /// has already ended records nothing, because its work may have overlapped with that of the next holder.
-    mutating func complete(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
-        let id = command.claimID
-        guard let slot = findLiveClaim(id, name: command.name, principal: command.principal, into: &output) else {
-            return answerForEndedClaim(command)
+    mutating func complete(_ claim: borrowing ClaimView, by principal: RawSpan, into output: inout ApplyOutput)
+        -> Outcome
+    {
+        let id = claim.id
+        guard let slot = findLiveClaim(id, name: claim.name, principal: principal, into: &output) else {
+            return answerForEndedClaim(claim, by: principal)
         }
         let record = claimStore.claims[slot]
         // A holder that has lost its right can release the lease, but must not keep others from working.
@@ -21,7 +23,7 @@ extension StateMachine {
             endClaimAndGrantWaiters(slot, .released, into: &output)
             return .released(claim: id, .released)
         }
-        recordSuccess(of: slot, by: command.principal)
+        recordSuccess(of: slot, by: principal)
         let completion = completionStore.completion(named: claimStore.name(ofLease: record.lease))
         endClaim(slot, .released, note: .succeeded, skippingLockDelay: true, into: &output)
         if let completion { endSatisfiedWaiters(by: completion, ofLease: record.lease, into: &output) }
@@ -63,10 +65,10 @@ extension StateMachine {
     }
 
     /// Returns the error for an acquire whose work has already succeeded in this period, or nil.
-    mutating func completionError(for command: borrowing CommandView) -> LeaseError? {
-        guard command.oncePer > 0, let completion = completionStore.completion(named: command.name),
+    mutating func completionError(for command: borrowing AcquireView) -> LeaseError? {
+        guard command.oncePer > .zero, let completion = completionStore.completion(named: command.name),
             completionStore.completions[completion].satisfies(
-                requestAt: logTime, oncePer: Nanoseconds(Int64(clamping: command.oncePer)))
+                requestAt: logTime, oncePer: command.oncePer)
         else { return nil }
         marks.hit(.acquireAlreadyDone)
         return .alreadyDone(completionStore.view(completion))

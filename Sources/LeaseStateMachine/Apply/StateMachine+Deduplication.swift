@@ -27,51 +27,45 @@ extension StateMachine {
     /// exceptions: changes of settings, rights and bearer tokens may use a reserve, and commands that end a claim need
     /// no stored outcome.
     mutating func deduplicate(_ command: borrowing CommandView, into output: inout ApplyOutput) -> DeduplicationResult {
-        guard command.hasValidHeader else { return .answered(.refused(.malformed)) }
-        guard command.newestSeen >= retentionFloor else {
+        guard command.header.isValid else { return .answered(.refused(.malformed)) }
+        guard command.header.newestSeen >= retentionFloor else {
             marks.hit(.requestBelowRetentionFloor)
             return .answered(.refused(.requestExpired))
         }
-        let id = command.request
-        let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
+        let id = command.header.request
+        let principal = separatesRequestsByPrincipal ? command.header.principal : RawSpan()
         let instance = requestStore.instance(id.instance, of: principal)
         if let instance, id.sequence < requestStore.instances[instance].lowestUnanswered {
             marks.hit(.requestBelowLowestUnanswered)
             return .answered(.refused(.requestExpired))
         }
-        let isKeyed = command.lowestUnanswered >= .keyed
+        let isKeyed = command.header.lowestUnanswered >= .keyed
         // Otherwise instances could move from one limit to the other without end.
         if isKeyed, let instance, requestStore.instances[instance].lowestUnanswered < .keyed {
             return .answered(.refused(.requestReused))
         }
         if let instance, let request = requestStore.request(id.sequence, of: instance) {
             let answer = answerDuplicate(command, of: request, into: &output)
-            requestStore.recordContact(with: instance, at: logTime, lowestUnanswered: command.lowestUnanswered)
+            requestStore.recordContact(with: instance, at: logTime, lowestUnanswered: command.header.lowestUnanswered)
             return .answered(answer)
         }
         if instance == nil, !mayStoreRequests(of: principal) { return .new(owner: nil) }
-        let reserve = command.kind.mayUseReserve ? Limits.operatorReserve : 0
+        let reserve = command.traits.deduplication == .withReserve ? Limits.operatorReserve : 0
         if instance == nil {
             let hasRoom =
                 isKeyed ? hasRoomForKeyedRequest(of: principal) : hasRoomForInstance(of: principal, reserve: reserve)
             guard hasRoom else { return acceptWithoutRecord(command) }
         }
         let owner = instance ?? requestStore.addInstance(id.instance, of: principal, at: logTime)
-        requestStore.recordContact(with: owner, at: logTime, lowestUnanswered: command.lowestUnanswered)
+        requestStore.recordContact(with: owner, at: logTime, lowestUnanswered: command.header.lowestUnanswered)
         return hasRoomForRequest(of: owner, reserve: reserve) ? .new(owner: owner) : acceptWithoutRecord(command)
     }
 
-    /// Decides about a new command whose outcome cannot be stored. Commands that end one claim are executed anyway,
-    /// because repeating them has no further effect, and no limit may prevent a client from releasing a claim.
+    /// Decides about a new command whose outcome cannot be stored.
     private mutating func acceptWithoutRecord(_ command: borrowing CommandView) -> DeduplicationResult {
-        switch command.kind {
-        case .release, .complete, .cancel, .forceEnd:
-            marks.hit(.doneWithoutRecord)
-            return .new(owner: nil)
-        case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens, .writeRecord:
-            return .answered(refuseOverloaded())
-        }
+        guard command.traits.deduplication == .ifRoom else { return .answered(refuseOverloaded()) }
+        marks.hit(.doneWithoutRecord)
+        return .new(owner: nil)
     }
 
     /// Whether new client instances of a principal are stored. Another CA can sign any number of principals without
@@ -158,17 +152,12 @@ extension StateMachine {
     }
 }
 
-extension CommandKind {
-    /// Whether an operator needs the command to repair a cluster that has reached its limits, or to protect it.
-    fileprivate var mayUseReserve: Bool { self == .settings || self == .changeRights || self == .changeBearerTokens }
-}
-
 extension CommandView {
     /// A hash of everything that all attempts of a request have in common: kind, principal and body.
     var contentHash: UInt64 {
         var hash = StateHash(.content)
         hash.add(UInt64(kind.rawValue))
-        hash.add(principal)
+        hash.add(header.principal)
         hash.add(content)
         return hash.value64
     }

@@ -5,17 +5,20 @@ internal import LeaseholdBase
 extension StateMachine {
     /// Ends any client's claim. A holder keeps the lease until its deadline or the end of the grace period, whichever
     /// is later, and can no longer renew. Waiters, and holders whose lease is revoked immediately, end at once.
-    mutating func forceEnd(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
-        let id = command.claimID
+    mutating func forceEnd(_ command: borrowing ForcedEndView, by principal: RawSpan, into output: inout ApplyOutput)
+        -> Outcome
+    {
+        let id = command.claim.id
         guard let slot = findLiveClaim(id, at: claimStore.claim(id), into: &output),
-            claimStore.belongs(slot, toLeaseNamed: command.name)
+            claimStore.belongs(slot, toLeaseNamed: command.claim.name)
         else {
-            return .refused(endedClaimStore.reason(of: id, name: command.name).map { .ended($0) } ?? .claimUnknown)
+            return .refused(
+                endedClaimStore.reason(of: id, name: command.claim.name).map { .ended($0) } ?? .claimUnknown)
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
-        let note = endNote(of: command)
+        let note = endNote(of: command, by: principal)
         let (reason, grace): (EndReason, Nanoseconds?) =
-            switch command.endMode {
+            switch command.mode {
             case .broken(let grace): (.broken, grace)
             case .revoked: (.revoked, .zero)
             case .revokedNow: (.revoked, nil)
@@ -39,19 +42,21 @@ extension StateMachine {
 
     /// Who ends the claim, and why. That is the verified principal, if there is one.
     /// The name that the administrator has given is not verified, and becomes part of the note.
-    private func endNote(of command: borrowing CommandView) -> EndNote {
-        let (name, note) = (Text.string(command.holder), Text.string(command.note))
-        guard command.principal.byteCount > 0 else { return EndNote(by: name, note: note) }
-        let isRepeated = command.holder.hasSameBytes(as: command.principal)
+    private func endNote(of command: borrowing ForcedEndView, by principal: RawSpan) -> EndNote {
+        let (name, note) = (Text.string(command.by), Text.string(command.note))
+        guard principal.byteCount > 0 else { return EndNote(by: name, note: note) }
+        let isRepeated = command.by.hasSameBytes(as: principal)
         let texts = [isRepeated ? "" : name, note].filter { !$0.isEmpty }
-        return EndNote(by: Text.string(command.principal), note: texts.joined(separator: ": "))
+        return EndNote(by: Text.string(principal), note: texts.joined(separator: ": "))
     }
 
     /// Transfers a lease from its holder to a waiting claim. This is the only exception to the order of the queue.
-    mutating func transfer(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
-        let (id, successor) = (command.claimID, command.successor)
-        guard let slot = findLiveClaim(id, name: command.name, principal: command.principal, into: &output) else {
-            let reason = endedClaimStore.reason(of: id, name: command.name, principal: command.principal)
+    mutating func transfer(
+        _ command: borrowing LeaseTransferView, by principal: RawSpan, into output: inout ApplyOutput
+    ) -> Outcome {
+        let (id, successor) = (command.claim.id, command.successor)
+        guard let slot = findLiveClaim(id, name: command.claim.name, principal: principal, into: &output) else {
+            let reason = endedClaimStore.reason(of: id, name: command.claim.name, principal: principal)
             return .refused(reason.map { .ended($0) } ?? .claimUnknown)
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
@@ -66,7 +71,7 @@ extension StateMachine {
         }
         // This entry's index is already the token of another tenure.
         if hasGrantedWaiter(ofLease: lease) { return refuseOverloaded() }
-        if let error = budgetError(transferringFrom: slot, to: next, by: command.principal, into: &output) {
+        if let error = budgetError(transferringFrom: slot, to: next, by: principal, into: &output) {
             return .refused(error)
         }
         marks.hit(.leaseTransferred)

@@ -73,9 +73,9 @@ extension StateMachine {
     package func recordedOutcome(of payload: RawSpan) -> Outcome? {
         do {
             let command = try CommandView(payload)
-            let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
-            guard let instance = requestStore.instance(command.request.instance, of: principal),
-                let request = requestStore.request(command.request.sequence, of: instance)
+            let principal = separatesRequestsByPrincipal ? command.header.principal : RawSpan()
+            guard let instance = requestStore.instance(command.header.request.instance, of: principal),
+                let request = requestStore.request(command.header.request.sequence, of: instance)
             else { return nil }
             let record = requestStore.requests[request]
             guard record.kind == .acquired, record.contentHash == command.contentHash else { return nil }

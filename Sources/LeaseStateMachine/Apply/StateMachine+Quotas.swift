@@ -12,16 +12,17 @@ extension StateMachine {
         }
     }
 
-    mutating func setQuota(_ command: borrowing CommandView) -> Outcome {
-        let limit = command.maxClaims == .max ? nil : command.maxClaims
-        let isSet = quotaStore.setQuota(prefix: command.name, maxClaims: limit, records: recordStore)
+    mutating func setQuota(_ quota: borrowing QuotaView) -> Outcome {
+        let isSet = quotaStore.setQuota(prefix: quota.prefix, maxClaims: quota.maxClaims, records: recordStore)
         claimStore.work += recordStore.count * Work.reorder
         return isSet ? .quotaChanged : refuseOverloaded()
     }
 
     /// Returns the error for the limit that one more claim would exceed, or nil. A claim that is granted immediately
     /// and replaces a missing member does not count as an additional one.
-    func limitError(for command: borrowing CommandView, on lease: UInt32?, isGranted: Bool) -> LeaseError? {
+    func limitError(for command: borrowing AcquireView, by principal: RawSpan, on lease: UInt32?, isGranted: Bool)
+        -> LeaseError?
+    {
         if let lease, UInt64(claimStore.claimCount(ofLease: lease)) >= settings.claimsPerLease,
             !isGranted || !hasMemberToReplace(onLease: lease)
         {
@@ -35,14 +36,14 @@ extension StateMachine {
             return .overloaded
         }
         #endif
-        let ownClaims = claimStore.principalUsage.usage(of: command.principal).count
+        let ownClaims = claimStore.principalUsage.usage(of: principal).count
         if UInt64(claimStore.claims.count) >= settings.claims
-            || exceedsShare(ownClaims + 1, of: settings.claims, for: command.principal)
+            || exceedsShare(ownClaims + 1, of: settings.claims, for: principal)
         {
             guard isGranted, let lease, hasMemberToReplace(onLease: lease) else { return .overloaded }
         }
-        guard hasRoomForValue(command.value.byteCount, of: command.principal) else { return .overloaded }
-        return quotaError(for: command)
+        guard hasRoomForValue(command.value.byteCount, of: principal) else { return .overloaded }
+        return quotaError(forName: command.name, by: principal)
     }
 
     /// Whether the next holder of the lease replaces a missing member.
@@ -64,11 +65,11 @@ extension StateMachine {
     }
 
     /// Returns the error if the quota of the principal or of a name prefix is reached, or nil.
-    private func quotaError(for command: borrowing CommandView) -> LeaseError? {
-        if quotaStore.count(of: command.principal) >= settings.claimsPerPrincipal {
+    private func quotaError(forName name: RawSpan, by principal: RawSpan) -> LeaseError? {
+        if quotaStore.count(of: principal) >= settings.claimsPerPrincipal {
             return .quotaExceeded(prefix: "", limit: settings.claimsPerPrincipal)
         }
-        guard let prefix = quotaStore.exceededQuota(forName: command.name) else { return nil }
+        guard let prefix = quotaStore.exceededQuota(forName: name) else { return nil }
         return unsafe .quotaExceeded(prefix: Text.string(prefix.bytes.span.bytes), limit: prefix.maxClaims)
     }
 

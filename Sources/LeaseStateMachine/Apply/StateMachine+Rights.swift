@@ -5,28 +5,22 @@ internal import LeaseholdBase
 /// applies the entry. The result depends only on the state and the entry.
 extension StateMachine {
     /// Returns the error if the principal of a command may not execute it, or nil.
-    ///
-    /// Everybody may release, cancel and complete. A renewal is checked claim by claim, because the loss of one right
-    /// must not end other leases.
     package func authorizationError(for command: borrowing CommandView) -> LeaseError? {
-        let principal = command.principal
+        let principal = command.header.principal
         // The cluster's own commands have no principal.
-        if principal.byteCount == 0, command.request.instance.isReserved { return nil }
-        switch command.kind {
-        case .renew, .release, .complete, .cancel: return nil
-        case .acquire:
-            if command.budget != nil, let error = authorizationError(for: principal, .read, name: command.service) {
-                return error
-            }
-            return authorizationError(for: principal, .hold, name: command.name)
-        case .writeRecord: return authorizationError(for: principal, .hold, name: command.name)
-        case .update, .transfer: return authorizationError(forClaimOf: command, .hold)
-        case .forceEnd: return authorizationError(forClaimOf: command, .manage)
-        case .quota: return authorizationError(for: principal, .manage, name: command.name)
-        case .settings, .endQuarantine, .changeBearerTokens:
-            return authorizationError(for: principal, .administer, name: RawSpan())
-        case .changeRights:
-            // Only an administrator may change rights: an anonymous caller would lock itself out with the first rule.
+        if principal.byteCount == 0, command.header.request.instance.isReserved { return nil }
+        // The answer to an acquire with a disruption budget describes the service.
+        if case .acquire(let acquire) = command.operation, acquire.budget != nil,
+            let error = authorizationError(for: principal, .read, name: acquire.service)
+        {
+            return error
+        }
+        switch command.traits.right {
+        case .none: return nil
+        case .toName(let right): return authorizationError(for: principal, right, name: command.operation.subject.name)
+        case .toClaim(let right): return authorizationError(for: principal, right, claim: command.operation.subject)
+        case .administer: return authorizationError(for: principal, .administer, name: RawSpan())
+        case .administratorCertificate:
             if Principal.Kind(of: principal) == .administrator, !rights.isBlocked(principal) { return nil }
             return .denied(principal: Text.string(principal), .administer, name: "")
         }
@@ -46,19 +40,19 @@ extension StateMachine {
             readable: rights.readablePrefixes(of: principal, within: name))
     }
 
-    /// Checks a right to the lease of the command's claim. If the command omits the lease name, the claim provides it.
+    /// Checks a right to the lease of a claim. If the command omits the lease name, the claim provides it.
     /// An unknown claim has its own error.
-    private func authorizationError(forClaimOf command: borrowing CommandView, _ right: Right) -> LeaseError? {
-        if command.name.byteCount > 0 { return authorizationError(for: command.principal, right, name: command.name) }
-        guard let slot = claimStore.claim(command.claimID) else {
+    private func authorizationError(for principal: RawSpan, _ right: Right, claim: borrowing ClaimView) -> LeaseError? {
+        if claim.name.byteCount > 0 { return authorizationError(for: principal, right, name: claim.name) }
+        guard let slot = claimStore.claim(claim.id) else {
             // A forced end can find the ended claims of other principals, so it needs the right to all leases.
-            return command.kind == .forceEnd ? authorizationError(for: command.principal, right, name: RawSpan()) : nil
+            return right == .manage ? authorizationError(for: principal, right, name: RawSpan()) : nil
         }
         let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
-        let error = authorizationError(for: command.principal, right, name: name)
-        guard error != nil, !rights.allows(command.principal, .read, name) else { return error }
+        let error = authorizationError(for: principal, right, name: name)
+        guard error != nil, !rights.allows(principal, .read, name) else { return error }
         // Omit the name. Claim IDs are easy to guess, so a client could try them all and learn every lease name.
-        return .denied(principal: Text.string(command.principal), right, name: "")
+        return .denied(principal: Text.string(principal), right, name: "")
     }
 
     /// How many claims a principal may name in a renewal. A principal without the right to hold any lease can still
@@ -116,18 +110,16 @@ extension StateMachine {
         #endif
     }
 
-    mutating func changeRights(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
-        switch command.rightsAction {
-        case .setRules:
-            guard command.rightsVersion == rights.version else { return .rightsUnchanged(version: rights.version) }
+    mutating func changeRights(_ change: borrowing RightsChangeView, into output: inout ApplyOutput) -> Outcome {
+        switch change {
+        case .setRules(let list, let version):
+            guard version == rights.version else { return .rightsUnchanged(version: rights.version) }
             let replaced = rights.rules
-            claimStore.work += command.itemCount * Work.rule
-            guard let rules = command.rules, rights.setRules(rules, version: appliedIndex.rawValue) else {
-                return .refused(.malformed)
-            }
+            claimStore.work += list.count * Work.rule
+            guard rights.setRules(list.rules, version: appliedIndex.rawValue) else { return .refused(.malformed) }
             output.replacedRules = replaced
-        case .block, .unblock:
-            guard rights.setBlocked(command.name, command.rightsAction == .block) else { return refuseOverloaded() }
+        case .setBlocked(let principal, let isBlocked):
+            guard rights.setBlocked(principal, isBlocked) else { return refuseOverloaded() }
         }
         return .rightsChanged(version: rights.version)
     }

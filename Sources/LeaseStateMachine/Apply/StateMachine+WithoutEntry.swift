@@ -12,9 +12,11 @@ extension StateMachine {
     ///
     /// The outcome is true only if this state is current, and no earlier command of the principal is still unapplied.
     package func encodeOutcomeWithoutEntry(of command: borrowing CommandView, into bytes: inout [UInt8]) {
-        guard command.kind == .renew else { return outcomeWithoutEntry(of: command).encode(into: &bytes) }
+        guard case .renew(let renewals) = command.operation else {
+            return outcomeWithoutEntry(of: command).encode(into: &bytes)
+        }
         var statuses: [ClaimStatus] = []
-        var reader = ByteReader(command.items)
+        var reader = ByteReader(renewals.items)
         while let item = try? RenewalView(&reader) {
             let status = endedClaimStore.status(of: item.claimID, name: item.name, principal: item.principal)
             statuses.append(status ?? .unknown)
@@ -23,27 +25,27 @@ extension StateMachine {
     }
 
     private func outcomeWithoutEntry(of command: borrowing CommandView) -> Outcome {
-        let owner = separatesRequestsByPrincipal ? command.principal : RawSpan()
+        let owner = separatesRequestsByPrincipal ? command.header.principal : RawSpan()
         // An earlier attempt may have been executed while the principal had rights.
-        guard command.newestSeen >= retentionFloor else { return .refused(.requestExpired) }
-        if let instance = requestStore.instance(command.request.instance, of: owner) {
-            guard command.request.sequence >= requestStore.instances[instance].lowestUnanswered else {
+        guard command.header.newestSeen >= retentionFloor else { return .refused(.requestExpired) }
+        if let instance = requestStore.instance(command.header.request.instance, of: owner) {
+            guard command.header.request.sequence >= requestStore.instances[instance].lowestUnanswered else {
                 return .refused(.requestExpired)
             }
-            if let slot = requestStore.request(command.request.sequence, of: instance) {
+            if let slot = requestStore.request(command.header.request.sequence, of: instance) {
                 let request = requestStore.requests[slot]
                 let isRetry = request.kind == .answered && request.contentHash == command.contentHash
                 return isRetry ? storedOutcome(of: slot) : .refused(.requestReused)
             }
         }
-        let reason = endedClaimStore.reason(of: command.claimID, name: command.name, principal: command.principal)
+        let claim = command.operation.subject
+        let principal = command.header.principal
+        let reason = endedClaimStore.reason(of: claim.id, name: claim.name, principal: principal)
         switch command.kind {
-        case .release, .complete: return reason.map { .released(claim: command.claimID, $0) } ?? .refused(.claimUnknown)
+        case .release, .complete: return reason.map { .released(claim: claim.id, $0) } ?? .refused(.claimUnknown)
         case .update, .transfer: return .refused(reason.map { .ended($0) } ?? .claimUnknown)
-        case .acquire, .renew, .cancel, .settings, .forceEnd, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens, .writeRecord:
-            // A cancel is not remembered, so it cannot promise that its acquire will have no effect.
-            return .refused(.denied(principal: Text.string(command.principal), .hold, name: Text.string(command.name)))
+        // A cancel is not remembered, so it cannot promise that its acquire will have no effect.
+        default: return .refused(.denied(principal: Text.string(principal), .hold, name: Text.string(claim.name)))
         }
     }
 }

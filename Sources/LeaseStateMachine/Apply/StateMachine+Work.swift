@@ -16,21 +16,28 @@ extension StateMachine {
     /// - Complexity: O(1), or O(claims) for a renewal while any session has locked a key.
     package func estimatedWork(of command: borrowing CommandView, at time: LogTime, pending: PendingGrowth) -> Int {
         #if PLANTED_BUGS
-        if planted(.workNotEstimated) { return Work.entry + command.itemCount * Work.renewal }
+        if planted(.workNotEstimated), command.kind != .renew { return Work.entry }
         #endif
-        switch command.kind {
-        case .renew: return renewalWork(of: command, pending)
-        case .acquire: return Work.entry + acquireWork(of: command, at: time, pending)
-        case .release, .complete, .forceEnd, .transfer, .update:
-            return Work.entry + claimWork(of: command, claimStore.claim(command.claimID), at: time, pending)
-        case .cancel: return Work.entry + claimWork(of: command, cancelledClaim(of: command), at: time, pending)
-        case .writeRecord: return Work.entry + recordWork(of: command, at: time, pending)
+        let work: Int
+        switch command.operation {
+        case .renew(let renewals): return renewalWork(of: renewals, pending)
+        case .acquire(let acquire): work = acquireWork(of: acquire, at: time, pending)
+        case .release(let claim): work = endWork(claimStore.claim(claim.id), at: time, pending)
+        case .complete(let claim): work = completionWork(claimStore.claim(claim.id), at: time, pending)
+        case .cancel(let cancel):
+            work = endWork(claim(cancelledBy: cancel, of: command.header.principal), at: time, pending)
+        case .forceEnd(let end): work = Work.record + endWork(claimStore.claim(end.claim.id), at: time, pending)
+        case .transfer(let transfer): work = transferWork(of: transfer, at: time, pending)
+        case .update(let update):
+            work = claimStore.claim(update.claim.id).map { accessWork(claimStore.claims[$0].lease, at: time) } ?? 0
+        case .writeRecord(let write): work = recordWork(of: write, at: time, pending)
         case .quota:
-            let counted = recordStore.count + Int(pending.claims) + Int(clamping: settings.expirationsPerEntry)
-            return Work.entry + counted * Work.reorder
-        case .changeRights: return Work.entry + command.itemCount * Work.rule
-        case .settings, .endQuarantine, .changeBearerTokens: return Work.entry
+            work =
+                (recordStore.count + Int(pending.claims) + Int(clamping: settings.expirationsPerEntry)) * Work.reorder
+        case .changeRights(.setRules(let rules, _)): work = rules.count * Work.rule
+        case .settings, .endQuarantine, .changeRights, .changeBearerTokens: work = 0
         }
+        return Work.entry + work
     }
 
     /// Estimates the work of removing the stored requests that a command acknowledges.
@@ -39,12 +46,16 @@ extension StateMachine {
         ofAcknowledgementIn command: borrowing CommandView, after previous: RequestSequence?, pending: PendingGrowth
     ) -> Int {
         // Usually each command acknowledges one request.
-        if let previous, command.lowestUnanswered.rawValue &- previous.rawValue <= 16 { return 0 }
-        let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
-        let instance = requestStore.instance(command.request.instance, of: principal).map { requestStore.instances[$0] }
-        guard let start = previous ?? instance?.lowestUnanswered, command.lowestUnanswered > start else { return 0 }
+        if let previous, command.header.lowestUnanswered.rawValue &- previous.rawValue <= 16 { return 0 }
+        let principal = separatesRequestsByPrincipal ? command.header.principal : RawSpan()
+        let instance = requestStore.instance(command.header.request.instance, of: principal).map {
+            requestStore.instances[$0]
+        }
+        guard let start = previous ?? instance?.lowestUnanswered, command.header.lowestUnanswered > start else {
+            return 0
+        }
         let stored = UInt64(instance?.requestCount ?? 0) + UInt64(pending.requests)
-        return Int(min(command.lowestUnanswered - start, stored, settings.requestsPerInstance)) * Work.reorder
+        return Int(min(command.header.lowestUnanswered - start, stored, settings.requestsPerInstance)) * Work.reorder
     }
 
     /// Estimates the work that is due at a time. Each entry does a part of it, whatever its command is.
@@ -75,18 +86,18 @@ extension StateMachine {
 
     // MARK: Commands
 
-    private func renewalWork(of command: borrowing CommandView, _ pending: PendingGrowth) -> Int {
-        var work = Work.renewal + command.itemCount * Work.renewal
+    private func renewalWork(of renewals: borrowing RenewalsView, _ pending: PendingGrowth) -> Int {
+        var work = Work.renewal + renewals.count * Work.renewal
         guard recordStore.hasLockedKeys else { return work }
         // Keys that are pending were paid for by their locks: a renewal extends them once for each log time.
-        var reader = ByteReader(command.items)
+        var reader = ByteReader(renewals.items)
         while let item = try? RenewalView(&reader) {
             work += recordStore.keys(ofSession: item.claimID).count * Work.reorder
         }
         return work
     }
 
-    private func acquireWork(of command: borrowing CommandView, at time: LogTime, _ pending: PendingGrowth) -> Int {
+    private func acquireWork(of command: borrowing AcquireView, at time: LogTime, _ pending: PendingGrowth) -> Int {
         var work = budgetWork(ofServiceNamed: command.name, pending)
         if command.budget != nil {
             work += Self.budgetWork(
@@ -99,62 +110,63 @@ extension StateMachine {
         return work + accessWork(lease, at: time) + grantWork(lease, at: time, pending)
     }
 
-    /// The work of a command that changes or ends a claim.
-    private func claimWork(
-        of command: borrowing CommandView, _ slot: UInt32?, at time: LogTime, _ pending: PendingGrowth
-    ) -> Int {
-        // A transfer may name claims that are pending. It inserts the successor among the holders, which moves the
-        // position from which the next grant searches, and counts its disruption budget again.
-        var work = 0
-        if command.kind == .transfer {
-            work += 2 * Int(pending.claims) * Work.visit
-            if let successor = claimStore.claim(command.successor) {
-                work += budgetWork(ofClaim: successor, pending) + Work.claimChange
-            } else if pending.budgets > 0 {
-                work += Self.budgetWork(count: Limits.budgetsPerService)
-            }
-        }
-        guard let slot else { return work }
-        let lease = claimStore.claims[slot].lease
-        work += accessWork(lease, at: time)
-        if command.kind == .update { return work }
-        if command.kind == .forceEnd { work += Work.record }
-        if command.kind == .transfer { work += 2 * claimStore.claimCount(ofLease: lease) * Work.visit }
-        let completes = command.kind == .complete || command.kind == .writeRecord && command.record.action == .complete
-        if completes { work += Int(claimStore[.waiting, lease].count) * (Work.claimChange + Work.visit) }
-        return work + self.work(ofEnding: slot, at: time, pending)
+    /// The work of a command that ends a claim, if it exists.
+    private func endWork(_ slot: UInt32?, at time: LogTime, _ pending: PendingGrowth) -> Int {
+        guard let slot else { return 0 }
+        return accessWork(claimStore.claims[slot].lease, at: time) + work(ofEnding: slot, at: time, pending)
     }
 
-    private func recordWork(of command: borrowing CommandView, at time: LogTime, _ pending: PendingGrowth) -> Int {
-        var work = Work.record + acquireWork(of: command, at: time, pending)
+    /// A success also ends the waiters for the same work.
+    private func completionWork(_ slot: UInt32?, at time: LogTime, _ pending: PendingGrowth) -> Int {
+        let waiters = slot.map { Int(claimStore[.waiting, claimStore.claims[$0].lease].count) } ?? 0
+        return endWork(slot, at: time, pending) + waiters * (Work.claimChange + Work.visit)
+    }
+
+    /// A transfer may name claims that are pending. It inserts the successor among the holders, which moves the position
+    /// from which the next grant searches, and counts its disruption budget again.
+    private func transferWork(of transfer: borrowing LeaseTransferView, at time: LogTime, _ pending: PendingGrowth)
+        -> Int
+    {
+        let slot = claimStore.claim(transfer.claim.id)
+        let claims =
+            Int(pending.claims) + (slot.map { claimStore.claimCount(ofLease: claimStore.claims[$0].lease) } ?? 0)
+        let work = 2 * claims * Work.visit + endWork(slot, at: time, pending)
+        guard let successor = claimStore.claim(transfer.successor) else {
+            return work + Self.budgetWork(count: pending.budgets > 0 ? Limits.budgetsPerService : 0)
+        }
+        return work + budgetWork(ofClaim: successor, pending) + Work.claimChange
+    }
+
+    private func recordWork(of write: borrowing RecordWriteView, at time: LogTime, _ pending: PendingGrowth) -> Int {
+        var work = Work.record + acquireWork(of: AcquireView(write), at: time, pending)
         // Deleting a locked key ends its claim.
-        if command.record.deletes, let lease = claimStore.lease(named: command.name),
+        if write.deletes, let lease = claimStore.lease(named: write.claim.name),
             claimStore.leases[lease].holders.first != noSlot
         {
             work += self.work(ofEnding: claimStore.leases[lease].holders.first, at: time, pending)
         }
-        switch command.record.action {
+        switch write.action {
         case .none, .vacate, .acquire, .keep: return work
         case .renew, .lock:
-            let keys = recordStore.keys(ofSession: command.claimID).count + Int(pending.keys)
+            let keys = recordStore.keys(ofSession: write.claim.id).count + Int(pending.keys)
             work += min(keys + 1, Limits.keysPerSession) * Work.reorder
             return work
-        case .release, .complete:
-            return work + claimWork(of: command, claimStore.claim(command.claimID), at: time, pending)
+        case .release: return work + endWork(claimStore.claim(write.claim.id), at: time, pending)
+        case .complete: return work + completionWork(claimStore.claim(write.claim.id), at: time, pending)
         }
     }
 
     /// The claim that a cancel would end.
-    private func cancelledClaim(of command: borrowing CommandView) -> UInt32? {
-        let principal = separatesRequestsByPrincipal ? command.principal : RawSpan()
-        if let instance = requestStore.instance(command.target.instance, of: principal),
-            let request = requestStore.request(command.target.sequence, of: instance)
+    private func claim(cancelledBy cancel: borrowing CancelView, of sender: RawSpan) -> UInt32? {
+        let principal = separatesRequestsByPrincipal ? sender : RawSpan()
+        if let instance = requestStore.instance(cancel.target.instance, of: principal),
+            let request = requestStore.request(cancel.target.sequence, of: instance)
         {
             return claimStore.claim(requestStore.requests[request].claimID)
         }
-        guard let lease = claimStore.lease(named: command.name),
+        guard let lease = claimStore.lease(named: cancel.name),
             let id = claimStore.claim(
-                of: command.target, inLease: lease, principal: principal, ofAnyPrincipal: !separatesRequestsByPrincipal)
+                of: cancel.target, inLease: lease, principal: principal, ofAnyPrincipal: !separatesRequestsByPrincipal)
         else { return nil }
         return claimStore.claim(id)
     }

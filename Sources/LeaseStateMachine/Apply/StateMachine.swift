@@ -235,7 +235,7 @@ package struct StateMachine: Sendable {
     private mutating func executeOnce(
         _ command: borrowing CommandView, into output: inout ApplyOutput
     ) throws(UnsupportedCommandError) -> Outcome {
-        if command.kind == .renew { return renew(command, into: &output) }
+        if case .renew(let renewals) = command.operation { return renew(renewals, into: &output) }
         let owner: UInt32?
         switch deduplicate(command, into: &output) {
         case .answered(let outcome): return outcome
@@ -250,30 +250,36 @@ package struct StateMachine: Sendable {
     private mutating func execute(
         _ command: borrowing CommandView, into output: inout ApplyOutput
     ) throws(UnsupportedCommandError) -> Outcome {
+        var changed = settings
         // Checked first, because an unknown setting must stop the node instead of being refused.
-        let changed = command.kind == .settings ? try settings.applying(command, knownLevel: knownLevel) : settings
+        if case .settings(let changes) = command.operation {
+            changed =
+                try changes.applied(to: settings, by: command.header.request.instance, knownLevel: knownLevel)
+                ?? settings
+        }
         if let error = command.validationError(under: settings, knownLevel: knownLevel) { return .refused(error) }
         if !skipsAuthorization, let error = authorizationError(for: command) {
             marks.hit(.commandDenied)
             return .refused(error)
         }
-        switch command.kind {
-        case .acquire: return acquire(command, into: &output)
-        case .release: return release(command, into: &output)
-        case .cancel: return cancel(command, into: &output)
-        case .update: return update(command, into: &output)
+        let principal = command.header.principal
+        switch command.operation {
+        case .acquire(let request): return acquire(request, command.header, into: &output)
+        case .renew: preconditionFailure("a renewal is not deduplicated")
+        case .release(let claim): return release(claim, by: principal, into: &output)
+        case .cancel(let request): return cancel(request, by: principal, into: &output)
+        case .update(let request): return update(request, by: principal, into: &output)
         case .settings:
-            settings = changed ?? settings
+            settings = changed
             return .settingsChanged
-        case .forceEnd: return forceEnd(command, into: &output)
-        case .transfer: return transfer(command, into: &output)
-        case .quota: return setQuota(command)
-        case .complete: return complete(command, into: &output)
+        case .forceEnd(let end): return forceEnd(end, by: principal, into: &output)
+        case .transfer(let request): return transfer(request, by: principal, into: &output)
+        case .quota(let quota): return setQuota(quota)
+        case .complete(let claim): return complete(claim, by: principal, into: &output)
         case .endQuarantine: return endQuarantine()
-        case .changeRights: return changeRights(command, into: &output)
-        case .changeBearerTokens: return changeBearerTokens(command)
-        case .writeRecord: return writeRecord(command, into: &output)
-        case .renew: return .refused(.malformed)
+        case .changeRights(let change): return changeRights(change, into: &output)
+        case .changeBearerTokens(let change): return changeBearerTokens(change, by: principal)
+        case .writeRecord(let write): return writeRecord(write, command.header, into: &output)
         }
     }
 
@@ -284,7 +290,8 @@ package struct StateMachine: Sendable {
         if case .refused(let error) = outcome, error.isAttemptSpecific { return }
         if case .acquired(let claim, _) = outcome {
             requestStore.add(
-                command.request.sequence, of: owner, kind: .acquired, contentHash: command.contentHash, claimID: claim)
+                command.header.request.sequence, of: owner, kind: .acquired, contentHash: command.contentHash,
+                claimID: claim)
             return
         }
         var answer: [UInt8] = []
@@ -292,7 +299,7 @@ package struct StateMachine: Sendable {
         answer.removeAll(keepingCapacity: true)
         outcome.encode(into: &answer)
         unsafe requestStore.add(
-            command.request.sequence, of: owner, kind: .answered, contentHash: command.contentHash,
+            command.header.request.sequence, of: owner, kind: .answered, contentHash: command.contentHash,
             answer: answer.span.bytes)
         swap(&answer, &scratch)
     }

@@ -47,10 +47,10 @@ package struct PendingGrowth: Hashable, Sendable, BitwiseCopyable {
 
     /// The growth that a command may cause.
     package init(_ command: borrowing CommandView) {
-        claims = command.mayGrowState ? 1 : 0
-        budgets = command.budget != nil ? 1 : 0
-        keys = command.kind == .writeRecord && command.record.action == .lock ? 1 : 0
-        requests = command.kind == .renew ? 0 : 1
+        claims = command.operation.mayGrowState ? 1 : 0
+        requests = command.kind.hasHeader ? 1 : 0
+        if case .acquire(let acquire) = command.operation, acquire.budget != nil { budgets = 1 }
+        if case .writeRecord(let write) = command.operation, write.action == .lock { keys = 1 }
     }
 
     /// Adds the growth of an entry that was appended.

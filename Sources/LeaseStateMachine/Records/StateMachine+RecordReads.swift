@@ -25,7 +25,8 @@ extension StateMachine {
     /// The size of the records that a renewal asks for and whose leases it holds. Counting stops at `limit` bytes.
     /// - Complexity: O(claims × log records).
     package func heldRecordBytes(wantedBy renewal: borrowing CommandView, upTo limit: Int) -> Int {
-        var reader = ByteReader(renewal.items)
+        guard case .renew(let renewals) = renewal.operation else { return 0 }
+        var reader = ByteReader(renewals.items)
         var bytes = 0
         for _ in 0..<renewal.wantedRecordCount where bytes < limit {
             guard let item = try? RenewalView(&reader), let slot = claimStore.claim(item.claimID),

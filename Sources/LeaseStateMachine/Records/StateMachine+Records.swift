@@ -6,55 +6,62 @@ extension StateMachine {
     // MARK: Writing
 
     /// Writes or deletes a record, and acts on a claim, if all conditions hold.
-    mutating func writeRecord(_ command: borrowing CommandView, into output: inout ApplyOutput) -> Outcome {
+    mutating func writeRecord(
+        _ write: borrowing RecordWriteView, _ header: borrowing RequestHeaderView, into output: inout ApplyOutput
+    ) -> Outcome {
+        let principal = header.principal
         // Expirations come first, because they can change the record.
-        let claim = findClaim(for: command, into: &output)
-        if let lease = claimStore.lease(named: command.name) {
+        let claim = findClaim(for: write, by: principal, into: &output)
+        if let lease = claimStore.lease(named: write.claim.name) {
             recordExpirationsAndGrant(onLease: lease, into: &output)
         }
-        let existing = recordStore.entry(named: command.name)
-        if let error = fencingError(for: command, claim) ?? versionError(for: command, existing)
-            ?? recordLimitError(for: command, existing)
+        let existing = recordStore.entry(named: write.claim.name)
+        if let error = fencingError(for: write, by: principal, claim) ?? versionError(for: write, existing)
+            ?? recordLimitError(for: write, by: principal, existing)
         {
             return .refused(error)
         }
-        var entry = makeEntry(for: command, replacing: existing)
-        var claimID = command.claimID
-        switch (command.record.action, claim) {
+        var entry = makeEntry(for: write, by: principal, replacing: existing)
+        var claimID = write.claim.id
+        switch (write.action, claim) {
         case (.acquire, _), (.lock, _):
-            let outcome = acquire(for: &entry, command, session: claim, into: &output)
+            let outcome = acquire(for: &entry, write, header, session: claim, into: &output)
             guard case .acquired(let id, _) = outcome else { return outcome }
             claimID = id
         case (.renew, let slot?):
-            renew(slot, by: Nanoseconds(Int64(clamping: command.ttl)), into: &output)
+            renew(slot, by: write.claimTTL, into: &output)
             nameHolder(slot, in: &entry)
         case (.release, _), (.vacate, _): entry.clearHolder()
         default: break
         }
-        if !command.record.deletes {
+        if !write.deletes {
             store(entry, isNew: existing == nil, into: &output)
         } else if let existing {
             delete(existing, into: &output)
-            if existing.session.rawValue > 0 { endKey(ofDeleted: existing, by: command.principal, into: &output) }
+            if existing.session.rawValue > 0 { endKey(ofDeleted: existing, by: principal, into: &output) }
         }
-        if command.record.action == .release { _ = release(command, into: &output) }
-        if command.record.action == .complete { _ = complete(command, into: &output) }
+        if write.action == .release { _ = release(write.claim, by: principal, into: &output) }
+        if write.action == .complete { _ = complete(write.claim, by: principal, into: &output) }
         marks.hit(.recordWritten)
         return .recordWritten(version: appliedIndex.rawValue, claim: claimID, status(of: claimID))
     }
 
     /// The live claim that a write names. For a lock, that is the session.
-    private mutating func findClaim(for command: borrowing CommandView, into output: inout ApplyOutput) -> UInt32? {
-        let name = command.record.action == .lock ? command.holder : command.name
-        return findLiveClaim(command.claimID, name: name, principal: command.principal, into: &output)
+    private mutating func findClaim(
+        for write: borrowing RecordWriteView, by principal: RawSpan, into output: inout ApplyOutput
+    ) -> UInt32? {
+        let name = write.action == .lock ? write.holder : write.claim.name
+        return findLiveClaim(write.claim.id, name: name, principal: principal, into: &output)
     }
 
     /// Returns the error if a write does not come from a holder although it has to, or nil.
-    private mutating func fencingError(for command: borrowing CommandView, _ claim: UInt32?) -> LeaseError? {
-        let action = command.record.action
+    private mutating func fencingError(for write: borrowing RecordWriteView, by principal: RawSpan, _ claim: UInt32?)
+        -> LeaseError?
+    {
+        let action = write.action
         switch action {
         case .acquire: return nil
-        case .none, .vacate: return errorForWriteWithoutClaim(command)
+        case .none, .vacate: return errorForWriteWithoutClaim(write, by: principal)
         case .keep, .renew, .release, .complete, .lock: break
         }
         guard let claim, claimStore.claims[claim].phase == .holding else {
@@ -62,24 +69,26 @@ extension StateMachine {
             if planted(.recordWrittenByEndedClaim), action == .keep { return nil }
             #endif
             marks.hit(.recordFenced)
-            let name = action == .lock ? command.holder : command.name
-            let reason = endedClaimStore.reason(of: command.claimID, name: name, principal: command.principal)
+            let name = action == .lock ? write.holder : write.claim.name
+            let reason = endedClaimStore.reason(of: write.claim.id, name: name, principal: principal)
             return reason.map { .ended($0) } ?? .claimUnknown
         }
-        if isRestored(command.claimID) { return .ended(.restored) }
+        if isRestored(write.claim.id) { return .ended(.restored) }
         if action == .renew || action == .lock, let reason = claimStore.forcedEndReason(ofClaim: claim) {
             return .ended(reason)
         }
-        if action == .lock { return authorizationError(for: command.principal, .hold, name: command.holder) }
+        if action == .lock { return authorizationError(for: principal, .hold, name: write.holder) }
         let isShared = claimStore.leases[claimStore.claims[claim].lease].capacity > 1
-        return isShared && command.record.version == nil ? .versionRequired : nil
+        return isShared && write.version == nil ? .versionRequired : nil
     }
 
-    private mutating func errorForWriteWithoutClaim(_ command: borrowing CommandView) -> LeaseError? {
-        guard let lease = claimStore.lease(named: command.name), claimStore.leases[lease].holders.count > 0 else {
+    private mutating func errorForWriteWithoutClaim(_ write: borrowing RecordWriteView, by principal: RawSpan)
+        -> LeaseError?
+    {
+        guard let lease = claimStore.lease(named: write.claim.name), claimStore.leases[lease].holders.count > 0 else {
             return nil
         }
-        guard ReservedNamespace(of: command.name) != nil else {
+        guard ReservedNamespace(of: write.claim.name) != nil else {
             #if PLANTED_BUGS
             if planted(.recordWrittenWhileHeld) { return nil }
             #endif
@@ -87,17 +96,17 @@ extension StateMachine {
             return .held(currentHolder(ofLease: lease))
         }
         // Both changes take the lease from its holder.
-        guard command.record.deletes || command.record.action == .vacate,
-            !claimStore.matches(claimStore.leases[lease].holders.first, name: RawSpan(), principal: command.principal)
+        guard write.deletes || write.action == .vacate,
+            !claimStore.matches(claimStore.leases[lease].holders.first, name: RawSpan(), principal: principal)
         else { return nil }
-        return authorizationError(for: command.principal, .manage, name: command.name)
+        return authorizationError(for: principal, .manage, name: write.claim.name)
     }
 
-    private mutating func versionError(for command: borrowing CommandView, _ existing: RecordStore.Entry?)
+    private mutating func versionError(for write: borrowing RecordWriteView, _ existing: RecordStore.Entry?)
         -> LeaseError?
     {
         let current = existing?.record.version ?? 0
-        guard let expected = command.record.version, expected != current else { return nil }
+        guard let expected = write.version, expected != current else { return nil }
         #if PLANTED_BUGS
         if planted(.olderRecordVersionAccepted), expected < current { return nil }
         #endif
@@ -106,14 +115,16 @@ extension StateMachine {
     }
 
     /// Returns the error for the limit that a write would exceed, or nil. A record that does not grow is accepted.
-    private func recordLimitError(for command: borrowing CommandView, _ existing: RecordStore.Entry?) -> LeaseError? {
-        guard !command.record.deletes else { return nil }
-        let owner = existing?.owner ?? command.principal.array
+    private func recordLimitError(
+        for write: borrowing RecordWriteView, by principal: RawSpan, _ existing: RecordStore.Entry?
+    ) -> LeaseError? {
+        guard !write.deletes else { return nil }
+        let owner = existing?.owner ?? principal.array
         let usage = unsafe recordStore.principalUsage.usage(of: owner.span.bytes)
         func exceeds(_ limit: UInt64, total: Int, own: Int) -> Bool {
             unsafe UInt64(total) > limit || exceedsShare(own, of: limit, for: owner.span.bytes)
         }
-        let growth = command.items.byteCount - (existing?.record.byteCount ?? 0)
+        let growth = write.content.byteCount - (existing?.record.byteCount ?? 0)
         if growth > 0,
             exceeds(settings.valueBytes, total: recordStore.contentBytes + growth, own: usage.bytes + growth)
         {
@@ -123,36 +134,39 @@ extension StateMachine {
         if exceeds(UInt64(Limits.records), total: recordStore.count + 1, own: usage.count + 1) {
             return .recordQuotaExceeded(prefix: "")
         }
-        return quotaStore.exceededRecordQuota(forName: command.name).map { .recordQuotaExceeded(prefix: $0) }
+        return quotaStore.exceededRecordQuota(forName: write.claim.name).map { .recordQuotaExceeded(prefix: $0) }
     }
 
-    private func makeEntry(for command: borrowing CommandView, replacing existing: RecordStore.Entry?)
+    private func makeEntry(
+        for write: borrowing RecordWriteView, by principal: RawSpan, replacing existing: RecordStore.Entry?
+    )
         -> RecordStore.Entry
     {
         var entry =
             existing
             ?? RecordStore.Entry(
                 record: StoredRecord(
-                    name: Text.string(command.name), content: [], version: 0, createdIndex: appliedIndex.rawValue),
-                key: command.name.array, owner: command.principal.array)
-        entry.record.content = command.items.array
-        entry.record.byteCount = command.items.byteCount
-        entry.record.flags = command.record.flags
-        entry.record.ttl = command.record.ttl ?? entry.record.ttl
+                    name: Text.string(write.claim.name), content: [], version: 0, createdIndex: appliedIndex.rawValue),
+                key: write.claim.name.array, owner: principal.array)
+        entry.record.content = write.content.array
+        entry.record.byteCount = write.content.byteCount
+        entry.record.flags = write.flags
+        entry.record.ttl = write.ttl ?? entry.record.ttl
         entry.expiresAt = entry.record.ttl > .zero ? logTime + entry.record.ttl : .never
         return entry
     }
 
     /// Acquires the lease of a record, for a session if there is one.
     private mutating func acquire(
-        for entry: inout RecordStore.Entry, _ command: borrowing CommandView, session: UInt32?,
+        for entry: inout RecordStore.Entry, _ write: borrowing RecordWriteView, _ header: borrowing RequestHeaderView,
+        session: UInt32?,
         into output: inout ApplyOutput
     ) -> Outcome {
         let outcome =
-            if let session, command.record.action == .lock {
-                lock(&entry, command, session: session, into: &output)
+            if let session, write.action == .lock {
+                lock(&entry, write, header, session: session, into: &output)
             } else {
-                acquire(command, into: &output)
+                acquire(AcquireView(write), header, into: &output)
             }
         if case .acquired(let id, _) = outcome, let slot = claimStore.claim(id) { nameHolder(slot, in: &entry) }
         return outcome

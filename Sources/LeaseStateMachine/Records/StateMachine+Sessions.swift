@@ -9,7 +9,8 @@ extension StateMachine {
     /// Acquires a key for a session, unless the session has it already. Renews the session, so that both have the same
     /// deadline.
     mutating func lock(
-        _ entry: inout RecordStore.Entry, _ command: borrowing CommandView, session: UInt32,
+        _ entry: inout RecordStore.Entry, _ write: borrowing RecordWriteView, _ header: borrowing RequestHeaderView,
+        session: UInt32,
         into output: inout ApplyOutput
     ) -> Outcome {
         let (id, ttl) = (claimStore.claims[session].id, claimStore.claims[session].ttl)
@@ -17,15 +18,15 @@ extension StateMachine {
         if entry.session != id {
             guard recordStore.keys(ofSession: id).count < Limits.keysPerSession else {
                 return .refused(
-                    .quotaExceeded(prefix: Text.string(command.holder), limit: UInt64(Limits.keysPerSession)))
+                    .quotaExceeded(prefix: Text.string(write.holder), limit: UInt64(Limits.keysPerSession)))
             }
-            var request = copy command
-            request.ttl = ttl.rawValue.magnitude
-            outcome = acquire(request, into: &output)
+            var request = AcquireView(write)
+            request.ttl = ttl
+            outcome = acquire(request, header, into: &output)
             guard case .acquired = outcome else { return outcome }
             marks.hit(.keyLocked)
         }
-        (entry.session, entry.deletesWithSession) = (id, command.record.deletesWithSession)
+        (entry.session, entry.deletesWithSession) = (id, write.deletesWithSession)
         claimStore.extendDeadline(of: session, to: logTime + ttl)
         extendKeys(ofSession: session)
         return outcome

@@ -93,7 +93,7 @@ extension SnapshotLoader {
         guard canHaveIssued(token, to: claimID), grantedAt <= endedAt, endedAt <= machine.logTime else {
             throw SnapshotRecordError("invalid claim or time of a tenure")
         }
-        guard CommandView.validationError(forName: name) == nil, holderBytes > 0, holder.isPrintableText,
+        guard name.leaseNameError == nil, holderBytes > 0, holder.isPrintableText,
             noteBytes <= Limits.storedNoteBytes, principal.isPrintableText
         else { throw SnapshotRecordError("tenure exceeds a limit") }
         machine.historyStore.add(
@@ -116,7 +116,7 @@ extension SnapshotLoader {
         guard canHaveIssued(token, to: claimID), requestedAt <= machine.logTime, Limits.oncePer.contains(period),
             machine.completionStore.count < Limits.completions
         else { throw SnapshotRecordError("invalid claim, period or time of a success") }
-        guard CommandView.validationError(forName: name) == nil, machine.completionStore.completion(named: name) == nil,
+        guard name.leaseNameError == nil, machine.completionStore.completion(named: name) == nil,
             holderBytes > 0, holder.isPrintableText, principal.isPrintableText
         else { throw SnapshotRecordError("success exceeds a limit") }
         machine.completionStore.add(

@@ -108,7 +108,7 @@ extension SnapshotLoader {
         let previous = try body.slice(Int(try body.byte()))
         let prefix = try body.slice(Int(try body.byte()))
         let before = machine.quotaStore.quotas.last?.bytes ?? []
-        guard CommandView.validationError(forName: prefix) == nil, before.precedes(prefix),
+        guard prefix.leaseNameError == nil, before.precedes(prefix),
             machine.quotaStore.setQuota(
                 prefix: prefix, maxClaims: limit, records: RecordStore(hash: machine.claimStore.hash)),
             isCounting <= 1,
@@ -126,7 +126,7 @@ extension SnapshotLoader {
         let capacity = try body.uint32()
         let name = try body.slice(Int(try body.byte()))
         guard capacity > 0 else { throw ByteDecodingError.unsupported }
-        guard CommandView.validationError(forName: name) == nil else { throw SnapshotRecordError("invalid lease name") }
+        guard name.leaseNameError == nil else { throw SnapshotRecordError("invalid lease name") }
         let isNext = unsafe CriticalBit(between: lastName.span.bytes, and: name)?.isSet(in: name)
         guard isNext == true else { throw SnapshotRecordError("leases are out of order") }
         lastClaim = ClaimID(0)
@@ -170,7 +170,7 @@ extension SnapshotLoader {
             throw SnapshotRecordError("claim with empty details")
         }
         if let budget {
-            guard budget.isValid, CommandView.validationError(forName: service) == nil,
+            guard budget.isValid, service.leaseNameError == nil,
                 !service.hasSameBytes(as: machine.claimStore.name(ofLease: lease)),
                 machine.claimStore.budgetStore.count(ofService: service) < Limits.budgetsPerService
             else { throw SnapshotRecordError("invalid disruption budget") }
@@ -296,7 +296,7 @@ extension SnapshotLoader {
         entry.owner = owner.array
         let key = entry.key
         let name = unsafe key.span.bytes
-        guard CommandView.validationError(forName: name) == nil, lastRecordName.precedes(name) else {
+        guard name.leaseNameError == nil, lastRecordName.precedes(name) else {
             throw SnapshotRecordError("records are out of order")
         }
         guard record.byteCount == record.content.count, record.byteCount <= Limits.recordBytes,

@@ -71,7 +71,7 @@ public struct LeaseAdministrator: Sendable {
         let reference = ClaimReference(id: ClaimID(claim.rawValue), name: lease)
         let forcedEnd = ForcedEnd(claim: reference, mode: end, by: name, note: note)
         let request = CoreRequest<ClaimStatus>(.administer) { core, timeout, now throws(SubmissionError) in
-            try core.forceEnd(forcedEnd, timeout: timeout, now: now)
+            try core.submit(.forceEnd(forcedEnd), timeout: timeout, now: now)
         } answer: {
             if case .outcome(.endForced(_, let status)) = $0 { status } else { nil }
         }
@@ -93,7 +93,7 @@ public struct LeaseAdministrator: Sendable {
     public func setQuota(prefix: String, maxClaims: Int?, timeout: Duration? = nil) async throws {
         let quota = Quota(prefix: prefix, maxClaims: maxClaims.map { UInt32(clamping: $0) })
         let request = CoreRequest<Void>(.quota) { core, timeout, now throws(SubmissionError) in
-            try core.setQuota(quota, timeout: timeout, now: now)
+            try core.submit(.quota(quota), timeout: timeout, now: now)
         } answer: {
             if case .outcome(.quotaChanged) = $0 { () } else { nil }
         }

@@ -163,7 +163,7 @@ extension CoreRequest<Void> {
     static func update(_ tenure: SharedTenure, _ value: [UInt8]) -> Self {
         let update = Update(claim: ClaimReference(id: tenure.details.claim, name: tenure.name), value: value)
         return Self(.update) { core, timeout, now throws(SubmissionError) in
-            try core.update(update, timeout: timeout, now: now)
+            try core.submit(.update(update), timeout: timeout, now: now)
         } answer: {
             if case .outcome(.updated) = $0 { () } else { nil }
         }

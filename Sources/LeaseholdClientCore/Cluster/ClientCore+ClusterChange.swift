@@ -49,15 +49,15 @@ extension ClientCore {
         // The caller's request ID, and the followed claims, belong to the old cluster.
         case _ where requests[index].callerID != nil, .followClaims:
             complete(index, with: .notDone(.unreachable(.wrongCluster)))
-        case .renew, .release, .update, .transferLease, .writeRecord:
+        // An operator's request is meant for one cluster only.
+        case _ where requests[index].traits?.isAdministrative == true, .transferLeadership, .changeMembers, .snapshot:
+            complete(index, with: .notDone(.unreachable(.wrongCluster)))
+        case .command where requests[index].command?.kind == .cancel: restart(index)
+        case .renew, .transferLease, .command:
             // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.
             complete(index, with: .notDone(.declined(.ended(.restored))))
-        case .changeSettings, .forceEnd, .quota, .endQuarantine, .changeRights, .changeBearerTokens,
-            .transferLeadership, .changeMembers, .snapshot:
-            // An operator's request is meant for one cluster only.
-            complete(index, with: .notDone(.unreachable(.wrongCluster)))
-        case .acquire, .cancel, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens,
-            .checkCaller, .members, .records:
+        case .acquire, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller,
+            .members, .records:
             restart(index)
         case .keepAlive, .undo: break
         }

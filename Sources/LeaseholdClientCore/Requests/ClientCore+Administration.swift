@@ -1,44 +1,9 @@
-package import LeaseModel
+internal import LeaseModel
 package import LeaseholdBase
 package import LeaseholdWire
 
 /// Requests of operators.
 extension ClientCore {
-    /// Ends a claim of any client. A managed lease of this client learns of it by its next renewal, like any other.
-    ///
-    /// A client with an identity may leave out who ends the claim.
-    package mutating func forceEnd(
-        _ forcedEnd: ForcedEnd, timeout: Nanoseconds? = nil, now: MonotonicTime
-    ) throws(SubmissionError) -> RequestHandle {
-        guard forcedEnd.claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        guard forcedEnd.by.utf8.count <= Limits.noteBytes,
-            forcedEnd.note.utf8.count <= Limits.noteBytes
-        else { throw .invalid(.malformed) }
-        return try submit(.forceEnd, .forceEnd(forcedEnd), timeout: timeout, now: now)
-    }
-
-    /// Limits the number of claims under a prefix of names, or removes the limit.
-    package mutating func setQuota(
-        _ quota: Quota, timeout: Nanoseconds? = nil, now: MonotonicTime
-    ) throws(SubmissionError) -> RequestHandle {
-        guard (1...Limits.nameBytes).contains(quota.prefix.utf8.count) else { throw .invalid(.nameInvalid) }
-        return try submit(.quota, .quota(quota), timeout: timeout, now: now)
-    }
-
-    /// Ends the quarantine that follows a restore.
-    package mutating func endQuarantine(
-        timeout: Nanoseconds? = nil, now: MonotonicTime
-    ) throws(SubmissionError) -> RequestHandle {
-        try submit(.endQuarantine, .endQuarantine, timeout: timeout, now: now)
-    }
-
-    /// Changes who may do what.
-    package mutating func changeRights(
-        _ change: RightsChange, timeout: Nanoseconds? = nil, now: MonotonicTime
-    ) throws(SubmissionError) -> RequestHandle {
-        try submit(.changeRights, .changeRights(change), timeout: timeout, now: now)
-    }
-
     /// Reads who may do what.
     package mutating func getRights(
         timeout: Nanoseconds? = nil, now: MonotonicTime
@@ -46,13 +11,6 @@ extension ClientCore {
         let index = try submit(.rights, timeout: timeout, now: now)
         requests[index].operation = .rights
         return requests.handle(index)
-    }
-
-    /// Creates or revokes a bearer token.
-    package mutating func changeBearerTokens(
-        _ change: BearerTokenChange, timeout: Nanoseconds? = nil, now: MonotonicTime
-    ) throws(SubmissionError) -> RequestHandle {
-        try submit(.changeBearerTokens, .changeBearerTokens(change), timeout: timeout, now: now)
     }
 
     /// Reads the bearer tokens after an ID, without their secrets.
@@ -73,22 +31,6 @@ extension ClientCore {
         requests[index].operation = .checkCaller
         requests[index].allowsStale = true
         caller.encode(into: &requests[index].body)
-        return requests.handle(index)
-    }
-
-    /// Changes replicated settings.
-    package mutating func changeSettings(
-        _ changes: [SettingChange], timeout: Nanoseconds? = nil, now: MonotonicTime
-    ) throws(SubmissionError) -> RequestHandle {
-        guard changes.count <= Limits.settingsPerCommand else { throw .invalid(.malformed) }
-        return try submit(.changeSettings, .settings(changes), timeout: timeout, now: now)
-    }
-
-    private mutating func submit(
-        _ kind: RequestKind, _ command: PendingRequest.PendingCommand, timeout: Nanoseconds?, now: MonotonicTime
-    ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(kind, timeout: timeout, now: now)
-        requests[index].command = command
         return requests.handle(index)
     }
 

@@ -330,7 +330,7 @@ extension ClientCore {
     }
 
     /// Sends a command that ends a claim which nobody uses (trap 66). It has no effect if the claim has already ended.
-    mutating func undo(_ command: PendingRequest.PendingCommand, ttl: Nanoseconds) {
+    mutating func undo(_ command: Command.Operation, ttl: Nanoseconds) {
         requests.addUndo(command, deadline: undoDeadline(ttl))
     }
 

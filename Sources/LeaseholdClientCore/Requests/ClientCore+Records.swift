@@ -11,7 +11,7 @@ extension ClientCore {
     ) throws(SubmissionError) -> RequestHandle {
         guard (1...Limits.nameBytes).contains(write.name.utf8.count) else { throw .invalid(.nameInvalid) }
         guard write.content?.count ?? 0 <= Limits.recordBytes else { throw .invalid(.recordTooLong) }
-        let index = try submit(.writeRecord, timeout: timeout, now: now)
+        let index = try submit(.command, timeout: timeout, now: now)
         requests[index].command = .writeRecord(write)
         switch write.claim {
         case .release(let claim), .complete(let claim): endLocally(ClaimReference(id: claim, name: write.name))

@@ -6,6 +6,30 @@ package import LeaseholdWire
 ///
 /// `timeout` limits the whole request. Without one, ``ClientConfiguration/requestTimeout`` applies.
 extension ClientCore {
+    /// Submits any command. It completes with its outcome; an acquire and a renewal complete like their own methods.
+    ///
+    /// A client with an identity may leave out who forces an end. A managed lease of this client learns of such an end by
+    /// its next renewal, like any other.
+    package mutating func submit(
+        _ operation: Command.Operation, timeout: Nanoseconds? = nil, now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        switch operation {
+        // These also change what the client knows about its own leases.
+        case .acquire(let request): return try acquire(request, isManaged: false, timeout: timeout, now: now)
+        case .renew(let items): return try renew(items, timeout: timeout, now: now)
+        case .release(let claim): return try release(claim, timeout: timeout, now: now)
+        case .complete(let claim): return try release(claim, hasSucceeded: true, timeout: timeout, now: now)
+        case .cancel(let request): return try cancel(request, timeout: timeout, now: now)
+        case .transfer(let request):
+            return try transfer(request.claim, to: request.successor, timeout: timeout, now: now)
+        case .writeRecord(let write): return try writeRecord(write, timeout: timeout, now: now)
+        default: if let error = operation.lengthError { throw .invalid(error) }
+        }
+        let index = try submit(.command, timeout: timeout, now: now)
+        requests[index].command = operation
+        return requests.handle(index)
+    }
+
     /// Acquires a lease. The client renews a managed lease until it is lost or released.
     ///
     /// An acquire that waits completes when it gets the lease, when an administrator ends its claim, or when the wait
@@ -90,12 +114,12 @@ extension ClientCore {
     /// Releases a claim. A managed lease of that claim is lost at once, whatever the result of the request is (trap
     /// 60).
     /// - Parameter hasSucceeded: The work under the lease has succeeded, which the cluster records if the acquire named
-    ///   a period. Only for such claims: older clusters do not support it.
+    ///   a period.
     package mutating func release(
         _ claim: ClaimReference, hasSucceeded: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        let index = try submit(.release, timeout: timeout, now: now)
+        let index = try submit(.command, timeout: timeout, now: now)
         requests[index].command = hasSucceeded ? .complete(claim) : .release(claim)
         endLocally(claim)
         return requests.handle(index)
@@ -115,20 +139,9 @@ extension ClientCore {
     ) throws(SubmissionError) -> RequestHandle? {
         guard let held = leases.index(of: lease) else { return nil }
         let claim = ClaimReference(id: leases[held].details.claim, name: leases[held].details.name)
-        let index = try submit(.release, timeout: timeout, now: now)
+        let index = try submit(.command, timeout: timeout, now: now)
         requests[index].command = hasSucceeded ? .complete(claim) : .release(claim)
         lose(held, .released)
-        return requests.handle(index)
-    }
-
-    /// Changes the value of a claim.
-    package mutating func update(
-        _ update: Update, timeout: Nanoseconds? = nil, now: MonotonicTime
-    ) throws(SubmissionError) -> RequestHandle {
-        guard update.claim.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        guard update.value.count <= Limits.valueBytes else { throw .invalid(.valueTooLong) }
-        let index = try submit(.update, timeout: timeout, now: now)
-        requests[index].command = .update(update)
         return requests.handle(index)
     }
 
@@ -140,7 +153,7 @@ extension ClientCore {
         _ cancel: Cancel, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard cancel.name.utf8.count <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
-        let index = try submit(.cancel, timeout: timeout, now: now)
+        let index = try submit(.command, timeout: timeout, now: now)
         requests[index].command = .cancel(cancel)
         for lease in leases.indices where leases[lease].isActive && leases[lease].details.requestID == cancel.target {
             endLocally(lease, .cancelled)
@@ -180,7 +193,7 @@ extension ClientCore {
     /// An acquire with such an ID completes as soon as it has a claim, and is not cancelled if its outcome is unknown.
     /// If the cluster has no room to remember the command, it is not retried: the caller decides.
     package mutating func setCallerID(_ id: CallerRequestID, of request: RequestHandle) {
-        guard let index = requests.index(of: request), requests[index].kind.hasRequestID,
+        guard let index = requests.index(of: request), requests[index].hasRequestID,
             requests[index].sequence == nil
         else { return }
         requests[index].callerID = id
@@ -195,5 +208,22 @@ extension ClientCore {
     ) throws(SubmissionError) -> Int {
         guard !isShutDown else { throw .shutDown }
         return try requests.submit(kind, timeout: timeout, now: now, &context)
+    }
+}
+
+extension Command.Operation {
+    /// The error for a field that is too long, which needs no connection. Nodes check everything else.
+    fileprivate var lengthError: LeaseError? {
+        switch self {
+        case .update(let update):
+            if update.claim.name.utf8.count > Limits.nameBytes { return .nameInvalid }
+            return update.value.count > Limits.valueBytes ? .valueTooLong : nil
+        case .forceEnd(let end):
+            if end.claim.name.utf8.count > Limits.nameBytes { return .nameInvalid }
+            return max(end.by.utf8.count, end.note.utf8.count) > Limits.noteBytes ? .malformed : nil
+        case .quota(let quota): return (1...Limits.nameBytes).contains(quota.prefix.utf8.count) ? nil : .nameInvalid
+        case .settings(let changes): return changes.count > Limits.settingsPerCommand ? .malformed : nil
+        default: return nil
+        }
     }
 }

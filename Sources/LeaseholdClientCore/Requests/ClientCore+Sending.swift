@@ -25,7 +25,6 @@ extension ClientCore {
         guard let (endpoint, isForwarded) = route(index), requests.canNumber(index) else { return false }
         let kind = requests[index].kind
         let principal = connections.endpoints[endpoint].principal
-        // The bytes show whether the request is urgent.
         requests.encode(index, instance: instance, principal: principal, newestLogTime: cluster.newestLogTime)
         if !requests[index].isExemptFromLimits, requests[index].pinnedEndpoint < 0 {
             guard connections.endpoints[endpoint].breaker.wouldAdmit(now: context.now) else {
@@ -35,7 +34,7 @@ extension ClientCore {
             if requests[index].usesRetryBudget, !requests.takeRetry(index, &context) { return false }
             connections.admitRequest(to: endpoint, timeout: requests[index].attemptTimeout, now: context.now)
         }
-        if kind.isExemptFromLimits, endpoint != connections.leader,
+        if requests[index].isUrgentCommand, endpoint != connections.leader,
             !connections.canForward(endpoint, now: context.now)
         {
             context.marks.hit(.sentWithoutLeader)
@@ -68,7 +67,7 @@ extension ClientCore {
             return (forwarder, true)
         }
         let isRenewal = requests[index].kind == .keepAlive
-        guard isStale || requests[index].kind.isExemptFromLimits else { return nil }
+        guard isStale || requests[index].isUrgentCommand else { return nil }
         // A few requests may find the leader sooner than pings do. Thousands, from a client that stops while there is
         // no leader, would keep the nodes from electing one.
         guard isStale || isRenewal || requests.count <= ClientLimits.leaderlessRequests else { return nil }

@@ -32,27 +32,6 @@ struct PendingRequest: Sendable {
         case awaitingNotice
     }
 
-    /// A command that gets its request ID, its principal and its bytes when it is sent for the first time.
-    enum PendingCommand: Sendable {
-        case none
-        /// A renewal has no request ID, and gets its principals and its bytes at each attempt.
-        case renew([Renewal])
-        case acquire(Acquire)
-        case release(ClaimReference)
-        /// Releases a claim and records that its work has succeeded.
-        case complete(ClaimReference)
-        case cancel(Cancel)
-        case update(Update)
-        case settings([SettingChange])
-        case transfer(LeaseTransfer)
-        case forceEnd(ForcedEnd)
-        case quota(Quota)
-        case endQuarantine
-        case changeRights(RightsChange)
-        case changeBearerTokens(BearerTokenChange)
-        case writeRecord(RecordWrite)
-    }
-
     /// Counts the requests that have used this slot.
     private(set) var generation: UInt32 = 0
     private(set) var phase = Phase.free
@@ -61,7 +40,10 @@ struct PendingRequest: Sendable {
     private(set) var kind = RequestKind.get
 
     // What is sent.
-    var command = PendingCommand.none
+    /// A command gets its header and its bytes when it is sent for the first time. A renewal has no header, and gets its
+    /// principals and its bytes at each attempt.
+    var command: Command.Operation? { didSet { traits = command?.traits } }
+    private(set) var traits: CommandTraits?
     var operation = RequestOperation.command
     /// The encoded body, the same for all attempts (trap 24).
     var body: [UInt8] = []
@@ -126,9 +108,15 @@ struct PendingRequest: Sendable {
         kind.isReadOnly || ((phase != .awaitingRenewal || isResuming) && attempts.isEmpty && lostAttempts == 0)
     }
 
+    /// Whether the command carries a request ID, under which the cluster executes it once.
+    var hasRequestID: Bool { traits.map { $0.deduplication != .never } ?? false }
+
+    /// Whether the request is an urgent command. It is sent to any node while no leader is known.
+    var isUrgentCommand: Bool { kind == .keepAlive || traits?.priority == .urgent }
+
     /// Whether the request ignores the retry budget and the circuit breaker: a delay would lose or block leases.
     var isExemptFromLimits: Bool {
-        kind.isExemptFromLimits || (unsafe operation.isUrgent(body.span.bytes))
+        operation == .command ? isUrgentCommand : unsafe operation.isUrgent(body.span.bytes)
     }
 
     /// The client's own number of the command, if it has one.
@@ -158,7 +146,7 @@ struct PendingRequest: Sendable {
     /// Frees the slot. Handles of the request are no longer valid.
     mutating func invalidate() {
         phase = .free
-        command = .none
+        command = nil
         generation &+= 1
     }
 

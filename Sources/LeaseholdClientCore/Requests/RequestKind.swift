@@ -1,7 +1,9 @@
-/// What a request asks for, and which limits apply to it.
+/// What a request asks for.
 enum RequestKind: Sendable {
-    case acquire, renew, release, update, cancel, changeSettings, writeRecord
-    case transferLease, forceEnd, quota, endQuarantine, changeRights, changeBearerTokens
+    /// Commands whose results the client has to act on.
+    case acquire, renew, transferLease
+    /// Any other command of a caller. ``CommandTraits`` says how it is treated.
+    case command
     case get, list, token, history, queue, status, settings, rights, bearerTokens, checkCaller, records
     /// Waits until one of some claims leaves its queue.
     case followClaims
@@ -15,41 +17,13 @@ enum RequestKind: Sendable {
     /// Cancels an abandoned acquire, or releases a claim that nobody uses. The client makes this request itself.
     case undo
 
-    /// Whether the command carries a request ID, under which the cluster executes it once.
-    var hasRequestID: Bool {
-        switch self {
-        case .acquire, .release, .update, .cancel, .changeSettings, .transferLease, .forceEnd, .quota, .endQuarantine,
-            .changeRights, .changeBearerTokens, .writeRecord, .undo:
-            true
-        case .renew, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller,
-            .transferLeadership, .changeMembers, .members, .snapshot, .records, .followClaims, .keepAlive:
-            false
-        }
-    }
-
-    /// Whether every request of this kind ignores the retry budget and the circuit breaker, and is sent to any node
-    /// while no leader is known.
-    var isExemptFromLimits: Bool {
-        switch self {
-        case .renew, .release, .cancel, .transferLease, .keepAlive, .undo: true
-        case .acquire, .update, .changeSettings, .forceEnd, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens,
-            .checkCaller, .transferLeadership, .changeMembers, .members, .snapshot, .writeRecord, .records,
-            .followClaims:
-            false
-        }
-    }
-
     /// Whether a missing answer means that nothing was done.
     var isReadOnly: Bool {
         switch self {
         case .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller, .members,
             .snapshot, .records, .followClaims:
             true
-        case .acquire, .renew, .release, .update, .cancel, .changeSettings, .transferLease, .forceEnd, .quota,
-            .endQuarantine, .changeRights, .changeBearerTokens, .transferLeadership, .changeMembers, .writeRecord,
-            .keepAlive, .undo:
-            false
+        case .acquire, .renew, .transferLease, .command, .transferLeadership, .changeMembers, .keepAlive, .undo: false
         }
     }
 

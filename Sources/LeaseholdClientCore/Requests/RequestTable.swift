@@ -76,7 +76,7 @@ struct RequestTable: Sendable {
     }
 
     /// Adds a command that the client sends itself, whatever the limits are.
-    mutating func addUndo(_ command: PendingRequest.PendingCommand, deadline: MonotonicTime) {
+    mutating func addUndo(_ command: Command.Operation, deadline: MonotonicTime) {
         let index = add(.undo, deadline: deadline)
         slots[index].command = command
     }
@@ -216,7 +216,7 @@ struct RequestTable: Sendable {
 
     /// Whether the request has a number, needs none, or can get one.
     func canNumber(_ index: Int) -> Bool {
-        !slots[index].kind.hasRequestID || slots[index].sequence != nil || slots[index].callerID != nil
+        !slots[index].hasRequestID || slots[index].sequence != nil || slots[index].callerID != nil
             || sequences.hasRoom
     }
 
@@ -227,7 +227,7 @@ struct RequestTable: Sendable {
     /// - Parameter principal: The client's principal at the node that gets the first attempt. If another node verifies
     ///   another one, it refuses the command, whose claim would not belong to the client.
     mutating func encode(_ index: Int, instance: ClientInstance, principal: String, newestLogTime: LogTime) {
-        guard slots[index].kind.hasRequestID else { return encodeRenewal(index, principal: principal) }
+        guard slots[index].hasRequestID else { return encodeRenewal(index, principal: principal) }
         let callerID = slots[index].callerID
         if slots[index].sequence != nil {
             guard callerID == nil else { return }
@@ -239,33 +239,19 @@ struct RequestTable: Sendable {
             request: callerID?.request ?? RequestID(instance: instance, sequence: sequence),
             lowestUnanswered: callerID?.lowestUnanswered ?? sequences.lowestUnanswered,
             newestSeen: callerID?.newestSeen ?? newestLogTime, principal: principal)
-        let command: Command
-        switch slots[index].command {
-        case .none, .renew: return
-        case .acquire(let acquire): command = .acquire(header, acquire)
-        case .release(let claim): command = .release(header, claim)
-        case .complete(let claim): command = .complete(header, claim)
-        case .cancel(let cancel): command = .cancel(header, cancel)
-        case .update(let update): command = .update(header, update)
-        case .settings(let changes): command = .settings(header, changes)
-        case .transfer(let transfer): command = .transfer(header, transfer)
-        case .forceEnd(var forcedEnd):
-            if forcedEnd.by.isEmpty { forcedEnd.by = principal }
-            command = .forceEnd(header, forcedEnd)
-        case .quota(let quota): command = .quota(header, quota)
-        case .endQuarantine: command = .endQuarantine(header)
-        case .changeRights(let change): command = .changeRights(header, change)
-        case .changeBearerTokens(let change): command = .changeBearerTokens(header, change)
-        case .writeRecord(let write): command = .writeRecord(header, write)
+        guard var operation = slots[index].command else { return }
+        if case .forceEnd(var end) = operation, end.by.isEmpty {
+            end.by = principal
+            operation = .forceEnd(end)
         }
-        command.encode(into: &slots[index].body)
+        Command(header, operation).encode(into: &slots[index].body)
     }
 
     /// Encodes a caller's renewal for the principal of the client.
     private mutating func encodeRenewal(_ index: Int, principal: String) {
         guard case .renew(var items) = slots[index].command else { return }
         // Without this reference to the items, changing them copies nothing.
-        slots[index].command = .none
+        slots[index].command = nil
         for position in items.indices where items[position].principal != principal {
             items[position].principal = principal
         }

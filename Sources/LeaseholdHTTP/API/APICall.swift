@@ -56,7 +56,7 @@ struct APICall: HTTPCall {
         case .transfer(let claim, let successor):
             return try core.transfer(claim, to: successor, timeout: timeout, now: now)
         case .cancel(let cancel): return try core.cancel(cancel, timeout: timeout, now: now)
-        case .update(let update): return try core.update(update, timeout: timeout, now: now)
+        case .update(let update): return try core.submit(.update(update), timeout: timeout, now: now)
         case .check(let token, let name): return try core.check(token, of: name, timeout: timeout, now: now)
         case .lease(let name, let claim, let stale, _), .service(let name, let claim, let stale):
             return try core.get(
@@ -71,7 +71,7 @@ struct APICall: HTTPCall {
         case .writeRecord(let write): return try core.writeRecord(write, timeout: timeout, now: now)
         case .forceEnd(let end) where end.claim.id.rawValue == 0:
             return try core.get(name: end.claim.name, timeout: timeout, now: now)
-        case .forceEnd(let end): return try core.forceEnd(end, timeout: timeout, now: now)
+        case .forceEnd(let end): return try core.submit(.forceEnd(end), timeout: timeout, now: now)
         case .status, .cluster: return try core.getStatus(timeout: timeout, now: now)
         // Other calls, or the gateway itself, answer these.
         case .acquire, .renew, .openAPI, .live, .ready, .page, .watch, .metrics: throw .invalid(.notSupported)
@@ -180,7 +180,7 @@ struct APICall: HTTPCall {
         var order = end
         order.claim.id = holder.claimID
         try channel.submit(&core) { (core, timeout) throws(SubmissionError) in
-            try core.forceEnd(order, timeout: timeout, now: now)
+            try core.submit(.forceEnd(order), timeout: timeout, now: now)
         }
         return nil
     }

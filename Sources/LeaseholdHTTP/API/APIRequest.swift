@@ -114,7 +114,7 @@ package enum APIRequest: Hashable, Sendable {
 
     private static func validate(name: String) throws(HTTPError) {
         let bytes = Array(name.utf8)
-        guard unsafe CommandView.validationError(forName: bytes.span.bytes) != nil else { return }
+        guard unsafe bytes.span.bytes.leaseNameError != nil else { return }
         throw HTTPError(
             .badRequest, "name_invalid",
             "a lease name needs 1 to \(Limits.nameBytes) bytes of UTF-8 without control characters")

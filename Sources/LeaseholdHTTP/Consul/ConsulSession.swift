@@ -75,7 +75,7 @@ package struct ConsulSession: Sendable {
         // The limit of Consul.
         lockDelay = min(lockDelay, .seconds(60))
         let bytes = Array(name.utf8)
-        label = unsafe CommandView.validationError(forName: bytes.span.bytes) == nil ? name : caller
+        label = unsafe bytes.span.bytes.leaseNameError == nil ? name : caller
     }
 
     /// Refuses health checks. Nothing would run them, so the locks of a dead client would stay.

@@ -5,8 +5,7 @@ internal import Raft
 
 /// What the lines say about each entry.
 ///
-/// To audit a new command, extend ``writeChange(_:_:_:)``. Both of its switches name every case, so that none is
-/// forgotten.
+/// To audit a new command, extend ``writeChange(_:_:_:)``. It names every operation, so that none is forgotten.
 extension AuditLog {
     // MARK: Leases
 
@@ -64,38 +63,37 @@ extension AuditLog {
     mutating func writeChange(_ payload: RawSpan, _ output: borrowing ApplyOutput, _ header: EntryHeader) {
         guard output.isExecuted, let outcome = output.outcome else { return }
         switch outcome {
-        case .settingsChanged, .quotaChanged, .quarantineEnded, .rightsChanged, .refused(.denied),
-            .bearerToken(.revoked):
-            break
-        // A repeated command returns the token of an earlier entry.
-        case .bearerToken(.created(let id)) where id.rawValue == header.index.rawValue: break
-        case .acquired, .renewed, .released, .cancelled, .updated, .endForced, .transferred, .rightsUnchanged,
-            .bearerToken, .recordWritten, .refused:
-            return
+        case .acquired, .renewed, .released, .cancelled, .updated, .endForced, .transferred, .recordWritten: return
+        // Nothing has changed. A repeated command returns the token of an earlier entry.
+        case .rightsUnchanged, .bearerToken(.unknown), .bearerToken(.limitReached): return
+        case .bearerToken(.created(let id)) where id.rawValue != header.index.rawValue: return
+        case .refused(.denied): break
+        case .refused: return
+        default: break
         }
-        guard let view = try? CommandView(payload), let command = try? Command(decoding: payload) else { return }
-        let change = Change(header: header, principal: String(decoding: view.principal.copiedBytes, as: UTF8.self))
+        guard let command = try? Command(decoding: payload) else { return }
+        let change = Change(header: header, principal: command.header.principal)
         if case .refused(.denied(_, let right, let name, _)) = outcome {
             return write(change, "denied", name: name, note: right.name)
         }
-        switch command {
-        case .settings(_, let changes):
+        switch command.operation {
+        case .settings(let changes):
             for setting in changes {
                 guard let key = SettingKey(rawValue: setting.key) else { continue }
                 write(change, "set", subject: key.name, outcome: key.audited(setting.value))
             }
-        case .quota(_, let quota):
+        case .quota(let quota):
             write(change, "set_quota", name: quota.prefix, outcome: quota.maxClaims.map { "\($0)" } ?? "unlimited")
         case .endQuarantine: write(change, "end_quarantine")
-        case .changeRights(_, .setRules(let rules, _)):
+        case .changeRights(.setRules(let rules, _)):
             let replaced = output.replacedRules ?? []
             for rule in replaced where !rules.contains(rule) { write(change, "remove_rule", rule) }
             for rule in rules where !replaced.contains(rule) { write(change, "add_rule", rule) }
-        case .changeRights(_, .block(let principal)): write(change, "block", subject: principal)
-        case .changeRights(_, .unblock(let principal)): write(change, "unblock", subject: principal)
-        case .changeBearerTokens(_, .create(_, let principal, let note)):
+        case .changeRights(.block(let principal)): write(change, "block", subject: principal)
+        case .changeRights(.unblock(let principal)): write(change, "unblock", subject: principal)
+        case .changeBearerTokens(.create(_, let principal, let note)):
             write(change, "create_token", subject: "\(header.index)", note: note, outcome: principal)
-        case .changeBearerTokens(_, .revoke(let id)): write(change, "revoke_token", subject: "\(id)")
+        case .changeBearerTokens(.revoke(let id)): write(change, "revoke_token", subject: "\(id)")
         // Their effects are events of leases.
         case .acquire, .renew, .release, .cancel, .update, .forceEnd, .transfer, .complete, .writeRecord: return
         }

@@ -44,7 +44,7 @@ extension Replica {
 
     /// A denial repeats the name, and is audited with it. So its length is checked first.
     private func readError(for principal: RawSpan, name: RawSpan) -> LeaseError? {
-        CommandView.validationError(forPrefix: name) ?? machine.authorizationError(for: principal, .read, name: name)
+        name.namePrefixError ?? machine.authorizationError(for: principal, .read, name: name)
     }
 
     /// Returns the error if a principal may no longer read what it has asked for, or nil.
@@ -133,10 +133,12 @@ extension Replica {
     /// The refusal of a command that blocks a member or its own sender. The other nodes would no longer listen to the
     /// member, and the sender would lose its connection before the answer.
     func blockRefusal(_ command: RawSpan) -> Refusal? {
-        guard case .changeRights(let header, .block(let principal)) = try? Command(decoding: command) else {
+        guard let command = try? Command(decoding: command),
+            case .changeRights(.block(let principal)) = command.operation
+        else {
             return nil
         }
-        if principal == header.principal {
+        if principal == command.header.principal {
             let message = "\(principal) cannot block itself: use the certificate of another administrator"
             return Refusal(.denied, message: message)
         }

@@ -130,8 +130,10 @@ extension Replica {
         if command.kind == .renew {
             return machine.heldRecordBytes(wantedBy: command, upTo: ReplicaLimits.recordBytesPerResponse)
         }
-        guard command.kind == .acquire, machine.authorizationError(for: command) == nil else { return 0 }
-        return machine.record(named: command.name)?.byteCount ?? 0
+        guard case .acquire(let acquire) = command.operation, machine.authorizationError(for: command) == nil else {
+            return 0
+        }
+        return machine.record(named: acquire.name)?.byteCount ?? 0
     }
 
     /// Records that requests of a client are forwarded. This node now tells the client about grants. The log

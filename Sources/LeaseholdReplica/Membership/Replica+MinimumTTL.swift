@@ -25,7 +25,7 @@ extension Replica {
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: appliedLogTime)
         var payload: [UInt8] = []
-        Command.settings(header, [SettingChange(.ttlMinimum, UInt64(needed.rawValue))]).encode(into: &payload)
+        Command(header, .settings([SettingChange(.ttlMinimum, UInt64(needed.rawValue))])).encode(into: &payload)
         guard case .appended = unsafe raft.propose(.command, payload: payload.span.bytes, now: now) else { return }
         output.hit(.minimumTTLRaised)
         log(

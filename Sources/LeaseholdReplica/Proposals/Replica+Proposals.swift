@@ -24,7 +24,9 @@ extension Replica {
             if isPowerless(principal) {
                 return addRead(.outcomeWithoutEntry(bytes.copiedBytes), from: requester, as: principal, now: now)
             }
-            if view.kind == .renew { return addRenewal(view, requester, as: principal, now: now) }
+            if case .renew(let renewals) = view.operation {
+                return addRenewal(view, renewals, requester, as: principal, now: now)
+            }
             propose(view, bytes, requester, as: principal, now: now)
         } catch {
             let code: RefusalCode = error == .unsupported ? .notSupported : .malformed
@@ -48,13 +50,13 @@ extension Replica {
             denyRequest(.command, bytes, requester, as: principal, with: error, now: now)
         } else if changesRights, let refusal = blockRefusal(bytes) {
             refuseRequest(requester, with: refusal)
-        } else if view.request.instance >= .clusterTiming {
+        } else if view.header.request.instance >= .clusterTiming {
             // Higher instances are reserved for the cluster's own commands.
             refuseInvalidRequest(requester, with: .malformed)
-        } else if view.hasOverlongName {
+        } else if case .renew(let renewals) = view.operation, renewals.hasOverlongName {
             // Renewals are never refused for lack of disk space, so nobody may use them to fill the journal.
             refuseInvalidRequest(requester, with: .nameInvalid)
-        } else if view.kind == .renew, view.itemCount > machine.maxRenewedClaims(of: principal) {
+        } else if case .renew(let renewals) = view.operation, renewals.count > machine.maxRenewedClaims(of: principal) {
             refuseRequest(requester, with: Refusal(.denied, message: "no rule allows it to hold a lease"))
         } else {
             return true
@@ -71,15 +73,15 @@ extension Replica {
             return respond(to: requester, fromMemory: outcome)
         }
         #endif
-        if view.mayGrowState, let refusal = diskRefusal() { return refuseRequest(requester, with: refusal) }
-        let (client, owner, time) = (view.request.instance, admission.owner(principal), nextLogTime(now: now))
+        if view.operation.mayGrowState, let refusal = diskRefusal() { return refuseRequest(requester, with: refusal) }
+        let (client, owner, time) = (view.header.request.instance, admission.owner(principal), nextLogTime(now: now))
         let work =
             machine.estimatedWork(of: view, at: time, pending: proposals.growth)
             + machine.estimatedWork(
                 ofAcknowledgementIn: view, after: proposals.lowestUnanswered(of: client, owner),
                 pending: proposals.growth)
             + bytes.byteCount * Work.byte + dueWorkPerEntry(at: time)
-        let isUrgent = RequestOperation.command.isUrgent(bytes)
+        let isUrgent = view.traits.priority == .urgent
         guard let ticket = admit(requester, as: principal, to: .proposals, units: work, isUrgent: isUrgent) else {
             return
         }
@@ -93,7 +95,7 @@ extension Replica {
                 wantedRecordCount: view.wantedRecordCount)
             proposals.add(request, index: index, term: term)
             if view.kind == .changeBearerTokens { proposals.lastBearerTokenChange = index }
-            return proposals.recordLowestUnanswered(view.lowestUnanswered, of: client, owner)
+            return proposals.recordLowestUnanswered(view.header.lowestUnanswered, of: client, owner)
         case .notLeader, .transferring: respondNotLeader(to: requester)
         case .tooManyUncommitted: refuseRequest(requester, with: logFullRefusal())
         }
@@ -178,19 +180,20 @@ extension Replica {
 
     /// Adds a renewal to the batch of this turn.
     private mutating func addRenewal(
-        _ renewal: borrowing CommandView, _ requester: Requester, as principal: RawSpan, now: TimeReading
+        _ renewal: borrowing CommandView, _ claims: borrowing RenewalsView, _ requester: Requester,
+        as principal: RawSpan, now: TimeReading
     ) {
-        let (claims, claimCount) = (renewal.items, renewal.itemCount)
         let work =
-            machine.estimatedWork(of: renewal, at: appliedLogTime, pending: proposals.growth) + claims.byteCount
+            machine.estimatedWork(of: renewal, at: appliedLogTime, pending: proposals.growth) + claims.items.byteCount
             * Work.byte
         guard let ticket = admit(requester, as: principal, to: .proposals, units: work, isUrgent: true) else { return }
-        if !proposals.renewals.hasRoom(forBytes: claims.byteCount, claimCount: claimCount) {
+        if !proposals.renewals.hasRoom(forBytes: claims.items.byteCount, claimCount: claims.count) {
             proposeRenewalBatch(now: now)
         }
         let request = PendingProposals.Request(
-            requester: requester, ticket: ticket, claimCount: claimCount, wantedRecordCount: renewal.wantedRecordCount)
-        proposals.addRenewal(claims, of: request)
+            requester: requester, ticket: ticket, claimCount: claims.count, wantedRecordCount: renewal.wantedRecordCount
+        )
+        proposals.addRenewal(claims.items, of: request)
     }
 
     /// Proposes the renewals of this turn as one entry.

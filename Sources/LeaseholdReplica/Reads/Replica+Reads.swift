@@ -70,7 +70,7 @@ extension Replica {
         _ operation: RequestOperation, _ body: RawSpan, as principal: RawSpan
     ) throws(ReadRequestError) -> (query: ReadQuery, isStale: Bool) {
         func checked(_ name: RawSpan) throws(ReadRequestError) -> [UInt8] {
-            guard CommandView.validationError(forName: name) == nil else { throw .invalidName }
+            guard name.leaseNameError == nil else { throw .invalidName }
             return name.copiedBytes
         }
         switch operation {

@@ -13,7 +13,7 @@ extension Replica {
         }
         let nameError =
             request.isPrefix
-            ? CommandView.validationError(forPrefix: request.text) : CommandView.validationError(forName: request.text)
+            ? request.text.namePrefixError : request.text.leaseNameError
         if let nameError { return refuseInvalidRequest(requester, with: nameError) }
         guard stopState == .running else {
             return refuseRequest(requester, with: Refusal(.shuttingDown, retryAfter: retryDelay))

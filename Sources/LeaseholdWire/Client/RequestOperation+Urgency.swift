@@ -4,14 +4,14 @@ internal import LeaseholdBase
 extension RequestOperation {
     /// Whether a delay or a refusal of a request could lose a lease or block one.
     ///
-    /// Clients, followers and the leader all ask here, and serve such requests beyond their limits for others. They are
-    /// renewals, releases and cancels, the reads with which clients of Kubernetes and Consul renew, the requests
-    /// with which a gateway waits for a grant or looks for a leader, and those with which an administrator ends a flood.
+    /// Clients, followers and the leader serve such requests beyond their limits for others. They are the commands with
+    /// ``CommandTraits/Priority/urgent``, the reads with which clients of Kubernetes and Consul renew, and the requests
+    /// with which a gateway waits for a grant or looks for a leader.
     /// - Parameter body: The encoded request.
-    /// - Complexity: O(1) for commands other than writes of records, otherwise O(body).
+    /// - Complexity: O(1) for commands, otherwise O(body).
     package func isUrgent(_ body: RawSpan) -> Bool {
         switch self {
-        case .command: return Self.isUrgent(command: body)
+        case .command: return CommandTraits(ofEncoded: body)?.priority == .urgent
         case .get, .records: return Self.isForeignRenewalUrgent && isReadBeforeRenewal(body)
         case .followClaims, .members: return true
         case .list, .status, .settings, .transfer, .changeMembers, .snapshot, .token, .history, .watch, .cancelWatch,
@@ -25,18 +25,6 @@ extension RequestOperation {
         if planted(.foreignRenewalsNotUrgent) { return false }
         #endif
         return true
-    }
-
-    private static func isUrgent(command: RawSpan) -> Bool {
-        guard command.byteCount >= 2 else { return false }
-        switch CommandKind(rawValue: command[1]) {
-        case .renew, .release, .complete, .cancel, .changeRights, .changeBearerTokens: return true
-        case .writeRecord:
-            guard isForeignRenewalUrgent, let view = try? CommandView(command) else { return false }
-            return view.writesRecordAndRenewsOrReleases
-        case .acquire, .update, .settings, .forceEnd, .transfer, .quota, .endQuarantine, nil:
-            return false
-        }
     }
 
     private func isReadBeforeRenewal(_ body: RawSpan) -> Bool {

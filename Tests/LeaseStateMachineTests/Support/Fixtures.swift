@@ -9,57 +9,65 @@ enum Fixtures {
 
     static let commands: [Command] =
         [
-            .acquire(
+            Command(
                 header,
-                Acquire(
-                    name: "jobs/é", holder: "host:1", ttl: .seconds(15), value: [1, 2, 255], capacity: 3,
-                    wait: .upTo(.seconds(2)), lockDelay: .seconds(4))),
-            .acquire(header, Acquire(name: "n", holder: "h", ttl: .milliseconds(500))),
-            .acquire(header, Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever)),
-            .acquire(
+                .acquire(
+                    Acquire(
+                        name: "jobs/é", holder: "host:1", ttl: .seconds(15), value: [1, 2, 255], capacity: 3,
+                        wait: .upTo(.seconds(2)), lockDelay: .seconds(4)))),
+            Command(header, .acquire(Acquire(name: "n", holder: "h", ttl: .milliseconds(500)))),
+            Command(header, .acquire(Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever))),
+            Command(
                 header,
-                Acquire(
-                    name: "n", holder: "h", ttl: .seconds(1), value: [7],
-                    budget: BudgetRule(of: "é", .minAvailable(.percentage(75)), member: ClaimID(9)))),
-            .acquire(
+                .acquire(
+                    Acquire(
+                        name: "n", holder: "h", ttl: .seconds(1), value: [7],
+                        budget: BudgetRule(of: "é", .minAvailable(.percentage(75)), member: ClaimID(9))))),
+            Command(
                 header,
-                Acquire(
-                    name: "n", holder: "h", ttl: .seconds(1),
-                    budget: BudgetRule(of: "s", .maxUnavailable(.count(.max))))),
+                .acquire(
+                    Acquire(
+                        name: "n", holder: "h", ttl: .seconds(1),
+                        budget: BudgetRule(of: "s", .maxUnavailable(.count(.max)))))),
             .renew([]),
             .renew([
                 Renewal(claimID: ClaimID(1)), Renewal(claimID: ClaimID(.max), name: "n", principal: "p"),
                 Renewal(claimID: ClaimID(3), name: "longer name"),
             ]),
             .renew((1...40).map { Renewal(claimID: ClaimID($0)) }),
-            .release(header, ClaimReference(id: ClaimID(4), name: "n")),
-            .release(header, ClaimReference(id: ClaimID(4))),
-            .cancel(header, Cancel(target: RequestID.of(1, 2), name: "n")),
-            .update(header, Update(claim: ClaimReference(id: ClaimID(4), name: "n"), value: [9, 8, 7])),
-            .settings(header, SettingKey.allCases.map { SettingChange($0, 12) }),
-            .forceEnd(
+            Command(header, .release(ClaimReference(id: ClaimID(4), name: "n"))),
+            Command(header, .release(ClaimReference(id: ClaimID(4)))),
+            Command(header, .cancel(Cancel(target: RequestID.of(1, 2), name: "n"))),
+            Command(header, .update(Update(claim: ClaimReference(id: ClaimID(4), name: "n"), value: [9, 8, 7]))),
+            Command(header, .settings(SettingKey.allCases.map { SettingChange($0, 12) })),
+            Command(
                 header,
-                ForcedEnd(
-                    claim: ClaimReference(id: ClaimID(4), name: "n"), mode: .broken(grace: .seconds(3)), by: "é",
-                    note: "why")),
-            .forceEnd(header, ForcedEnd(claim: ClaimReference(id: ClaimID(4)), mode: .revokedNow, by: "a")),
-            .transfer(header, LeaseTransfer(claim: ClaimReference(id: ClaimID(4), name: "n"), successor: ClaimID(7))),
-            .quota(header, Quota(prefix: "jobs/", maxClaims: 9)),
-            .quota(header, Quota(prefix: "jobs/", maxClaims: nil)),
-            .acquire(
-                header, Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever, oncePer: .seconds(3_600))),
-            .complete(header, ClaimReference(id: ClaimID(4), name: "n")), .endQuarantine(header),
-            .changeRights(header, .setRules([], replacing: 7)),
-            .changeRights(
+                .forceEnd(
+                    ForcedEnd(
+                        claim: ClaimReference(id: ClaimID(4), name: "n"), mode: .broken(grace: .seconds(3)), by: "é",
+                        note: "why"))),
+            Command(header, .forceEnd(ForcedEnd(claim: ClaimReference(id: ClaimID(4)), mode: .revokedNow, by: "a"))),
+            Command(
                 header,
-                .setRules(
-                    [
-                        RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
-                        RightsRule(principal: "*", right: .read, prefix: ""),
-                    ], replacing: 0)),
-            .changeRights(header, .block("client/a")), .changeRights(header, .unblock("client/a")),
-            .changeBearerTokens(header, .revoke(BearerTokenID(7))),
-        ] + recordWrites.map { .writeRecord(header, $0) }
+                .transfer(LeaseTransfer(claim: ClaimReference(id: ClaimID(4), name: "n"), successor: ClaimID(7)))),
+            Command(header, .quota(Quota(prefix: "jobs/", maxClaims: 9))),
+            Command(header, .quota(Quota(prefix: "jobs/", maxClaims: nil))),
+            Command(
+                header,
+                .acquire(Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever, oncePer: .seconds(3_600)))),
+            Command(header, .complete(ClaimReference(id: ClaimID(4), name: "n"))), Command(header, .endQuarantine),
+            Command(header, .changeRights(.setRules([], replacing: 7))),
+            Command(
+                header,
+                .changeRights(
+                    .setRules(
+                        [
+                            RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
+                            RightsRule(principal: "*", right: .read, prefix: ""),
+                        ], replacing: 0))),
+            Command(header, .changeRights(.block("client/a"))), Command(header, .changeRights(.unblock("client/a"))),
+            Command(header, .changeBearerTokens(.revoke(BearerTokenID(7)))),
+        ] + recordWrites.map { Command(header, .writeRecord($0)) }
 
     private static let recordWrites = [
         RecordWrite(name: "n", content: [1, 2], version: 0, ttl: .seconds(2), flags: .max),

@@ -103,18 +103,18 @@ extension TestLog {
         log.acquire("jobs/1-0", 5)
         log.release(1, 1)
         log.acquire("short", 2, ttl: .milliseconds(500))
-        log.apply(.cancel(log.header(3), Cancel(target: RequestID.of(8, 4), name: "never")))
+        log.apply(Command(log.header(3), .cancel(Cancel(target: RequestID.of(8, 4), name: "never"))))
         log.apply(
-            .acquire(
+            Command(
                 RequestHeader(
                     request: RequestID.of(9, 3), lowestUnanswered: RequestSequence(1), newestSeen: log.machine.logTime,
-                    principal: "who"), Acquire(name: "é", holder: "ü", ttl: .seconds(20))))
+                    principal: "who"), .acquire(Acquire(name: "é", holder: "ü", ttl: .seconds(20)))))
         log.apply(
-            .acquire(
+            Command(
                 RequestHeader(
                     request: RequestID.of(9, 4), lowestUnanswered: RequestSequence(1), newestSeen: log.machine.logTime),
-                Acquire(name: "z", holder: "h", ttl: .seconds(20))))
-        log.apply(.quota(log.header(9), Quota(prefix: "jobs/", maxClaims: 99)))
+                .acquire(Acquire(name: "z", holder: "h", ttl: .seconds(20)))))
+        log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: 99))))
         log.pulse(after: .seconds(1))
         return log
     }

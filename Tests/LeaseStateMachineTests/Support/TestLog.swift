@@ -61,7 +61,7 @@ struct TestLog {
         _ name: String, _ client: UInt64 = 1, holder: String = "h", ttl: Nanoseconds = .seconds(10),
         value: [UInt8] = []
     ) -> Outcome? {
-        apply(.acquire(header(client), Acquire(name: name, holder: holder, ttl: ttl, value: value)))
+        apply(Command(header(client), .acquire(Acquire(name: name, holder: holder, ttl: ttl, value: value))))
     }
 
     /// An acquire with all options.
@@ -70,37 +70,41 @@ struct TestLog {
         lockDelay: Nanoseconds = .zero, oncePer: Nanoseconds? = nil
     ) -> Outcome? {
         apply(
-            .acquire(
+            Command(
                 header(client),
-                Acquire(
-                    name: name, holder: "h\(client)", ttl: ttl, capacity: capacity, wait: wait, lockDelay: lockDelay,
-                    oncePer: oncePer)))
+                .acquire(
+                    Acquire(
+                        name: name, holder: "h\(client)", ttl: ttl, capacity: capacity, wait: wait,
+                        lockDelay: lockDelay,
+                        oncePer: oncePer))))
     }
 
     @discardableResult mutating func forceEnd(_ claim: UInt64, _ end: ForcedEndMode, name: String = "")
         -> Outcome?
     {
         apply(
-            .forceEnd(
+            Command(
                 header(99),
-                ForcedEnd(
-                    claim: ClaimReference(id: ClaimID(claim), name: name), mode: end, by: "ops", note: "why")))
+                .forceEnd(
+                    ForcedEnd(
+                        claim: ClaimReference(id: ClaimID(claim), name: name), mode: end, by: "ops", note: "why"))))
     }
 
     @discardableResult mutating func transfer(_ claim: UInt64, to successor: UInt64, _ client: UInt64) -> Outcome? {
         apply(
-            .transfer(
-                header(client), LeaseTransfer(claim: ClaimReference(id: ClaimID(claim)), successor: ClaimID(successor)))
+            Command(
+                header(client),
+                .transfer(LeaseTransfer(claim: ClaimReference(id: ClaimID(claim)), successor: ClaimID(successor))))
         )
     }
 
     @discardableResult mutating func release(_ claim: UInt64, _ client: UInt64 = 1, name: String = "") -> Outcome? {
-        apply(.release(header(client), ClaimReference(id: ClaimID(claim), name: name)))
+        apply(Command(header(client), .release(ClaimReference(id: ClaimID(claim), name: name))))
     }
 
     /// Releases a claim and records its success.
     @discardableResult mutating func complete(_ claim: UInt64, _ client: UInt64) -> Outcome? {
-        apply(.complete(header(client), ClaimReference(id: ClaimID(claim))))
+        apply(Command(header(client), .complete(ClaimReference(id: ClaimID(claim)))))
     }
 
     @discardableResult mutating func renew(_ claims: UInt64...) -> [ClaimStatus] {

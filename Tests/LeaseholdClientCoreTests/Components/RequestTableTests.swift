@@ -65,18 +65,14 @@ struct RequestTableTests {
         table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
         #expect(try lowestUnanswered(table[index].body) == target.sequence)
         table.complete(index)
-        let next = try table.submit(.release, timeout: nil, now: context.now, &context)
+        let next = try table.submit(.command, timeout: nil, now: context.now, &context)
         table[next].command = .release(ClaimReference(id: ClaimID(1), name: "jobs/a"))
         table.encode(next, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
         #expect(try lowestUnanswered(table[next].body) == RequestSequence(3) && table.brokenInvariant == nil)
     }
 
     private func lowestUnanswered(_ body: [UInt8]) throws -> RequestSequence? {
-        switch try Command(decoding: body.span.bytes) {
-        case .cancel(let header, _): header.lowestUnanswered
-        case .release(let header, _): header.lowestUnanswered
-        default: nil
-        }
+        try Command(decoding: body.span.bytes).header.lowestUnanswered
     }
 
     @Test mutating func failedRenewalIsRemovedUnlessAnAnswerMayArrive() {

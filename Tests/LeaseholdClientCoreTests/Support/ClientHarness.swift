@@ -21,10 +21,9 @@ struct SentRequest {
     /// Whether a follower may forward it to the leader.
     var isForwardable = false
 
-    var command: Command? {
-        guard operation == .command else { return nil }
-        return try? Command(decoding: body.span.bytes)
-    }
+    var header: RequestHeader? { decoded?.header }
+    var command: Command.Operation? { decoded?.operation }
+    private var decoded: Command? { operation == .command ? try? Command(decoding: body.span.bytes) : nil }
 }
 
 /// A client core with a clock. The test plays the nodes.

@@ -49,7 +49,7 @@ struct SnapshotCommandTests {
             let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(number))
             let header = RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: .zero)
             var payload: [UInt8] = []
-            Command.acquire(header, Acquire(name: "jobs/\(number)", holder: "h", ttl: .seconds(9))).encode(
+            Command(header, .acquire(Acquire(name: "jobs/\(number)", holder: "h", ttl: .seconds(9)))).encode(
                 into: &payload)
             let stamp = EntryStamp(index: LogIndex(number + 1), logTime: LogTime(5_000_000), wallTime: saved)
             try machine.apply(payload.span.bytes, at: stamp, into: &output)
@@ -58,9 +58,9 @@ struct SnapshotCommandTests {
             let administrator = ClientInstance(10)
             let secret = try #require(unsafe BearerTokenHash([UInt8](repeating: 7, count: 32).span.bytes))
             let changes: [(UInt64, (RequestHeader) -> Command)] = [
-                (4, { .changeRights($0, .setRules(rules, replacing: 0)) }),
-                (5, { .changeRights($0, .block("client/eve")) }),
-                (6, { .changeBearerTokens($0, .create(secret, principal: "client/cron", note: "billing")) }),
+                (4, { Command($0, .changeRights(.setRules(rules, replacing: 0))) }),
+                (5, { Command($0, .changeRights(.block("client/eve"))) }),
+                (6, { Command($0, .changeBearerTokens(.create(secret, principal: "client/cron", note: "billing"))) }),
             ]
             for (index, command) in changes {
                 let request = RequestID(instance: administrator, sequence: RequestSequence(index))

@@ -60,7 +60,7 @@ struct AuditTests {
         _ node: inout SingleNode, _ name: String, _ sequence: UInt64, wait: Wait = .none
     ) throws -> UInt64 {
         let outcome = try send(&node, as: "client/worker", sequence) {
-            .acquire($0, Acquire(name: name, holder: "host:1", ttl: .seconds(9), wait: wait))
+            Command($0, .acquire(Acquire(name: name, holder: "host:1", ttl: .seconds(9), wait: wait)))
         }
         guard case .acquired(let claim, _) = outcome else { return 0 }
         return claim.rawValue
@@ -73,11 +73,11 @@ struct AuditTests {
         let second = try acquire(&node, "jobs/\"a\"", 2, wait: .forever)
         let end = ForcedEnd(
             claim: ClaimReference(id: ClaimID(first)), mode: .revokedNow, by: "Ana", note: "it is stuck")
-        try send(&node, as: "admin/ana", 1) { .forceEnd($0, end) }
+        try send(&node, as: "admin/ana", 1) { Command($0, .forceEnd(end)) }
         let applied = node.replica.appliedIndex
         let grace = ForcedEnd(claim: ClaimReference(id: ClaimID(second)), mode: .broken(grace: .zero), by: "admin/ana")
-        try send(&node, as: "admin/ana", 2) { .forceEnd($0, grace) }
-        try send(&node, as: "client/worker", 3) { .release($0, ClaimReference(id: ClaimID(second))) }
+        try send(&node, as: "admin/ana", 2) { Command($0, .forceEnd(grace)) }
+        try send(&node, as: "client/worker", 3) { Command($0, .release(ClaimReference(id: ClaimID(second)))) }
         func line(_ action: String, _ claim: UInt64, token: UInt64? = nil, _ rest: String = "") -> String {
             #"{"principal":"client/worker","action":"\#(action)","name":"jobs/\"a\"","claim":"\#(claim)","#
                 + #""token":"\#(token ?? claim)","holder":"host:1"\#(rest)}"#
@@ -99,17 +99,17 @@ struct AuditTests {
                 == [
                     #"{"action":"add_member","subject":"1","note":"127.0.0.1:1","outcome":"voter"}"#
                 ])
-        try send(&node, as: "admin/ana", 1) { .settings($0, [SettingChange(.ttlMinimum, 2_000_000_000)]) }
+        try send(&node, as: "admin/ana", 1) { Command($0, .settings([SettingChange(.ttlMinimum, 2_000_000_000)])) }
         let rules = ["a", "b"].map { RightsRule(principal: "client/\($0)", right: .hold, prefix: "jobs/") }
         for (sequence, list) in [[rules[0]], [rules[1]]].enumerated() {
             let version = node.replica.machine.rights.version
             try send(&node, as: "admin/ana", UInt64(sequence + 2)) {
-                .changeRights($0, .setRules(list, replacing: version))
+                Command($0, .changeRights(.setRules(list, replacing: version)))
             }
         }
-        try send(&node, as: "admin/ana", 4) { .changeRights($0, .block("client/b")) }
+        try send(&node, as: "admin/ana", 4) { Command($0, .changeRights(.block("client/b"))) }
         // A retry changes nothing.
-        try send(&node, as: "admin/ana", 4) { .changeRights($0, .block("client/b")) }
+        try send(&node, as: "admin/ana", 4) { Command($0, .changeRights(.block("client/b"))) }
         let second = Member(
             id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
         var body: [UInt8] = []
@@ -132,7 +132,7 @@ struct AuditTests {
         _ = takeLines(&node)
         for sequence in 1...5 as ClosedRange<UInt64> {
             let quota = Quota(prefix: "a", maxClaims: 1)
-            let outcome = try send(&node, as: "client/worker", sequence) { .quota($0, quota) }
+            let outcome = try send(&node, as: "client/worker", sequence) { Command($0, .quota(quota)) }
             #expect(outcome == nil)
         }
         node.replica.auditRefusedConnection(from: "10.0.0.9", reason: "unknown \u{1}")
@@ -153,7 +153,9 @@ struct AuditTests {
             let claim = try acquire(&node, "jobs/\(number)", number * 3)
             _ = try acquire(&node, "jobs/\(number)", number * 3 + 1, wait: .forever)
             // This entry has two lines.
-            try send(&node, as: "client/worker", number * 3 + 2) { .release($0, ClaimReference(id: ClaimID(claim))) }
+            try send(&node, as: "client/worker", number * 3 + 2) {
+                Command($0, .release(ClaimReference(id: ClaimID(claim))))
+            }
         }
         let all = lines(node)
         #expect(all.count == 10)

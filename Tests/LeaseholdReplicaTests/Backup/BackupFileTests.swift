@@ -124,7 +124,7 @@ struct BackupFileTests {
             let header = RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: .zero)
             var payload: [UInt8] = []
             let value = [UInt8](repeating: UInt8(truncatingIfNeeded: number), count: 1000)
-            Command.acquire(header, Acquire(name: "jobs/\(number)", holder: "h", ttl: .seconds(9), value: value))
+            Command(header, .acquire(Acquire(name: "jobs/\(number)", holder: "h", ttl: .seconds(9), value: value)))
                 .encode(into: &payload)
             let stamp = EntryStamp(index: LogIndex(number), logTime: LogTime(number), wallTime: WallTime(number))
             try machine.apply(payload.span.bytes, at: stamp, into: &output)

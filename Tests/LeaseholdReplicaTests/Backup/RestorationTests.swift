@@ -72,7 +72,7 @@ struct RestorationTests {
             let request = RequestID(instance: ClientInstance(77), sequence: RequestSequence(sequence))
             let header = RequestHeader(
                 request: request, lowestUnanswered: request.sequence, newestSeen: machine.logTime)
-            return .acquire(header, Acquire(name: name, holder: "h", ttl: .seconds(5)))
+            return Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(5))))
         }
         let held = try #require(machine.lease(named: "jobs/a").holders.first)
         _ = try apply(.renew([Renewal(claimID: held.claimID)]), after: .seconds(1))

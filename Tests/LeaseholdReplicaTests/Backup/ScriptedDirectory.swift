@@ -117,7 +117,9 @@ struct ScriptedDirectory {
 
     /// Appends an acquire.
     mutating func acquire(_ name: String, ttl: Nanoseconds = .seconds(60), value: [UInt8] = [1, 2]) {
-        append(.command, bytes(.acquire(header(), Acquire(name: name, holder: "host:\(name)", ttl: ttl, value: value))))
+        append(
+            .command,
+            bytes(Command(header(), .acquire(Acquire(name: name, holder: "host:\(name)", ttl: ttl, value: value)))))
     }
 
     mutating func header() -> RequestHeader {

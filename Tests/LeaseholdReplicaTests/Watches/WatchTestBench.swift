@@ -50,11 +50,11 @@ struct WatchTestBench {
         let header = RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: machine.logTime)
         let command: Command
         if let name {
-            command = .acquire(header, Acquire(name: name, holder: "h", ttl: .seconds(60)))
+            command = Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(60))))
             claims.append(ClaimReference(id: ClaimID(sequence), name: name))
         } else {
             guard !claims.isEmpty else { return sequence -= 1 }
-            command = .release(header, claims.removeFirst())
+            command = Command(header, .release(claims.removeFirst()))
         }
         var payload: [UInt8] = []
         command.encode(into: &payload)

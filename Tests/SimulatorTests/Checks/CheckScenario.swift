@@ -100,7 +100,7 @@ struct ClaimFixture {
             lockDelay: .milliseconds(lockDelay))
         ledger.checkGrant(
             ClaimID(index), FencingToken(token ?? index), name, Self.entry(index, time, at: at),
-            .acquire(Self.makeHeader(request ?? index), acquire), &findings)
+            Command(Self.makeHeader(request ?? index), .acquire(acquire)), &findings)
     }
 
     /// Adds a claim to the queue.
@@ -110,7 +110,7 @@ struct ClaimFixture {
     ) {
         let acquire = Acquire(name: "a", holder: "x", ttl: .milliseconds(ttl), capacity: capacity, wait: wait)
         ledger.checkQueued(
-            ClaimID(index), "a", Self.entry(index, time), .acquire(Self.makeHeader(request ?? index), acquire),
+            ClaimID(index), "a", Self.entry(index, time), Command(Self.makeHeader(request ?? index), .acquire(acquire)),
             &findings)
     }
 
@@ -131,12 +131,12 @@ struct ClaimFixture {
 
     static func forceEnd(_ claim: UInt64, _ end: ForcedEndMode) -> Command {
         let reference = ClaimReference(id: ClaimID(claim), name: "a")
-        return .forceEnd(makeHeader(99), ForcedEnd(claim: reference, mode: end, by: "op"))
+        return Command(makeHeader(99), .forceEnd(ForcedEnd(claim: reference, mode: end, by: "op")))
     }
 
     static func transfer(_ claim: UInt64, to successor: UInt64) -> Command {
         let reference = ClaimReference(id: ClaimID(claim), name: "a")
-        return .transfer(makeHeader(99), LeaseTransfer(claim: reference, successor: ClaimID(successor)))
+        return Command(makeHeader(99), .transfer(LeaseTransfer(claim: reference, successor: ClaimID(successor))))
     }
 
     mutating func renew(
@@ -153,7 +153,7 @@ struct ClaimFixture {
     ) { ledger.checkEnd(ClaimID(claim), .expired, Self.entry(index, time, at: at), nil, &findings) }
 
     mutating func release(_ claim: UInt64, by named: UInt64? = nil, _ index: UInt64, _ findings: inout Findings) {
-        let command = Command.release(Self.makeHeader(index), ClaimReference(id: ClaimID(named ?? claim), name: "a"))
+        let command = Command(Self.makeHeader(index), .release(ClaimReference(id: ClaimID(named ?? claim), name: "a")))
         ledger.checkEnd(ClaimID(claim), .released, Self.entry(index, 100), command, &findings)
     }
 }

@@ -94,7 +94,7 @@ enum ClaimScenarios {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             let other = RequestID(instance: ClientInstance(7), sequence: RequestSequence(4))
-            let command = Command.cancel(ClaimFixture.makeHeader(6), Cancel(target: other, name: "a"))
+            let command = Command(ClaimFixture.makeHeader(6), .cancel(Cancel(target: other, name: "a")))
             bench.ledger.checkEnd(ClaimID(5), .cancelled, ClaimFixture.entry(6, 100), command, &$0)
         },
         .init(20, "a request is granted twice") {

@@ -17,7 +17,7 @@ struct WatchFixture {
         for (number, name) in ["a", "b", "a/2", "a/3"].enumerated() {
             let index = UInt64(number + 1)
             var payload: [UInt8] = []
-            Command.acquire(ClaimFixture.makeHeader(index), Acquire(name: name, holder: "x", ttl: .seconds(5)))
+            Command(ClaimFixture.makeHeader(index), .acquire(Acquire(name: name, holder: "x", ttl: .seconds(5))))
                 .encode(into: &payload)
             let header = EntryHeader(
                 index: LogIndex(index), term: Term(1), logTime: LogTime(index), wallTime: WallTime(0), kind: .command,

@@ -67,7 +67,7 @@ struct CoverageTests {
         let cancel = Cancel(
             target: RequestID(instance: ClientInstance(2), sequence: RequestSequence(1)), name: "name")
         var bytes: [UInt8] = []
-        Command.cancel(asked, cancel).encode(into: &bytes)
+        Command(asked, .cancel(cancel)).encode(into: &bytes)
         var ahead = one
         try ahead.apply(
             bytes.span.bytes, at: EntryStamp(index: LogIndex(2), logTime: LogTime(6), wallTime: .zero), into: &output)

@@ -85,12 +85,12 @@ struct HistoryFixture {
     mutating func acquire(_ client: Int, _ name: String, ttl: Int64 = 1_000, value: [UInt8] = []) {
         let header = makeHeader(client)
         let acquire = Acquire(name: name, holder: "c\(client)", ttl: .milliseconds(ttl), value: value)
-        call(client, .acquire(acquire, isManaged: false), .acquire(header, acquire), header.request)
+        call(client, .acquire(acquire, isManaged: false), Command(header, .acquire(acquire)), header.request)
     }
 
     mutating func release(_ client: Int, _ claim: ClaimID, _ name: String = "a") {
         let (header, reference) = (makeHeader(client), ClaimReference(id: claim, name: name))
-        call(client, .release(reference), .release(header, reference), header.request)
+        call(client, .release(reference), Command(header, .release(reference)), header.request)
     }
 
     mutating func renew(_ client: Int, _ items: [Renewal]) { call(client, .renew(items), .renew(items), nil) }

@@ -28,7 +28,7 @@ struct LogReplayTests {
         fixture.wait(10)
         let header = fixture.makeHeader(1)
         let changes = [SettingChange(.endedClaims, 7)]
-        fixture.call(1, .changeSettings(changes), .settings(header, changes), header.request)
+        fixture.call(1, .changeSettings(changes), Command(header, .settings(changes)), header.request)
         let after = fixture.now
         func violations(_ asked: UInt64, _ completedAt: UInt64, _ settings: Settings) -> [Int] {
             let read = LogReplayChecker.SettingsRead(
@@ -90,7 +90,7 @@ struct LogReplayTests {
                 name: "a", holder: "x", ttl: .seconds(1), wait: wait, lockDelay: .seconds(isChanged ? 5 : 0))
             // A waiting client may repeat its acquire with the remaining wait time.
             let sent = Acquire(name: "a", holder: "x", ttl: .seconds(1), wait: isWaiting ? .upTo(.seconds(2)) : .none)
-            fixture.call(1, .acquire(asked, isManaged: false), .acquire(header, sent), header.request)
+            fixture.call(1, .acquire(asked, isManaged: false), Command(header, .acquire(sent)), header.request)
             #expect(violated(fixture.history, fixture) == (isChanged ? [20] : []))
         }
     }
@@ -141,14 +141,14 @@ struct LogReplayTests {
                 let header = fixture.makeHeader(client)
                 let update = Update(
                     claim: ClaimReference(id: claim, name: random.chance(1, in: 2) ? name : ""), value: [1, 2])
-                fixture.call(client, .update(update), .update(header, update), header.request)
+                fixture.call(client, .update(update), Command(header, .update(update)), header.request)
             case 6:
                 let header = fixture.makeHeader(client)
                 let target = RequestID(
                     instance: ClientInstance(100 + 1 + random.below(4)),
                     sequence: RequestSequence(1 + random.below(header.request.sequence.rawValue + 3)))
                 let cancel = Cancel(target: target, name: name)
-                fixture.call(client, .cancel(cancel), .cancel(header, cancel), header.request)
+                fixture.call(client, .cancel(cancel), Command(header, .cancel(cancel)), header.request)
             case 7: fixture.get(client, name, stale: random.chance(1, in: 2))
             case 8:
                 fixture.list(
@@ -158,8 +158,9 @@ struct LogReplayTests {
                 // The command is remembered and repeated later.
                 let header = fixture.makeHeader(client, settles: false)
                 let acquire = Acquire(name: name, holder: "c\(client)", ttl: .seconds(1))
-                requests.append((header, .acquire(header, acquire), .acquire(acquire, isManaged: false)))
-                fixture.call(client, .acquire(acquire, isManaged: false), .acquire(header, acquire), header.request)
+                requests.append((header, Command(header, .acquire(acquire)), .acquire(acquire, isManaged: false)))
+                fixture.call(
+                    client, .acquire(acquire, isManaged: false), Command(header, .acquire(acquire)), header.request)
             case 10:
                 guard let (_, command, _) = requests.popLast() else { break }
                 fixture.commit(command)
@@ -216,15 +217,15 @@ struct LogReplayTests {
             header.principal = principal
             return header
         }
-        fixture.commit(.settings(header(1, ""), [SettingChange(.endedClaims, 1)]))
+        fixture.commit(Command(header(1, ""), .settings([SettingChange(.endedClaims, 1)])))
         fixture.wait(1)
         fixture.pulse()
         fixture.commit(
-            .acquire(header(2, "client/b"), Acquire(name: "a", holder: "b", ttl: .seconds(1), wait: .forever)))
-        fixture.commit(.changeRights(header(3, "admin/ana"), .block("client/b")))
+            Command(header(2, "client/b"), .acquire(Acquire(name: "a", holder: "b", ttl: .seconds(1), wait: .forever))))
+        fixture.commit(Command(header(3, "admin/ana"), .changeRights(.block("client/b"))))
         let revocation = ForcedEnd(claim: ClaimReference(id: ClaimID(2), name: "a"), mode: .revokedNow, by: "ana")
         let request = header(3, "admin/ana")
-        fixture.call(3, .forceEnd(revocation), .forceEnd(request, revocation), request.request)
+        fixture.call(3, .forceEnd(revocation), Command(request, .forceEnd(revocation)), request.request)
         #expect(fixture.machine.status(of: ClaimID(2)) == .unknown)
         #expect(violated(fixture.history, fixture) == [])
     }
@@ -308,7 +309,7 @@ struct LogReplayTests {
             let cancel = Cancel(target: header.request, name: "a")
             _ = fixture.begin(1, .cancel(cancel), fixture.makeHeader(1, settles: false).request)
         }
-        fixture.commit(.acquire(header, acquire))
+        fixture.commit(Command(header, .acquire(acquire)))
         fixture.wait(1)
         let reported = Outcome.acquired(claim: ClaimID(2), .ended(.cancelled))
         fixture.history.recordCompletion(of: number, .done(.outcome(reported)), at: fixture.now)
@@ -341,7 +342,7 @@ struct LogReplayTests {
         fixture.pulse()
         let header = fixture.makeHeader(1)
         let acquire = Acquire(name: "a", holder: "c1", ttl: .seconds(1))
-        let (outcome, _) = fixture.commit(.acquire(header, acquire))
+        let (outcome, _) = fixture.commit(Command(header, .acquire(acquire)))
         fixture.wait(1)
         let number = fixture.begin(1, .acquire(acquire, isManaged: false), header.request)
         fixture.history.recordCompletion(of: number, outcome.map { .done(.outcome($0)) } ?? .unknown, at: fixture.now)

@@ -10,23 +10,25 @@ extension ModelRun {
     mutating func command() -> Command {
         if usesRecords, random.chance(1, in: 2) { return recordCommand() }
         return switch random.below(24) {
-        case 0...5: .acquire(header(), acquire())
+        case 0...5: Command(header(), .acquire(acquire()))
         case 6...8: .renew((0..<random.integer(in: 0...5)).map { _ in renewal() })
-        case 9...10: random.chance(1, in: 2) ? .complete(header(), success()) : .release(header(), reference())
-        case 11...12: .cancel(header(), cancel())
-        case 13: .update(header(), Update(claim: reference(), value: value()))
-        case 14: random.chance(1, in: 3) ? .settings(header(), changes()) : .renew([renewal()])
+        case 9...10:
+            random.chance(1, in: 2) ? Command(header(), .complete(success())) : Command(header(), .release(reference()))
+        case 11...12: Command(header(), .cancel(cancel()))
+        case 13: Command(header(), .update(Update(claim: reference(), value: value())))
+        case 14: random.chance(1, in: 3) ? Command(header(), .settings(changes())) : .renew([renewal()])
         case 15...16 where !sent.isEmpty: sent[random.integer(in: max(0, sent.count - 12)...(sent.count - 1))]
         case 17 where !sent.isEmpty: sent[random.integer(in: 0...(sent.count - 1))]
         case 18 where !sent.isEmpty: altered(sent[random.integer(in: max(0, sent.count - 12)...(sent.count - 1))])
         case 20, 21:
-            .forceEnd(
+            Command(
                 header(),
-                ForcedEnd(claim: reference(), mode: end(), by: random.chance(1, in: 30) ? "" : "ops", note: "n"))
-        case 22: random.chance(1, in: 10) ? .quota(header(), quota()) : transfer()
+                .forceEnd(
+                    ForcedEnd(claim: reference(), mode: end(), by: random.chance(1, in: 30) ? "" : "ops", note: "n")))
+        case 22: random.chance(1, in: 10) ? Command(header(), .quota(quota())) : transfer()
         case 19 where random.chance(1, in: 4): rights()
-        case 23 where model.logTime < model.quarantineEnd && random.chance(1, in: 2): .endQuarantine(header())
-        default: .acquire(header(), acquire())
+        case 23 where model.logTime < model.quarantineEnd && random.chance(1, in: 2): Command(header(), .endQuarantine)
+        default: Command(header(), .acquire(acquire()))
         }
     }
 
@@ -39,10 +41,10 @@ extension ModelRun {
     private mutating func rights() -> Command {
         var header = header()
         if !random.chance(1, in: 8) { header.principal = "admin/q" }
-        if random.chance(1, in: 4) { return .changeBearerTokens(header, bearerTokenChange()) }
+        if random.chance(1, in: 4) { return Command(header, .changeBearerTokens(bearerTokenChange())) }
         if random.chance(1, in: 5) {
             let principal = ["client/p", "cn/r"][random.integer(in: 0...1)]
-            return .changeRights(header, random.chance(1, in: 3) ? .block(principal) : .unblock(principal))
+            return Command(header, .changeRights(random.chance(1, in: 3) ? .block(principal) : .unblock(principal)))
         }
         let all = RightsRule(principal: "*", right: .manage, prefix: "")
         let lists = [
@@ -63,9 +65,9 @@ extension ModelRun {
         if let waiter, let holder = model.claims.first(where: { $0.name == waiter.name && $0.grant != nil }) {
             var release = self.header()
             release.principal = holder.principal
-            planned.append(.release(release, ClaimReference(id: holder.id)))
+            planned.append(Command(release, .release(ClaimReference(id: holder.id))))
         }
-        return .changeRights(header, .setRules(lists[random.integer(in: 0...2)], replacing: version))
+        return Command(header, .changeRights(.setRules(lists[random.integer(in: 0...2)], replacing: version)))
     }
 
     private mutating func bearerTokenChange() -> BearerTokenChange {
@@ -85,7 +87,7 @@ extension ModelRun {
             if let holder = holder(of: next.name) { pair.0.id = holder }
             pair = (ClaimReference(id: pair.0.id), next.id)
         }
-        return .transfer(header(), LeaseTransfer(claim: pair.0, successor: pair.1))
+        return Command(header(), .transfer(LeaseTransfer(claim: pair.0, successor: pair.1)))
     }
 
     private mutating func end() -> ForcedEndMode {
@@ -181,7 +183,7 @@ extension ModelRun {
     mutating func awaitedSuccess() -> Command? {
         let waiter = model.claims.first { $0.grant == nil && $0.oncePer != nil }
         guard let waiter, let holder = holder(of: waiter.name), random.chance(1, in: 4) else { return nil }
-        return .complete(header(), ClaimReference(id: holder))
+        return Command(header(), .complete(ClaimReference(id: holder)))
     }
 
     private mutating func renewal() -> Renewal {
@@ -221,20 +223,21 @@ extension ModelRun {
 
     /// The same request with other content.
     private mutating func altered(_ command: Command) -> Command {
-        switch command {
-        case .acquire(let header, var acquire):
+        var header = command.header
+        switch command.operation {
+        case .acquire(var acquire):
             acquire.ttl = acquire.ttl + .milliseconds(1)
-            return .acquire(header, acquire)
-        case .release(let header, _): return .acquire(header, acquire())
-        case .cancel(let header, let cancel): return .cancel(header, Cancel(target: cancel.target, name: name()))
-        case .update(let header, let update): return .release(header, update.claim)
-        case .settings(var header, let changes):
+            return Command(header, .acquire(acquire))
+        case .release: return Command(header, .acquire(acquire()))
+        case .cancel(let cancel): return Command(header, .cancel(Cancel(target: cancel.target, name: name())))
+        case .update(let update): return Command(header, .release(update.claim))
+        case .settings(let changes):
             header.principal = "other"
-            return .settings(header, changes)
-        case .complete(let header, let claim): return .release(header, claim)
-        case .writeRecord(let header, var write):
+            return Command(header, .settings(changes))
+        case .complete(let claim): return Command(header, .release(claim))
+        case .writeRecord(var write):
             write.flags += 1
-            return .writeRecord(header, write)
+            return Command(header, .writeRecord(write))
         case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights, .changeBearerTokens: return command
         }
     }

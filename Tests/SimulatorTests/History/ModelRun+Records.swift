@@ -12,7 +12,8 @@ extension ModelRun {
     mutating func recordCommand() -> Command {
         let session = model.claims.last { $0.name.hasPrefix("consul-session/") }
         guard let session, !random.chance(1, in: 10) else {
-            return .acquire(header(), Acquire(name: "consul-session/\(random.below(3))", holder: "h", ttl: .seconds(6)))
+            return Command(
+                header(), .acquire(Acquire(name: "consul-session/\(random.below(3))", holder: "h", ttl: .seconds(6))))
         }
         let name = Self.recordNames[random.integer(in: 0...Self.recordNames.count - 1)]
         let holder = model.claims.first { $0.name == name && $0.grant != nil }
@@ -31,7 +32,8 @@ extension ModelRun {
         }
         if random.chance(1, in: 60) { write.content = [UInt8](repeating: 1, count: Limits.recordBytes + 1) }
         return random.chance(1, in: 30)
-            ? .acquire(header, Acquire(name: name, holder: "h", ttl: .seconds(1))) : .writeRecord(header, write)
+            ? Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(1))))
+            : Command(header, .writeRecord(write))
     }
 
     /// Mostly an action that the name allows.

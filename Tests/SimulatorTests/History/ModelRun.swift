@@ -93,7 +93,7 @@ struct ModelRun {
             var acquire = Acquire(
                 name: "a/b", holder: "holder\(position)", ttl: position < 2 ? .seconds(20) : .seconds(3), value: [])
             (acquire.capacity, acquire.wait) = (2, .forever)
-            return .acquire(header(), acquire)
+            return Command(header(), .acquire(acquire))
         }
     }
 

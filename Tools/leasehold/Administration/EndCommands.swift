@@ -82,7 +82,9 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
     let claim = if let named { named } else { try onlyHolder(of: name, &session) }
     let order = ForcedEnd(
         claim: ClaimReference(id: claim, name: name), mode: end, by: by, note: note)
-    let answer = try session.perform { (core, now) throws(SubmissionError) in try core.forceEnd(order, now: now) }
+    let answer = try session.perform { (core, now) throws(SubmissionError) in
+        try core.submit(.forceEnd(order), now: now)
+    }
     guard case .outcome(.endForced(_, let status)) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
     let remaining = status.remainingAfterForcedEnd
     let result = JSON.endForced(order.claim, remaining: remaining)

@@ -28,7 +28,9 @@ extension Subcommand {
         }
         var session = try ClientSession(arguments)
         session.verificationCommand = "leasehold status"
-        let answer = try session.perform { (core, now) throws(SubmissionError) in try core.endQuarantine(now: now) }
+        let answer = try session.perform { (core, now) throws(SubmissionError) in
+            try core.submit(.endQuarantine, now: now)
+        }
         guard case .outcome(.quarantineEnded(let remaining)) = answer else {
             throw ClientSession.unexpectedAnswerError(answer)
         }

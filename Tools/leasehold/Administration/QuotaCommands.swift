@@ -42,7 +42,9 @@ extension Subcommand {
         let words = arguments.positionals
         let quota = Quota(prefix: words[0], maxClaims: try parseQuotaLimit(words[1]))
         var session = try ClientSession(arguments)
-        let answer = try session.perform { (core, now) throws(SubmissionError) in try core.setQuota(quota, now: now) }
+        let answer = try session.perform { (core, now) throws(SubmissionError) in
+            try core.submit(.quota(quota), now: now)
+        }
         guard case .outcome(.quotaChanged) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
         let limit = quota.maxClaims.map { String($0) } ?? "unlimited"
         try arguments.output.write(

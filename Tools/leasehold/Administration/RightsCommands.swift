@@ -193,7 +193,9 @@ extension ClientSession {
     @discardableResult
     fileprivate mutating func changeRights(_ change: RightsChange) throws(CommandError) -> UInt64 {
         verificationCommand = "leasehold rights show"
-        let answer = try perform { (core, now) throws(SubmissionError) in try core.changeRights(change, now: now) }
+        let answer = try perform { (core, now) throws(SubmissionError) in
+            try core.submit(.changeRights(change), now: now)
+        }
         if case .outcome(.rightsUnchanged) = answer {
             throw CommandError(
                 .versionMismatch, "nothing was done: another administrator has changed the rules meanwhile; try again")

@@ -39,7 +39,7 @@ extension Subcommand {
         let value = try key.parseValue(words[1])
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in
-            try core.changeSettings([SettingChange(key, value)], now: now)
+            try core.submit(.settings([SettingChange(key, value)]), now: now)
         }
         guard case .outcome(.settingsChanged) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
         try arguments.output.write(

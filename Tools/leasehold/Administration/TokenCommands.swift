@@ -154,7 +154,7 @@ extension ClientSession {
     ) throws(CommandError) -> BearerTokenOutcome {
         verificationCommand = "leasehold token list"
         let answer = try perform { (core, now) throws(SubmissionError) in
-            try core.changeBearerTokens(change, now: now)
+            try core.submit(.changeBearerTokens(change), now: now)
         }
         guard case .outcome(.bearerToken(let outcome)) = answer else { throw Self.unexpectedAnswerError(answer) }
         return outcome

@@ -112,7 +112,7 @@ struct WatchLoad: ~Copyable {
         value.append(uint64: now.rawValue)
         let update = Update(claim: claims[submitted % claims.count], value: value)
         submitted += 1
-        submit { (core, now) throws(SubmissionError) in try core.update(update, now: now) }
+        submit { (core, now) throws(SubmissionError) in try core.submit(.update(update), now: now) }
     }
 
     private mutating func submit(

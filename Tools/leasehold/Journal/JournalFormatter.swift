@@ -108,39 +108,40 @@ package enum JournalFormatter {
     }
 
     private static func describe(_ command: Command) -> String {
-        switch command {
-        case .acquire(let header, let acquire):
+        describe(command.operation) + (command.operation.kind.hasHeader ? " request \(command.header.request)" : "")
+    }
+
+    private static func describe(_ operation: Command.Operation) -> String {
+        switch operation {
+        case .acquire(let acquire):
             "acquire \(acquire.name) for \(acquire.holder) ttl \(formatDuration(acquire.ttl)) value "
                 + "\(acquire.value.count) bytes"
-                + (acquire.oncePer.map { " once per \(formatDuration($0))" } ?? "") + " request \(header.request)"
+                + (acquire.oncePer.map { " once per \(formatDuration($0))" } ?? "")
         case .renew(let items): "renew " + items.map { "\($0.name) claim \($0.claimID)" }.joined(separator: ", ")
-        case .release(let header, let claim): "release \(claim.name) claim \(claim.id) request \(header.request)"
-        case .cancel(let header, let cancel): "cancel \(cancel.name) of \(cancel.target) request \(header.request)"
-        case .update(let header, let update):
+        case .release(let claim): "release \(claim.name) claim \(claim.id)"
+        case .cancel(let cancel): "cancel \(cancel.name) of \(cancel.target)"
+        case .update(let update):
             "update \(update.claim.name) claim \(update.claim.id) value \(update.value.count) bytes"
-                + " request \(header.request)"
-        case .settings(let header, let changes):
-            "settings " + changes.map { "\($0.key)=\($0.value)" }.joined(separator: " ") + " request \(header.request)"
-        case .forceEnd(let header, let order):
-            "administer \(order.claim.name) claim \(order.claim.id) \(order.mode) by \(order.by) request "
-                + "\(header.request)"
-        case .transfer(let header, let order):
-            "hand over \(order.claim.name) claim \(order.claim.id) to \(order.successor) request \(header.request)"
-        case .quota(let header, let quota):
+        case .settings(let changes):
+            "settings " + changes.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
+        case .forceEnd(let order):
+            "administer \(order.claim.name) claim \(order.claim.id) \(order.mode) by \(order.by)"
+        case .transfer(let order):
+            "transfer \(order.claim.name) claim \(order.claim.id) to \(order.successor)"
+        case .quota(let quota):
             "quota \(quota.prefix) " + (quota.maxClaims.map { "\($0) claims" } ?? "without limit")
-                + " request \(header.request)"
-        case .complete(let header, let claim):
-            "complete \(claim.name) claim \(claim.id) request \(header.request)"
-        case .writeRecord(let header, let write):
+        case .complete(let claim):
+            "complete \(claim.name) claim \(claim.id)"
+        case .writeRecord(let write):
             (write.content.map { "write \($0.count) bytes to" } ?? "delete") + " the record of \(write.name)"
-                + (write.version.map { " version \($0)" } ?? "") + " claim \(write.claim) request \(header.request)"
-        case .endQuarantine(let header): "end the quarantine, request \(header.request)"
-        case .changeRights(let header, .setRules(let rules, _)): "set \(rules.count) rules, request \(header.request)"
-        case .changeRights(let header, .block(let principal)): "block \(principal), request \(header.request)"
-        case .changeRights(let header, .unblock(let principal)): "unblock \(principal), request \(header.request)"
-        case .changeBearerTokens(let header, .create(_, let principal, _)):
-            "create a bearer token for \(principal), request \(header.request)"
-        case .changeBearerTokens(let header, .revoke(let id)): "revoke bearer token \(id), request \(header.request)"
+                + (write.version.map { " version \($0)" } ?? "") + " claim \(write.claim)"
+        case .endQuarantine: "end the quarantine"
+        case .changeRights(.setRules(let rules, _)): "set \(rules.count) rules"
+        case .changeRights(.block(let principal)): "block \(principal)"
+        case .changeRights(.unblock(let principal)): "unblock \(principal)"
+        case .changeBearerTokens(.create(_, let principal, _)):
+            "create a bearer token for \(principal)"
+        case .changeBearerTokens(.revoke(let id)): "revoke bearer token \(id)"
         }
     }
 }

@@ -22,7 +22,7 @@ extension Subcommand {
         guard let value = arguments.bytes("value") else { throw CommandError(.usage, "--value is missing") }
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in
-            try core.update(Update(claim: ClaimReference(id: claim, name: name), value: value), now: now)
+            try core.submit(.update(Update(claim: ClaimReference(id: claim, name: name), value: value)), now: now)
         }
         guard case .outcome(.updated) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
         let result = JSON.updated(ClaimReference(id: claim, name: name))

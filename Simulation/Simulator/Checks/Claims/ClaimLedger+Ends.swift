@@ -93,31 +93,31 @@ extension ClaimLedger {
         let tracked = leases[lease].claims.remove(at: claimIndex)
         let name = leases[lease].name
         if [.released, .transferred].contains(reason) {
-            checkOwner(of: tracked, command?.header?.principal, entry, "ends", &findings)
+            checkOwner(of: tracked, command?.header.principal, entry, "ends", &findings)
         }
         if isEndedByRecord(tracked, reason, entry, command, &findings) { return }
         switch reason {
         case .expired: checkExpiration(tracked, entry, &findings)
         case .released:
-            if case .release(_, let released) = command, released.id == claim,
+            if case .release(let released) = command?.operation, released.id == claim,
                 released.name.isEmpty || released.name == name
             {
                 return
             }
-            if case .complete(_, let completed) = command, completed.id == claim { return }
+            if case .complete(let completed) = command?.operation, completed.id == claim { return }
             findings.add(
                 15, by: entry.label, "ends claim \(claim) as released", "the command does not release that claim")
         case .cancelled:
-            if case .cancel(_, let cancel) = command, cancel.target == tracked.request { return }
+            if case .cancel(let cancel) = command?.operation, cancel.target == tracked.request { return }
             if tracked.isWaiting, tracked.waitsUntil <= entry.logTime { return }
-            if case .complete = command, tracked.isWaiting, tracked.isOncePerPeriod { return }
+            if case .complete = command?.operation, tracked.isWaiting, tracked.isOncePerPeriod { return }
             findings.add(
                 15, by: entry.label, "ends claim \(claim) as cancelled", "the command does not cancel that acquire")
         case .revoked, .broken:
-            if case .forceEnd(_, let forcedEnd) = command, forcedEnd.claim.id == claim,
+            if case .forceEnd(let forcedEnd) = command?.operation, forcedEnd.claim.id == claim,
                 tracked.isWaiting || forcedEnd.mode == .revokedNow
             {
-                checkRight(of: command?.header?.principal, .manage, name, entry, "ends claim \(claim)", &findings)
+                checkRight(of: command?.header.principal, .manage, name, entry, "ends claim \(claim)", &findings)
                 if !tracked.isWaiting { revokedNow.append(LeaseToken(token: tracked.token, name: name)) }
                 return
             }
@@ -129,7 +129,9 @@ extension ClaimLedger {
             }
             checkExpiration(tracked, entry, &findings)
         case .transferred:
-            if case .transfer(let header, let transfer) = command, transfer.claim.id == claim {
+            if let header = command?.header, case .transfer(let transfer) = command?.operation,
+                transfer.claim.id == claim
+            {
                 return checkRight(of: header.principal, .hold, name, entry, "transfers claim \(claim)", &findings)
             }
             findings.add(15, by: entry.label, "ends claim \(claim) as transferred", "its holder did not request that")

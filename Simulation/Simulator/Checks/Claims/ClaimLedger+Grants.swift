@@ -110,7 +110,7 @@ extension ClaimLedger {
                 25, by: entry.label, what,
                 "it expired at \(seconds(tracked.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
         }
-        if case .transfer(_, let transfer) = command, transfer.successor == tracked.claim { return }
+        if case .transfer(let transfer) = command?.operation, transfer.successor == tracked.claim { return }
         let first = lease.claims.first { $0.isWaiting && $0.claim < tracked.claim && $0.endsAt > entry.logTime }
         guard let first, lease.capacity != Limits.unlimited else { return }
         findings.add(

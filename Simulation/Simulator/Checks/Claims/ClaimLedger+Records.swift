@@ -89,7 +89,9 @@ extension ClaimLedger {
                     renewedAt: entry.stampedAt))
             return true
         }
-        guard case .writeRecord(let header, let write) = command, write.name == name else { return false }
+        guard let header = command?.header, case .writeRecord(let write) = command?.operation, write.name == name else {
+            return false
+        }
         if write.claim == .release(claim.claim) || write.claim == .complete(claim.claim) { return reason == .released }
         if case .complete = write.claim { return reason == .cancelled && claim.isWaiting && claim.isOncePerPeriod }
         guard write.content == nil, claim.session != nil, claim.administrativeEnd == nil else { return false }
@@ -101,8 +103,9 @@ extension ClaimLedger {
 
     /// The acquire that a command is or contains, and the session that it is for.
     func acquire(in command: Command?) -> (header: RequestHeader, acquire: Acquire, session: ClaimID?)? {
-        if case .acquire(let header, let acquire) = command { return (header, acquire, nil) }
-        guard case .writeRecord(let header, let write) = command else { return nil }
+        guard let header = command?.header else { return nil }
+        if case .acquire(let acquire) = command?.operation { return (header, acquire, nil) }
+        guard case .writeRecord(let write) = command?.operation else { return nil }
         if case .acquire(let holder, let ttl) = write.claim {
             return (header, Acquire(name: write.name, holder: holder, ttl: ttl), nil)
         }

@@ -30,13 +30,14 @@ extension ClaimLedger {
         _ command: Command, _ former: Settings, _ current: (settings: Settings, rights: ClusterRights),
         _ entry: StampedEntry, _ findings: inout Findings
     ) {
-        guard let header = command.header, !header.principal.isEmpty || !header.request.instance.isReserved else {
+        let header = command.header
+        guard !header.principal.isEmpty || !header.request.instance.isReserved else {
             return
         }
         if current.settings != former {
             checkRight(of: header.principal, .administer, "", entry, "changes the settings", &findings)
         }
-        guard case .changeRights = command else { return }
+        guard case .changeRights = command.operation else { return }
         let changed = RightsModel(current.rights)
         guard changed != rights else { return }
         if !header.principal.hasPrefix("admin/") || rights.blocked.contains(header.principal) {

@@ -128,11 +128,9 @@ final class ClaimLedger {
         guard let principal = powerlessPrincipal else { return }
         guard unsafe machine.isPowerless(principal.span.bytes) else { return powerlessPrincipal = nil }
         let name = String(decoding: principal, as: UTF8.self)
-        let isOwn =
-            switch try? Command(decoding: payload) {
-            case .renew(let items): items.contains { $0.principal == name }
-            case let command: command?.header?.principal == name
-            }
+        let command = try? Command(decoding: payload)
+        var isOwn = command?.header.principal == name
+        if case .renew(let items) = command?.operation { isOwn = items.contains { $0.principal == name } }
         if isOwn { findings.add(42, by: entry.label, "has a command of \(name)", "it has never had a right") }
     }
 
@@ -175,13 +173,13 @@ final class ClaimLedger {
         let command = try? Command(decoding: payload)
         // New rights already apply to the expirations and grants at the end of their own entry.
         defer { checkOutput(entry, command, &findings) }
-        switch command {
+        switch command?.operation {
         case .settings, .changeRights:
             guard let command else { return }
             checkAdministration(command, settings, (machine.settings, machine.rights), entry, &findings)
-        case .changeBearerTokens(let requestHeader, let change):
+        case .changeBearerTokens(let change):
             guard case .bearerToken = output.outcome else { return }
-            checkRight(of: requestHeader.principal, .administer, "", entry, "changes the bearer tokens", &findings)
+            checkRight(of: command?.header.principal, .administer, "", entry, "changes the bearer tokens", &findings)
             bearerTokens.record(change, output.outcome, at: entry.index, now: findings.now)
         default: break
         }
@@ -197,13 +195,14 @@ final class ClaimLedger {
 
     /// The log contains only principals that a node has verified (property 29).
     private func checkPrincipal(_ command: Command, _ entry: StampedEntry, _ findings: inout Findings) {
-        if case .renew(let items) = command {
+        if case .renew(let items) = command.operation {
             for item in items where item.claimID == Intruder.forgedClaim && item.principal != Intruder.principal {
                 findings.add(
                     29, by: entry.label, "renews a claim for '\(item.principal)'", "\(Intruder.principal) has sent it")
             }
+            return
         }
-        guard let header = command.header else { return }
+        let header = command.header
         bearerTokens.checkCommand(of: header, entry, &findings)
         guard header.request.instance == Intruder.instance, header.principal != Intruder.principal else { return }
         findings.add(
@@ -215,7 +214,7 @@ final class ClaimLedger {
     private func checkOutput(_ entry: StampedEntry, _ command: Command?, _ findings: inout Findings) {
         if let command { checkPrincipal(command, entry, &findings) }
         var newWrite: (write: RecordWrite, claim: ClaimID)?
-        if case .writeRecord(let header, let write) = command,
+        if let header = command?.header, case .writeRecord(let write) = command?.operation,
             case .recordWritten(entry.index.rawValue, let claim, _) = output.outcome
         {
             checkWrite(write, header, entry, &findings)
@@ -230,18 +229,18 @@ final class ClaimLedger {
             case .ended(let reason): checkEnd(event.claimID, reason, entry, command, &findings)
             case .updated:
                 checkRight(
-                    of: command?.header?.principal, .hold, output.name(of: event), entry, "updates a value", &findings)
+                    of: command?.header.principal, .hold, output.name(of: event), entry, "updates a value", &findings)
             }
         }
         if let newWrite { recordExtensions(by: newWrite.write, of: newWrite.claim, entry) }
         if !keysBySession.isEmpty { checkKeysOfEndedSessions(entry, &findings) }
-        switch (command, output.outcome) {
+        switch (command?.operation, output.outcome) {
         case (.renew(let items), _):
             let statuses = output.statuses
             for (item, status) in zip(items, statuses) { checkRenewal(item, status, entry, &findings) }
-        case (.forceEnd(let header, let forcedEnd), .endForced(let claim, .ending)):
+        case (.forceEnd(let forcedEnd), .endForced(let claim, .ending)):
             guard let name = recordAdministrativeEnd(of: claim, forcedEnd.mode, entry) else { break }
-            checkRight(of: header.principal, .manage, name, entry, "ends claim \(claim)", &findings)
+            checkRight(of: command?.header.principal, .manage, name, entry, "ends claim \(claim)", &findings)
         default: break
         }
     }
@@ -263,19 +262,5 @@ final class ClaimLedger {
         leaseIndices[name] = leases.count
         leases.append(Lease(name: name))
         return leases.count - 1
-    }
-}
-
-extension Command {
-    /// The header, which all commands except renewals have.
-    var header: RequestHeader? {
-        switch self {
-        case .renew: nil
-        case .acquire(let header, _), .release(let header, _), .cancel(let header, _), .update(let header, _),
-            .settings(let header, _), .forceEnd(let header, _), .transfer(let header, _), .quota(let header, _),
-            .complete(let header, _), .endQuarantine(let header), .changeRights(let header, _),
-            .changeBearerTokens(let header, _), .writeRecord(let header, _):
-            header
-        }
     }
 }

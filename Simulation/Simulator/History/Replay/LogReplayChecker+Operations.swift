@@ -225,12 +225,14 @@ extension Operation {
     }
 }
 
+private typealias RecordedInput = Operation.Input
+
 extension Command {
     /// Whether a logged command matches the client's request. A waiting client repeats its acquire with the remaining
     /// wait time, and finally without waiting.
-    fileprivate func matches(_ input: Operation.Input) -> Bool {
-        switch (input, self) {
-        case (.acquire(var asked, _), .acquire(_, let acquire)):
+    fileprivate func matches(_ input: RecordedInput) -> Bool {
+        switch (input, operation) {
+        case (.acquire(var asked, _), .acquire(let acquire)):
             if case .upTo(let longest) = asked.wait {
                 switch acquire.wait {
                 case .none: asked.wait = .none
@@ -239,13 +241,13 @@ extension Command {
                 }
             }
             return acquire == asked
-        case (.release(let asked), .release(_, let claim)): return claim == asked
-        case (.complete(let asked), .complete(_, let claim)): return claim == asked
-        case (.cancel(let asked), .cancel(_, let cancel)): return cancel == asked
-        case (.update(let asked), .update(_, let update)): return update == asked
-        case (.changeSettings(let asked), .settings(_, let changes)): return changes == asked
-        case (.forceEnd(let asked), .forceEnd(_, let forcedEnd)): return forcedEnd == asked
-        case (.transfer(let asked), .transfer(_, let transfer)): return transfer == asked
+        case (.release(let asked), .release(let claim)): return claim == asked
+        case (.complete(let asked), .complete(let claim)): return claim == asked
+        case (.cancel(let asked), .cancel(let cancel)): return cancel == asked
+        case (.update(let asked), .update(let update)): return update == asked
+        case (.changeSettings(let asked), .settings(let changes)): return changes == asked
+        case (.forceEnd(let asked), .forceEnd(let forcedEnd)): return forcedEnd == asked
+        case (.transfer(let asked), .transfer(let transfer)): return transfer == asked
         default: return false
         }
     }

@@ -63,7 +63,7 @@ extension LogReplayChecker {
     /// Keeps the record of each lease whose holder a command names, if a client has received it.
     mutating func recordRecordsOfHolders(_ command: Command, _ outcome: Outcome, _ model: ReferenceModel) {
         var claims: [ClaimID] = []
-        if case .renew(let items) = command { claims = items.map(\.claimID) }
+        if case .renew(let items) = command.operation { claims = items.map(\.claimID) }
         if case .acquired(let claim, _) = outcome { claims = [claim] }
         for claim in claims where recordsOfHolders[claim] != nil {
             recordsOfHolders[claim]?.append((log.appliedAt(model.index) ?? 0, model.record(heldBy: claim)))

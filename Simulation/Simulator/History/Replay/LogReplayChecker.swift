@@ -176,19 +176,18 @@ package struct LogReplayChecker {
             return
         }
         // Its commands use the request IDs of others. They have no effect on the recorded calls.
-        if command.header?.principal == Intruder.principal { return }
+        if command.header.principal == Intruder.principal { return }
         if !recordsOfHolders.isEmpty { recordRecordsOfHolders(command, outcome, model) }
         let index = entry.header.index
         let time = log.appliedAt(index) ?? 0
-        switch command {
+        switch command.operation {
         case .renew(let items):
             for (item, status) in zip(items, result.statuses) where item.principal != Intruder.principal {
                 renewals[item.claimID, default: []].append(
                     LoggedRenewal(index: index, appliedAt: time, name: item.name, status: status))
             }
         default:
-            guard let header = command.header else { return }
-            attempts[header.request, default: []].append(
+            attempts[command.header.request, default: []].append(
                 Attempt(
                     index: index, appliedAt: time, command: command, outcome: outcome, isFirst: result.isFirstExecution)
             )

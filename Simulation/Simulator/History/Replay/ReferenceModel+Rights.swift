@@ -4,17 +4,17 @@ import LeaseholdBase
 /// Who may do what.
 extension ReferenceModel {
     /// Executes a valid command if its principal may do that.
-    mutating func perform(_ command: Command, _ work: (inout ReferenceModel) -> Outcome) -> Outcome {
-        guard let denial = denial(of: command) else { return work(&self) }
+    mutating func executeIfAllowed(_ command: Command) -> Outcome {
+        guard let denial = denial(of: command) else { return execute(command) }
         // An invalid command has its own error.
         var copy = self
-        if case .refused(let error) = work(&copy), error.isValidationError { return .refused(error) }
+        if case .refused(let error) = copy.execute(command), error.isValidationError { return .refused(error) }
         return .refused(denial)
     }
 
     /// Why a command is denied, or nil.
     private func denial(of command: Command) -> LeaseError? {
-        guard let header = command.header else { return nil }
+        let header = command.header
         let who = header.principal
         if who.isEmpty, header.request.instance.rawValue >= .max - 1 { return nil }
         func need(_ right: Right, _ name: String) -> LeaseError? {
@@ -28,18 +28,18 @@ extension ReferenceModel {
             // The error names the lease only to those who may read it.
             return rights.allows(who, .read, name) ? error : .denied(principal: who, right, name: "")
         }
-        switch command {
+        switch command.operation {
         case .renew, .release, .complete, .cancel: return nil
-        case .acquire(_, let acquire):
+        case .acquire(let acquire):
             return acquire.budget.flatMap { need(.read, $0.service) } ?? need(.hold, acquire.name)
-        case .update(_, let update): return need(.hold, update.claim)
-        case .transfer(_, let transfer): return need(.hold, transfer.claim)
-        case .forceEnd(_, let end):
+        case .update(let update): return need(.hold, update.claim)
+        case .transfer(let transfer): return need(.hold, transfer.claim)
+        case .forceEnd(let end):
             // The answer would reveal how a claim on any lease has ended, so it needs the right to all leases.
             let isUnknown = end.claim.name.isEmpty && !claims.contains { $0.id == end.claim.id }
             return isUnknown ? need(.manage, "") : need(.manage, end.claim)
-        case .writeRecord(_, let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil
-        case .quota(_, let quota): return need(.manage, quota.prefix)
+        case .writeRecord(let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil
+        case .quota(let quota): return need(.manage, quota.prefix)
         case .settings, .endQuarantine, .changeBearerTokens: return need(.administer, "")
         case .changeRights:
             let isAdministrator = who.hasPrefix("admin/") && !rights.blocked.contains(who)

@@ -212,47 +212,37 @@ struct ReferenceModel {
 
     private mutating func perform(_ command: Command?) -> Result {
         guard let command else { return Result(outcome: .refused(.malformed)) }
-        switch command {
-        case .renew(let items):
-            return Result(outcome: .renewed, statuses: items.map { renew($0) }, isFirstExecution: true)
-        case .acquire(let header, let acquire):
-            return executeOnce(header, command) { model in
-                if let error = model.validationError(of: acquire) { return .refused(error) }
-                return model.isReserved(acquire.name) ? .refused(.nameReserved) : model.acquire(acquire, header)
-            }
-        case .writeRecord(let header, let write):
-            return executeOnce(header, command) { model in model.write(write, header) }
-        case .release(let header, let claim):
-            return executeOnce(header, command) { model in model.release(claim, header) }
-        case .complete(let header, let claim):
-            return executeOnce(header, command) { model in model.complete(claim, header) }
-        case .endQuarantine(let header):
-            return executeOnce(header, command) { model in model.endQuarantine() }
-        case .changeRights(let header, let change):
-            return executeOnce(header, command) { model in model.changeRights(change) }
-        case .changeBearerTokens(let header, let change):
-            return executeOnce(header, command) { model in model.changeBearerTokens(change) }
-        case .cancel(let header, let cancel):
-            return executeOnce(header, command) { model in model.cancel(cancel, header) }
-        case .update(let header, let update):
-            return executeOnce(header, command) { model in model.update(update, header) }
-        case .settings(let header, let changes):
-            return executeOnce(header, command) { model in model.changeSettings(changes, by: header.request.instance) }
-        case .forceEnd(let header, let forcedEnd):
-            return executeOnce(header, command) { model in model.forceEnd(forcedEnd, header) }
-        case .transfer(let header, let transfer):
-            return executeOnce(header, command) { model in model.transfer(transfer, header) }
-        case .quota(let header, let quota):
-            return executeOnce(header, command) { model in model.change(quota) }
+        guard case .renew(let items) = command.operation else { return executeOnce(command) }
+        return Result(outcome: .renewed, statuses: items.map { renew($0) }, isFirstExecution: true)
+    }
+
+    /// Executes a command that is not a retry, without checking its rights.
+    mutating func execute(_ command: Command) -> Outcome {
+        let header = command.header
+        switch command.operation {
+        case .renew: return .refused(.malformed)
+        case .acquire(let request):
+            if let error = validationError(of: request) { return .refused(error) }
+            return isReserved(request.name) ? .refused(.nameReserved) : acquire(request, header)
+        case .writeRecord(let request): return write(request, header)
+        case .release(let claim): return release(claim, header)
+        case .complete(let claim): return complete(claim, header)
+        case .endQuarantine: return endQuarantine()
+        case .changeRights(let change): return changeRights(change)
+        case .changeBearerTokens(let change): return changeBearerTokens(change)
+        case .cancel(let request): return cancel(request, header)
+        case .update(let request): return update(request, header)
+        case .settings(let changes): return changeSettings(changes, by: header.request.instance)
+        case .forceEnd(let forcedEnd): return forceEnd(forcedEnd, header)
+        case .transfer(let request): return transfer(request, header)
+        case .quota(let quota): return change(quota)
         }
     }
 
     /// Executes a request once. A remembered request returns its old outcome, and one that may have been forgotten is
     /// refused.
-    private mutating func executeOnce(
-        _ header: RequestHeader, _ command: Command, _ work: (inout ReferenceModel) -> Outcome
-    ) -> Result {
-        let request = header.request
+    private mutating func executeOnce(_ command: Command) -> Result {
+        let (header, request) = (command.header, command.header.request)
         guard request.instance.rawValue > 0, request.sequence.rawValue > 0, header.lowestUnanswered <= request.sequence,
             request.sequence - header.lowestUnanswered < Limits.sequenceWindow
         else { return Result(outcome: .refused(.malformed)) }
@@ -269,7 +259,7 @@ struct ReferenceModel {
             return Result(outcome: answer)
         }
         var reserve: UInt64 = 0
-        switch command {
+        switch command.operation {
         case .settings, .changeRights, .changeBearerTokens: reserve = Limits.operatorReserve
         default: break
         }
@@ -283,7 +273,7 @@ struct ReferenceModel {
         guard isRemembered || isWithoutRights || command.endsClaim else {
             return Result(outcome: .refused(.overloaded))
         }
-        let outcome = perform(command, work)
+        let outcome = executeIfAllowed(command)
         if case .refused(let error) = outcome, error.isAttemptSpecific { return Result(outcome: outcome) }
         let owned = OwnedRequest(request: request, principal: principal)
         let isFirst = !executedWithoutRecord.contains(owned)
@@ -302,7 +292,7 @@ struct ReferenceModel {
     private mutating func replayOutcome(of memory: RequestRecord, for command: Command) -> Outcome {
         switch memory {
         case .undone:
-            if case .acquire = command { return .refused(.ended(.cancelled)) }
+            if case .acquire = command.operation { return .refused(.ended(.cancelled)) }
             return .refused(.requestReused)
         case .acquired(let claim, let asked):
             guard asked == command.withoutAttemptFields else { return .refused(.requestReused) }
@@ -410,7 +400,7 @@ extension Command {
     /// Whether the command ends a claim. Such commands are executed even if they cannot be remembered, because
     /// repeating them has no effect.
     fileprivate var endsClaim: Bool {
-        switch self {
+        switch operation {
         case .release, .complete, .cancel, .forceEnd: true
         case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .changeRights,
             .changeBearerTokens, .writeRecord:
@@ -420,26 +410,9 @@ extension Command {
 
     /// The command without fields that may differ between attempts.
     fileprivate var withoutAttemptFields: Command {
-        func plain(_ header: RequestHeader) -> RequestHeader {
+        Command(
             RequestHeader(
                 request: header.request, lowestUnanswered: RequestSequence(0), newestSeen: .zero,
-                principal: header.principal)
-        }
-        return switch self {
-        case .renew: self
-        case .acquire(let header, let acquire): .acquire(plain(header), acquire)
-        case .release(let header, let claim): .release(plain(header), claim)
-        case .cancel(let header, let cancel): .cancel(plain(header), cancel)
-        case .update(let header, let update): .update(plain(header), update)
-        case .settings(let header, let changes): .settings(plain(header), changes)
-        case .forceEnd(let header, let forcedEnd): .forceEnd(plain(header), forcedEnd)
-        case .transfer(let header, let transfer): .transfer(plain(header), transfer)
-        case .quota(let header, let quota): .quota(plain(header), quota)
-        case .complete(let header, let claim): .complete(plain(header), claim)
-        case .writeRecord(let header, let write): .writeRecord(plain(header), write)
-        case .endQuarantine(let header): .endQuarantine(plain(header))
-        case .changeRights(let header, let change): .changeRights(plain(header), change)
-        case .changeBearerTokens(let header, let change): .changeBearerTokens(plain(header), change)
-        }
+                principal: header.principal), operation)
     }
 }

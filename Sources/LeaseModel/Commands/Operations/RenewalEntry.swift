@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 
 /// Combines the renewals of several clients into one command. Renewals create no tokens, so many can share a log entry.
-/// The claims are copied as the clients encoded them (``CommandView/items``).
+/// The claims are copied as the clients encoded them (``RenewalsView/items``).
 package enum RenewalEntry {
     /// The size of everything before the first claim.
     private static let headerBytes = 6

@@ -1,0 +1,172 @@
+package import LeaseholdBase
+
+/// How long an acquire waits for a lease that is held.
+package enum Wait: Hashable, Sendable {
+    /// Does not wait. The answer is ``LeaseError/held(_:)``.
+    case none
+    /// Waits in the queue for at most this long, in log time.
+    case upTo(Nanoseconds)
+    /// Waits in the queue for as long as the claim is renewed.
+    case forever
+
+    /// The wait in nanoseconds: 0 for `none`, all bits set for `forever`.
+    var encoded: UInt64 {
+        switch self {
+        case .none: 0
+        case .upTo(let time): UInt64(max(1, time.rawValue))
+        case .forever: .max
+        }
+    }
+
+    init(encoded: UInt64) {
+        self = encoded == 0 ? .none : encoded == .max ? .forever : .upTo(Nanoseconds(Int64(clamping: encoded)))
+    }
+}
+
+/// The parameters of an acquire.
+package struct Acquire: Hashable, Sendable {
+    /// The lease name.
+    package var name: String
+    /// A label for people. Two claims with the same label are separate claims (trap 64).
+    package var holder: String
+    /// How long the claim lives without a renewal, in log time.
+    package var ttl: Nanoseconds
+    /// A value that observers can read; up to 4 KiB.
+    package var value: [UInt8]
+    /// The maximum number of holders: at least 1, or ``Limits/unlimited``.
+    package var capacity: UInt32
+    /// How long to wait in the queue.
+    package var wait: Wait
+    /// How long the slot stays taken after an involuntary end, for resources that cannot check tokens. For a service
+    /// member: how long the service expects the member back.
+    package var lockDelay: Nanoseconds
+    /// Grants the lease only while enough members of a service are available.
+    package var budget: BudgetRule?
+    /// The period in which the work needs to succeed only once (``Limits/oncePer``). If an earlier success is recent
+    /// enough, the acquire is refused with ``LeaseError/alreadyDone(_:)``, immediately or while it waits. Requires
+    /// capacity 1.
+    package var oncePer: Nanoseconds?
+    /// Whether a grant is answered with the record of the lease (``GrantedRecord``).
+    package var wantsRecord = false
+
+    /// Creates a value from its fields.
+    package init(
+        name: String, holder: String, ttl: Nanoseconds, value: [UInt8] = [], capacity: UInt32 = 1,
+        wait: Wait = .none, lockDelay: Nanoseconds = .zero, budget: BudgetRule? = nil,
+        oncePer: Nanoseconds? = nil
+    ) {
+        self.name = name
+        self.holder = holder
+        self.ttl = ttl
+        self.value = value
+        self.capacity = capacity
+        self.wait = wait
+        self.lockDelay = lockDelay
+        self.budget = budget
+        self.oncePer = oncePer
+    }
+}
+
+/// An ``Acquire`` read in place.
+package struct AcquireView: ~Escapable {
+    package let name: RawSpan
+    package let holder: RawSpan
+    package let value: RawSpan
+    package var ttl: Nanoseconds
+    package let lockDelay: Nanoseconds
+    package var capacity: UInt32 = 1
+    package var wait = Wait.none
+    /// The disruption budget, without its service.
+    package var budget: PackedBudgetRule?
+    /// The service of the budget, or empty.
+    package let service: RawSpan
+    /// Zero without a period.
+    package var oncePer = Nanoseconds.zero
+
+    /// The bit of the options that announces a period.
+    fileprivate static var hasPeriod: UInt8 { 0x80 }
+
+    @_lifetime(copy reader)
+    @_lifetime(reader: copy reader)
+    init(_ reader: inout ByteReader) throws(ByteDecodingError) {
+        ttl = try reader.duration()
+        wait = Wait(encoded: try reader.uint64())
+        lockDelay = try reader.duration()
+        capacity = try reader.uint32()
+        let options = try reader.byte()
+        let (nameBytes, holderBytes) = (Int(try reader.uint16()), Int(try reader.uint16()))
+        let valueBytes = Int(try reader.uint32())
+        name = try reader.slice(nameBytes)
+        holder = try reader.slice(holderBytes)
+        value = try reader.slice(valueBytes)
+        let budgetKind = options & ~Self.hasPeriod
+        if budgetKind > 0 { budget = try PackedBudgetRule(budgetKind, &reader) }
+        service = try reader.slice(budgetKind > 0 ? Int(try reader.uint16()) : 0)
+        guard options & Self.hasPeriod != 0 else { return }
+        oncePer = try reader.duration()
+        guard oncePer > .zero else { throw .invalid }
+    }
+
+    /// Creates the acquire that is part of the write of a record: with capacity 1, without waiting.
+    @_lifetime(copy write)
+    package init(_ write: borrowing RecordWriteView) {
+        name = write.claim.name
+        holder = write.holder
+        value = RawSpan()
+        service = RawSpan()
+        ttl = write.claimTTL
+        lockDelay = write.lockDelay
+    }
+
+    func validationError(under settings: Settings) -> LeaseError? {
+        if let error = name.leaseNameError { return error }
+        guard (1...Limits.holderBytes).contains(holder.byteCount), holder.isPrintableText else {
+            return .holderInvalid
+        }
+        if value.byteCount > Limits.valueBytes { return .valueTooLong }
+        if let error = settings.error(forTTL: ttl) { return error }
+        guard capacity > 0, lockDelay <= Limits.ttl.upperBound else { return .malformed }
+        guard oncePer == .zero || Limits.oncePer.contains(oncePer) && capacity == 1 else { return .malformed }
+        guard let budget else { return nil }
+        // A lease that depends on its own members could never be granted.
+        guard budget.isValid, !service.hasSameBytes(as: name) else { return .budgetInvalid }
+        return service.leaseNameError
+    }
+}
+
+/// Layout: TTL 8, wait 8, lock-delay 8, capacity 4, options 1, name length 2, holder length 2, value length 4, name,
+/// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 128 with a period. A budget adds amount 4,
+/// member 8, service length 2, service. A period adds 8 bytes, which are not zero.
+extension Acquire {
+    init(_ view: borrowing AcquireView, wantsRecord: Bool) {
+        self.init(
+            name: Text.string(view.name), holder: Text.string(view.holder), ttl: view.ttl, value: view.value.array,
+            capacity: view.capacity, wait: view.wait, lockDelay: view.lockDelay,
+            budget: view.budget.map { BudgetRule($0, of: Text.string(view.service)) },
+            oncePer: view.oncePer > .zero ? view.oncePer : nil)
+        self.wantsRecord = wantsRecord
+    }
+
+    func encode(into bytes: inout [UInt8]) {
+        let name = name.utf8.prefix(Int(UInt16.max))
+        let holder = holder.utf8.prefix(Int(UInt16.max))
+        let value = value.prefix(Int(UInt16.max))
+        bytes.append(duration: ttl)
+        bytes.append(uint64: wait.encoded)
+        bytes.append(duration: lockDelay)
+        bytes.append(uint32: capacity)
+        let terms = budget.map { PackedBudgetRule($0) }
+        bytes.append((terms?.kind.rawValue ?? 0) | (oncePer == nil ? 0 : AcquireView.hasPeriod))
+        bytes.append(uint16: UInt16(name.count))
+        bytes.append(uint16: UInt16(holder.count))
+        bytes.append(uint32: UInt32(value.count))
+        bytes.append(contentsOf: name)
+        bytes.append(contentsOf: holder)
+        bytes.append(contentsOf: value)
+        if let terms, let budget {
+            terms.encodeAmountAndMember(into: &bytes)
+            bytes.append(shortText: budget.service)
+        }
+        if let oncePer { bytes.append(duration: oncePer) }
+    }
+}

@@ -1,0 +1,104 @@
+package import LeaseholdBase
+
+/// One claim in a renewal.
+package struct Renewal: Hashable, Sendable {
+    /// The claim.
+    package var claimID: ClaimID
+    /// The lease that the claim must belong to. An empty name matches any lease.
+    package var name: String
+    /// The principal that the claim must belong to. Claims made without authentication have an empty principal.
+    package var principal: String
+    /// Whether the answer has the record of the lease if the claim holds it (``GrantedRecord``). Such claims must come
+    /// first in their renewal.
+    package var wantsRecord = false
+
+    /// Creates a value from its fields.
+    package init(claimID: ClaimID, name: String = "", principal: String = "") {
+        self.claimID = claimID
+        self.name = name
+        self.principal = principal
+    }
+}
+
+/// A ``Renewal`` read in place.
+package struct RenewalView: ~Escapable {
+    package let claimID: ClaimID
+    package let name: RawSpan
+    package let principal: RawSpan
+
+    /// Reads the next claim of ``RenewalsView/items``.
+    @_lifetime(copy reader)
+    @_lifetime(reader: copy reader)
+    package init(_ reader: inout ByteReader) throws(ByteDecodingError) {
+        claimID = ClaimID(try reader.uint64())
+        let (nameBytes, principalBytes) = (Int(try reader.uint16()), Int(try reader.uint16()))
+        name = try reader.slice(nameBytes)
+        principal = try reader.slice(principalBytes)
+    }
+}
+
+/// The claims of a renewal, read in place.
+package struct RenewalsView: ~Escapable {
+    /// The number of claims.
+    package let count: Int
+    /// The claims, encoded one after the other. They are known to be well-formed.
+    package let items: RawSpan
+    private let hasPrincipals: Bool
+
+    @_lifetime(copy reader)
+    @_lifetime(reader: copy reader)
+    init(_ reader: inout ByteReader) throws(ByteDecodingError) {
+        count = Int(try reader.uint16())
+        var (start, hasPrincipals) = (reader.offset, false)
+        for _ in 0..<count where try RenewalView(&reader).principal.byteCount > 0 { hasPrincipals = true }
+        items = reader.bytes.extracting(start..<reader.offset)
+        self.hasPrincipals = hasPrincipals
+    }
+
+    /// Whether a claim names a lease that cannot exist. A node refuses such a renewal, so that the log stays small.
+    /// - Complexity: O(claims).
+    package var hasOverlongName: Bool {
+        guard items.byteCount > Limits.nameBytes else { return false }
+        var reader = ByteReader(items)
+        while reader.remaining > 0, let item = try? RenewalView(&reader) {
+            if item.name.byteCount > Limits.nameBytes { return true }
+        }
+        return false
+    }
+
+    /// Whether every claim names this principal.
+    func belong(to principal: RawSpan) -> Bool {
+        if principal.byteCount == 0 { return !hasPrincipals }
+        var reader = ByteReader(items)
+        for _ in 0..<count {
+            guard let item = try? RenewalView(&reader), item.principal.hasSameBytes(as: principal) else { return false }
+        }
+        return true
+    }
+}
+
+/// Layout: count 2, then for each claim: claim 8, name length 2, principal length 2, name, principal.
+extension [Renewal] {
+    init(_ view: borrowing RenewalsView, wantedRecordCount: Int) throws(ByteDecodingError) {
+        self = []
+        var reader = ByteReader(view.items)
+        for position in 0..<view.count {
+            let item = try RenewalView(&reader)
+            append(Renewal(claimID: item.claimID, name: Text.string(item.name), principal: Text.string(item.principal)))
+            self[position].wantsRecord = position < wantedRecordCount
+        }
+    }
+
+    func encode(into bytes: inout [UInt8]) {
+        bytes.append(uint16: UInt16(clamping: count))
+        for renewal in prefix(Int(UInt16.max)) {
+            let name = renewal.name.utf8.prefix(Int(UInt16.max))
+            let principal = renewal.principal.utf8.prefix(Int(UInt16.max))
+            bytes.append(uint64: renewal.claimID.rawValue)
+            bytes.append(uint16: UInt16(name.count))
+            bytes.append(uint16: UInt16(principal.count))
+            bytes.append(contentsOf: name)
+            bytes.append(contentsOf: principal)
+        }
+    }
+}

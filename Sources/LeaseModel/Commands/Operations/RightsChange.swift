@@ -1,0 +1,92 @@
+internal import LeaseholdBase
+
+/// A change of the rights of a cluster.
+package enum RightsChange: Hashable, Sendable {
+    /// Replaces all rules, if they still have the version that the new list was made from.
+    case setRules([RightsRule], replacing: UInt64)
+    /// Denies everything to a principal.
+    case block(String)
+    /// Ends a block.
+    case unblock(String)
+}
+
+/// A ``RightsChange`` read in place.
+package enum RightsChangeView: ~Escapable {
+    case setRules(RulesView, replacing: UInt64)
+    case setBlocked(RawSpan, Bool)
+
+    @_lifetime(copy reader)
+    @_lifetime(reader: copy reader)
+    init(_ reader: inout ByteReader) throws(ByteDecodingError) {
+        switch try reader.byte() {
+        case 1:
+            let version = try reader.uint64()
+            self = .setRules(try RulesView(&reader), replacing: version)
+        case let action where action == 2 || action == 3:
+            self = .setBlocked(try reader.slice(Int(try reader.uint16())), action == 2)
+        default: throw .invalid
+        }
+    }
+
+    var validationError: LeaseError? {
+        switch self {
+        case .setRules(let list, _):
+            var rights = ClusterRights()
+            return rights.setRules(list.rules, version: 1) ? nil : .malformed
+        case .setBlocked(let principal, _):
+            return principal.byteCount > 0 && Principal.Kind(of: principal) != nil ? nil : .malformed
+        }
+    }
+}
+
+/// A list of ``RightsRule`` read in place. It is known to be well-formed.
+package struct RulesView: ~Escapable {
+    package let count: Int
+    private let items: RawSpan
+
+    @_lifetime(copy reader)
+    @_lifetime(reader: copy reader)
+    fileprivate init(_ reader: inout ByteReader) throws(ByteDecodingError) {
+        count = Int(try reader.uint16())
+        guard count <= Limits.rules else { throw .invalid }
+        let start = reader.offset
+        for _ in 0..<count { _ = try RightsRule(decoding: &reader) }
+        items = reader.bytes.extracting(start..<reader.offset)
+    }
+
+    /// A copy of the rules.
+    package var rules: [RightsRule] {
+        var reader = ByteReader(items)
+        var rules: [RightsRule] = []
+        while let rule = try? RightsRule(decoding: &reader) { rules.append(rule) }
+        return rules
+    }
+}
+
+/// Layout: action 1 (1 set rules, 2 block, 3 unblock), then either version 8, count 2 and the rules; or principal
+/// length 2, principal.
+extension RightsChange {
+    init(_ view: borrowing RightsChangeView) {
+        switch view {
+        case .setRules(let list, let version): self = .setRules(list.rules, replacing: version)
+        case .setBlocked(let principal, let isBlocked):
+            self = isBlocked ? .block(Text.string(principal)) : .unblock(Text.string(principal))
+        }
+    }
+
+    func encode(into bytes: inout [UInt8]) {
+        switch self {
+        case .setRules(let rules, let version):
+            bytes.append(1)
+            bytes.append(uint64: version)
+            bytes.append(uint16: UInt16(clamping: rules.count))
+            for rule in rules.prefix(Int(UInt16.max)) { rule.encode(into: &bytes) }
+        case .block(let principal):
+            bytes.append(2)
+            bytes.append(shortText: principal)
+        case .unblock(let principal):
+            bytes.append(3)
+            bytes.append(shortText: principal)
+        }
+    }
+}

@@ -1,5 +1,6 @@
 internal import LeaseholdBase
 internal import LeaseholdJournal
+internal import LeaseholdWire
 
 /// The effects of a turn, in the order in which they were decided, with the bytes that they send.
 ///
@@ -32,6 +33,14 @@ struct TurnOutput: Sendable {
     /// Sends everything in ``bytes`` from an offset on. For frames whose contents a closure cannot capture.
     mutating func send(from start: Int, to connection: ConnectionID) {
         effects.append(.send(connection, start..<bytes.count))
+    }
+
+    /// Refuses one attempt of a client. A denial has to be audited too, so it goes through the replica.
+    mutating func refuse(_ requester: Requester, with refusal: Refusal, _ context: NodeContext) {
+        metrics.value.countRefusal(refusal.code.name)
+        counters.requestsRefused &+= 1
+        let header = context.responseHeader(for: requester, .refused)
+        send(to: requester.connection) { refusal.encodeFrame(header, into: &$0) }
     }
 
     /// Writes a line to the operator's log.

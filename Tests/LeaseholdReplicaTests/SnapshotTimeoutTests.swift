@@ -20,7 +20,8 @@ struct SnapshotTimeoutTests {
         _ = try node.beginDownload(atLeast: node.replica.appliedIndex)
         _ = try node.acquire("jobs/b", ttl: .seconds(600), sequence: 2)
         #expect(node.replica.journal.snapshot != nil)
-        node.replica.startSendingSnapshot(to: NodeID(2), now: node.now)
+        node.replica.turn.raftEffects.append(.sendSnapshot(to: NodeID(2), atLeast: node.replica.appliedIndex))
+        node.replica.processRaftEffects(now: node.now)
         for _ in 0..<290 {
             node.time += 100_000_000
             node.runTurn()

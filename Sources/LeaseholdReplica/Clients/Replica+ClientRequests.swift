@@ -115,10 +115,7 @@ extension Replica {
     /// Refuses one attempt, which has had no effect.
     mutating func refuseRequest(_ requester: Requester, with refusal: Refusal) {
         auditDenial(refusal, of: requester)
-        output.metrics.value.countRefusal(refusal.code.name)
-        output.counters.requestsRefused &+= 1
-        let header = responseHeader(for: requester, .refused)
-        output.send(to: requester.connection) { refusal.encodeFrame(header, into: &$0) }
+        output.refuse(requester, with: refusal, context(at: turn.endedAt))
     }
 
     /// Refuses a request whose contents are invalid on every node. It has had no effect.

@@ -33,7 +33,8 @@ struct UninitializedPeer: Sendable {
 ///
 /// This component sends and closes nothing. Functions return the connections that are no longer needed.
 struct Peers: Sendable {
-    private let own: NodeID
+    /// This node.
+    let own: NodeIdentity
     private let listed: [ListedNode]
     private let driftPartsPerMillion: UInt32
     private let timeouts: LinkTimeouts
@@ -65,8 +66,8 @@ struct Peers: Sendable {
     /// The membership version for which the links were updated last.
     var linkedVersion: ContactsVersion?
 
-    init(configuration: ReplicaConfiguration) {
-        own = configuration.id
+    init(configuration: ReplicaConfiguration, incarnation: Incarnation) {
+        own = NodeIdentity(node: configuration.id, incarnation: incarnation)
         listed = configuration.listed
         driftPartsPerMillion = configuration.clockDriftPartsPerMillion
         timeouts = LinkTimeouts(electionTimeout: configuration.electionTimeout)
@@ -115,11 +116,12 @@ struct Peers: Sendable {
     /// The connection over which messages are sent to a node.
     func connection(to node: NodeID) -> ConnectionID? { index(of: node).flatMap { links[$0].openConnection } }
 
-    /// The connection for a message to a node, and the node's incarnation.
+    /// The connection for a message to a node, and the message's envelope.
     /// - Returns: `nil` without an open connection.
-    func route(to node: NodeID) -> (connection: ConnectionID, receiver: NodeIdentity)? {
+    func route(to node: NodeID) -> (connection: ConnectionID, envelope: PeerEnvelope)? {
         guard let index = index(of: node), let connection = links[index].openConnection else { return nil }
-        return (connection, NodeIdentity(node: node, incarnation: links[index].incarnation))
+        let receiver = NodeIdentity(node: node, incarnation: links[index].incarnation)
+        return (connection, PeerEnvelope(sender: own, receiver: receiver))
     }
 
     /// Records that a probe is sent over a link.
@@ -167,7 +169,7 @@ struct Peers: Sendable {
         var unused: [ConnectionID] = []
         for link in links where !members.contains(where: { $0.id == link.id }) { unused += link.connections }
         links.removeAll { link in !members.contains { $0.id == link.id } }
-        for member in members where member.id != own { unused += updateLink(to: member) }
+        for member in members where member.id != own.node { unused += updateLink(to: member) }
         return unused
     }
 
@@ -211,7 +213,7 @@ struct Peers: Sendable {
 
     /// The addresses of a node besides the one in the membership.
     private func alternativeAddresses(of node: NodeID) -> [String] {
-        let listed = listed.first { $0.id == node && $0.id != own }
+        let listed = listed.first { $0.id == node && $0.id != own.node }
         return [listed?.peerAddress].compactMap(\.self) + learnedAddresses.addresses(of: node)
     }
 
@@ -315,7 +317,7 @@ struct Peers: Sendable {
     func violations() -> [String] {
         var found: [String] = []
         for index in links.indices {
-            if links[index].id == own { found.append("there is a link to this node itself") }
+            if links[index].id == own.node { found.append("there is a link to this node itself") }
             for other in 0..<index where links[other].id == links[index].id {
                 found.append("there are two links to node \(links[index].id)")
             }

@@ -58,13 +58,12 @@ extension Replica {
         to node: NodeID, _ message: RaftMessage, from first: LogIndex, source: EntrySource
     ) {
         guard let route = peers.route(to: node) else { return output.hit(.messageDroppedWithoutLink) }
-        let envelope = PeerEnvelope(sender: identity, receiver: route.receiver)
         let start = output.bytes.count
         guard case .appendEntries(_, _, _, _, let count) = message.body, count > 0 else {
-            RaftMessageCodec.encodeFrame(message, envelope, into: &output.bytes)
+            RaftMessageCodec.encodeFrame(message, route.envelope, into: &output.bytes)
             return output.send(from: start, to: route.connection)
         }
-        let frame = RaftMessageCodec.begin(message, envelope, in: &output.bytes)
+        let frame = RaftMessageCodec.begin(message, route.envelope, in: &output.bytes)
         switch source {
         case .log: raft.log.copyEntries(first..<first + UInt64(count), into: &output.bytes)
         case .readBack: turn.entries.copyEntries(count, into: &output.bytes)

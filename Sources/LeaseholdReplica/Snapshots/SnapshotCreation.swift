@@ -23,7 +23,7 @@ struct SnapshotCreation: Sendable {
     var damagedSnapshot: SnapshotID?
 
     /// A snapshot of this entry or a later one was requested, until this time.
-    private var requested: (index: LogIndex, until: MonotonicTime)?
+    private(set) var requested: (index: LogIndex, until: MonotonicTime)?
     /// The earliest time for a snapshot that is due only because it was requested.
     private var nextRequestedStart = MonotonicTime.zero
 
@@ -50,9 +50,9 @@ struct SnapshotCreation: Sendable {
 
     /// Whether a snapshot is due because a client wants a newer one than `last`. After a large snapshot the next one
     /// waits, so that the disk has time for other work.
-    func isRequested(after last: @autoclosure () -> LogIndex?, now: MonotonicTime) -> Bool {
+    func isRequested(after last: LogIndex?, now: MonotonicTime) -> Bool {
         guard let requested, now < requested.until, now >= nextRequestedStart else { return false }
-        return last().map { $0 < requested.index } ?? true
+        return last.map { $0 < requested.index } ?? true
     }
 
     // MARK: Progress

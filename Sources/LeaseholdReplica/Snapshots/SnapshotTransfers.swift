@@ -1,5 +1,7 @@
+internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdJournal
+internal import Raft
 
 /// All snapshots that this node writes, sends or receives.
 struct SnapshotTransfers: Sendable {
@@ -11,8 +13,56 @@ struct SnapshotTransfers: Sendable {
     var downloads = SnapshotDownloads()
     /// The snapshot from the leader.
     var incoming = IncomingSnapshotState()
+    /// The bytes of the own snapshot that are written in one turn.
+    var writtenBytes: [UInt8] = []
+    let configuration: ReplicaConfiguration
 
-    init(startedAt now: MonotonicTime) { creation = SnapshotCreation(startedAt: now) }
+    init(configuration: ReplicaConfiguration, startedAt now: MonotonicTime) {
+        self.configuration = configuration
+        creation = SnapshotCreation(startedAt: now)
+    }
+
+    // MARK: Periodic work
+
+    /// Continues every snapshot that is being written, sent or received, and begins a new one if that is due.
+    /// - Returns: The peers whose transfers have failed.
+    mutating func maintain(
+        _ machine: inout StateMachine, _ journal: inout Journal, _ audit: inout AuditLog?, _ raft: borrowing RaftNode,
+        _ peers: borrowing Peers, bootstrapEntry: [UInt8]?, _ context: NodeContext, _ output: inout TurnOutput
+    ) -> [NodeID] {
+        if context.isServing {
+            abandonStalledIncoming(&journal, context, &output)
+            if isCreationDue(journal, context),
+                let metadata = raft.snapshotMetadata(at: context.applied.index, logTime: context.applied.logTime)
+            {
+                beginCreation(metadata, bootstrapEntry: bootstrapEntry ?? [], &machine, journal, context)
+                audit?.markPosition()
+            }
+            continueCreation(&machine, &journal, context, &output)
+        }
+        let failed = sendDuePieces(&journal, peers, context, &output)
+        readNextDownloadPiece(&journal, context, &output)
+        return failed
+    }
+
+    /// When the periodic work is due, even if nothing happens.
+    func deadline(_ journal: borrowing Journal, _ context: NodeContext) -> MonotonicTime {
+        let sending = min(outgoing.deadline, downloads.deadline)
+        guard context.isServing else { return sending }
+        switch creation.stage {
+        case .idle:
+            if journal.receivingSnapshot != nil { return min(sending, incoming.deadline) }
+            guard journal.bytesSinceSnapshot >= configuration.snapshots.minLogBytes, !journal.isBusyWithSnapshot,
+                !isSending(now: context.now)
+            else { return sending }
+            return min(sending, max(creation.nextStart, creation.startedAt + configuration.snapshots.age))
+        // The journal reports a completion.
+        case .waiting: return sending
+        case .writing: return journal.snapshotContentCapacity > 0 ? min(sending, context.now) : sending
+        }
+    }
+
+    // MARK: Rates
 
     /// Whether a snapshot is being sent to a peer or a client. Then the next one of this node waits.
     func isSending(now: MonotonicTime) -> Bool { outgoing.isActive || downloads.isActive(now: now) }
@@ -21,6 +71,11 @@ struct SnapshotTransfers: Sendable {
     func bytesPerSecondEach(ofTotal total: Int, now: MonotonicTime) -> Int {
         let receivers = outgoing.count + (downloads.isActive(now: now) ? 1 : 0)
         return max(1, total / max(1, receivers))
+    }
+
+    /// How many bytes of snapshots each receiver gets per second.
+    func bytesPerSecondEach(_ context: NodeContext) -> Int {
+        bytesPerSecondEach(ofTotal: configuration.snapshotBytesPerSecond, now: context.turnEndedAt)
     }
 
     /// The invariants that do not hold after a turn. O(1).

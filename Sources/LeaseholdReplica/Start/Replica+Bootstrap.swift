@@ -145,8 +145,7 @@ extension Replica {
 
     private mutating func sendBootstrapMessage(_ message: BootstrapMessage, to node: NodeID) {
         guard let route = peers.route(to: node) else { return }
-        let envelope = PeerEnvelope(sender: identity, receiver: route.receiver)
-        output.send(to: route.connection) { BootstrapMessageCodec.encodeFrame(message, envelope, into: &$0) }
+        output.send(to: route.connection) { BootstrapMessageCodec.encodeFrame(message, route.envelope, into: &$0) }
     }
 
     // MARK: The operator's log

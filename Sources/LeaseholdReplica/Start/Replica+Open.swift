@@ -139,8 +139,8 @@ extension Replica {
         raft = RaftNode(
             configuration: configuration.raftConfiguration(incarnation: incarnation), recovery: recovered.recovery,
             seed: self.random.next(), now: now)
-        peers = Peers(configuration: configuration)
-        snapshots = SnapshotTransfers(startedAt: now.monotonic)
+        peers = Peers(configuration: configuration, incarnation: incarnation)
+        snapshots = SnapshotTransfers(configuration: configuration, startedAt: now.monotonic)
         health = NodeHealth(
             electionTimeout: configuration.electionTimeout, level: recovered.machine.settings.level,
             startedAt: now.monotonic)

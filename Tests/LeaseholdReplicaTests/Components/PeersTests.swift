@@ -13,7 +13,7 @@ struct PeersTests {
     }
 
     private func peers(listed: [ListedNode] = []) -> Peers {
-        Peers(configuration: ReplicaConfiguration(id: NodeID(1), listed: listed))
+        Peers(configuration: ReplicaConfiguration(id: NodeID(1), listed: listed), incarnation: Incarnation(1))
     }
 
     private func connection(_ slot: Int) -> ConnectionID { ConnectionID(slot: slot, generation: 1) }

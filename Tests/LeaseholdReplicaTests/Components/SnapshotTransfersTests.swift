@@ -26,7 +26,8 @@ struct SnapshotTransfersTests {
     }
 
     @Test func receiversShareTheRate() {
-        var snapshots = SnapshotTransfers(startedAt: .zero)
+        var snapshots = SnapshotTransfers(
+            configuration: ReplicaConfiguration(id: NodeID(1), listed: []), startedAt: .zero)
         #expect(snapshots.bytesPerSecondEach(ofTotal: 90, now: .zero) == 90 && !snapshots.isSending(now: .zero))
         for node in 2...3 as ClosedRange<UInt64> {
             snapshots.outgoing[NodeID(node)] = OutgoingSnapshot(to: NodeID(node), id, now: .zero)

@@ -39,7 +39,7 @@ struct ForwardedRequests: Sendable {
     private(set) var count = 0
     /// The current route when the table was last checked.
     private var checkedRoute: Route?
-    private var nextCheck = MonotonicTime.never
+    private(set) var nextCheck = MonotonicTime.never
     /// Whether some requests were sent over another route than the current one.
     private var hasOtherRoutes = false
     private var nextLog = MonotonicTime.zero
@@ -106,9 +106,6 @@ struct ForwardedRequests: Sendable {
         freeSlots.append(slot)
         count -= 1
     }
-
-    /// When ``removeLost(route:now:isOpen:)`` is due.
-    var deadline: MonotonicTime { count > 0 ? nextCheck : .never }
 
     // MARK: The operator's log
 

@@ -33,7 +33,7 @@ extension Replica {
             return true
         }
         #endif
-        recordForwarding(for: requester.connection, to: route.leader, now: now)
+        forwarded.recordClient(requester.connection, to: route.leader, &sessions, now: now.monotonic, &output)
         guard request.body.byteCount <= ReplicaLimits.commandBytes else {
             refuseRequest(requester, with: Refusal(.malformed, message: "the request is too long"))
             return true
@@ -42,22 +42,9 @@ extension Replica {
             output.hit(.forwardingRefused)
             return true
         }
-        // The leader answers whatever the timeout is. A short one must not free the room for that answer.
-        let timeout = min(max(request.timeout, .seconds(1)), ReplicaLimits.forwardingTimeout)
-        let correlation = forwarded.add(
-            ForwardedRequests.Request(
-                requester: requester, route: route, sentAt: now.monotonic,
-                expiresAt: now.monotonic + timeout, ticket: ticket,
-                outlivesLeadership: operation == .transfer))
-        output.hit(.requestForwarded)
-        output.counters.requestsForwarded &+= 1
-        let start = output.bytes.count
-        let session = sessions[requester.connection]
-        _ = ForwardedRequest.encodeFrame(
-            operation, body: request.body, as: principal, bearerToken: session?.bearerToken ?? BearerTokenID(0),
-            actingNode: session?.actingNode ?? NodeID(0), correlation: correlation, timeout: request.timeout,
-            into: &output.bytes)
-        output.send(from: start, to: route.connection)
+        forwarded.send(
+            request, operation, of: requester, as: principal, over: route, ticket, sessions, now: now.monotonic, &output
+        )
         return true
     }
 
@@ -76,7 +63,8 @@ extension Replica {
         guard var estimation = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: isUrgent) else {
             return nil
         }
-        let responseBytes = estimatedResponseBytes(operation, body, for: principal)
+        let isAllowed = authorizationError(for: principal, operation, body) == nil
+        let responseBytes = machine.estimatedResponseBytes(operation, body, for: principal, isAllowed: isAllowed)
         if operation == .get || operation == .history {
             estimation.units = responseBytes - ReplicaLimits.forwardedResponseBytes
             admission.take(estimation)
@@ -92,93 +80,21 @@ extension Replica {
         return ForwardedRequests.Route(leader: leader, connection: connection)
     }
 
-    /// The estimated size of a response. This node's own state shows how many claims a lease has.
-    private func estimatedResponseBytes(_ operation: RequestOperation, _ body: RawSpan, for principal: RawSpan) -> Int {
-        if operation == .list { return ReplicaLimits.forwardedPageBytes }
-        // The estimate decides whether the request is refused. It must not reveal the size of a lease (or whether there
-        // is one) to a client that may not read it.
-        guard authorizationError(for: principal, operation, body) == nil else {
-            return ReplicaLimits.forwardedResponseBytes
-        }
-        if operation == .command {
-            return ReplicaLimits.forwardedResponseBytes + estimatedRecordBytes(inResponseTo: body, for: principal)
-        }
-        if operation == .records, let request = try? RecordsRequest(decoding: body) {
-            let name = Array(request.name.utf8)
-            if request.isPrefix { return ReplicaLimits.forwardedPageBytes }
-            return unsafe 1_024 + (machine.record(named: name.span.bytes)?.byteCount ?? 0)
-        }
-        if operation == .get, let request = try? GetRequest(decoding: body) {
-            return ReplicaLimits.forwardedResponseBytes + machine.viewByteCount(ofLeaseNamed: request.name)
-        }
-        if operation == .history, let request = try? HistoryRequest(decoding: body) {
-            return ReplicaLimits.forwardedResponseBytes + machine.historyByteCount(ofLeaseNamed: request.name)
-        }
-        if operation == .queue, let request = try? HistoryRequest(decoding: body) {
-            return ReplicaLimits.forwardedResponseBytes + min(
-                machine.claimCount(ofLeaseNamed: request.name), Limits.holdersPerView) * 128
-        }
-        return ReplicaLimits.forwardedResponseBytes
-    }
-
-    /// The estimated size of the records in the response to a command.
-    private func estimatedRecordBytes(inResponseTo body: RawSpan, for principal: RawSpan) -> Int {
-        guard machine.recordCount > 0, let command = try? CommandView(body), command.wantedRecordCount > 0,
-            command.acts(onlyFor: principal)
-        else { return 0 }
-        // Most renewals of a waiting claim grant nothing, but a holder gets its record each time that it asks.
-        if command.kind == .renew {
-            return machine.heldRecordBytes(wantedBy: command, upTo: ReplicaLimits.recordBytesPerResponse)
-        }
-        guard case .acquire(let acquire) = command.operation, machine.authorizationError(for: command) == nil else {
-            return 0
-        }
-        return machine.record(named: acquire.name)?.byteCount ?? 0
-    }
-
-    /// Records that requests of a client are forwarded. This node now tells the client about grants. The log
-    /// reports at long intervals that clients cannot reach the leader.
-    private mutating func recordForwarding(for client: ConnectionID, to leader: NodeID, now: TimeReading) {
-        guard sessions[client]?.usesForwarding == false else { return }
-        sessions.update(client) { $0.usesForwarding = true }
-        guard forwarded.shouldLog(now: now.monotonic) else { return }
-        log(
-            .info, "forwarding",
-            "clients of this node cannot reach the leader, node \(leader), directly; their requests are forwarded")
-    }
-
-    /// Handles the leader's response to a forwarded request. The client gets it unchanged, with its own correlation
-    /// number.
+    /// Handles the leader's response to a forwarded request.
     mutating func handleForwardedResponse(
         _ body: RawSpan, _ session: Session, now: TimeReading
     ) throws(ByteDecodingError) {
         let response = try ClientResponseView(decoding: body)
         peers.recordReceipt(on: session.connection, now: now.monotonic)
         if try handleReadIndex(response.header, response.body, on: session.connection, now: now) { return }
-        guard let request = forwarded.remove(response.header.correlation, answeredOn: session.connection) else {
-            return output.hit(.lateForwardedResponseDropped)
-        }
-        admission.release(request.ticket)
-        guard sessions[request.requester.connection] != nil else { return }
-        var header = response.header
-        header.correlation = request.requester.correlation
-        #if PLANTED_BUGS
-        if planted(.validityFromForwarding) { header.minRenewalInterval = now.monotonic - request.sentAt }
-        #endif
-        let start = output.bytes.count
-        guard header.encodeFrame(body: response.body, into: &output.bytes) else { return }
-        output.send(from: start, to: request.requester.connection)
+        forwarded.handleResponse(response, on: session.connection, sessions, &admission, now: now.monotonic, &output)
     }
 
     /// Answers the clients whose forwarded requests have lost their leader or have expired.
     mutating func failLostForwardedRequests(now: TimeReading) {
         guard forwarded.count > 0 else { return }
-        let sessions = sessions
-        let lost = forwarded.removeLost(route: forwardingRoute, now: now.monotonic) { sessions[$0] != nil }
-        for request in lost { admission.release(request.ticket) }
-        for request in lost where sessions[request.requester.connection] != nil {
-            respondAttemptOutcomeUnknown(to: request.requester)
-        }
+        let lost = forwarded.maintain(route: forwardingRoute, sessions, &admission, now: now.monotonic)
+        for requester in lost { respondAttemptOutcomeUnknown(to: requester) }
     }
 
     /// Responds that this node will not learn the outcome of this attempt, and who leads now.
@@ -210,7 +126,7 @@ extension Replica {
             let message = "this node does not serve such a forwarded request"
             return refuseRequest(requester, with: Refusal(.notSupported, message: message))
         }
-        guard canForward(session, requestOf: request.principal) else {
+        guard session.canForward(requestOf: request.principal, in: raft.membership) else {
             let message = "the node that forwards the request has not proved that it is a member of the cluster"
             return refuseRequest(requester, with: Refusal(.denied, message: message))
         }
@@ -234,13 +150,15 @@ extension Replica {
         #endif
         return refusal(ofBearerToken: token)
     }
+}
 
+extension Session {
     /// Whether another node may vouch for the principal of a client. In plaintext, nobody has an identity, and no node
     /// can claim one for its clients.
-    private func canForward(_ session: Session, requestOf principal: RawSpan) -> Bool {
-        switch session.principal.kind {
-        case .anonymous: principal.byteCount == 0
-        case .node(let node): raft.membership.member(node) != nil
+    fileprivate func canForward(requestOf client: RawSpan, in membership: Membership) -> Bool {
+        switch principal.kind {
+        case .anonymous: client.byteCount == 0
+        case .node(let node): membership.member(node) != nil
         case .client, .administrator, .other: false
         }
     }

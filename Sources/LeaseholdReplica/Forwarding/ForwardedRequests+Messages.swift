@@ -1,0 +1,79 @@
+internal import LeaseholdBase
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+
+/// The follower's side of forwarding: requests to the leader, and responses to the clients.
+extension ForwardedRequests {
+    /// Records that requests of a client are forwarded. This node now tells the client about grants. The log
+    /// reports at long intervals that clients cannot reach the leader.
+    mutating func recordClient(
+        _ client: ConnectionID, to leader: NodeID, _ sessions: inout SessionTable, now: MonotonicTime,
+        _ output: inout TurnOutput
+    ) {
+        guard sessions[client]?.usesForwarding == false else { return }
+        sessions.update(client) { $0.usesForwarding = true }
+        guard shouldLog(now: now) else { return }
+        output.log(
+            .info, "forwarding",
+            "clients of this node cannot reach the leader, node \(leader), directly; their requests are forwarded")
+    }
+
+    /// Sends an admitted request to the leader.
+    mutating func send(
+        _ request: ClientRequestView, _ operation: RequestOperation, of requester: Requester, as principal: RawSpan,
+        over route: Route, _ ticket: Admission.Ticket, _ sessions: borrowing SessionTable, now: MonotonicTime,
+        _ output: inout TurnOutput
+    ) {
+        // The leader answers whatever the timeout is. A short one must not free the room for that answer.
+        let timeout = min(max(request.timeout, .seconds(1)), ReplicaLimits.forwardingTimeout)
+        let correlation = add(
+            Request(
+                requester: requester, route: route, sentAt: now,
+                expiresAt: now + timeout, ticket: ticket,
+                outlivesLeadership: operation == .transfer))
+        output.hit(.requestForwarded)
+        output.counters.requestsForwarded &+= 1
+        let start = output.bytes.count
+        let session = sessions[requester.connection]
+        _ = ForwardedRequest.encodeFrame(
+            operation, body: request.body, as: principal, bearerToken: session?.bearerToken ?? BearerTokenID(0),
+            actingNode: session?.actingNode ?? NodeID(0), correlation: correlation, timeout: request.timeout,
+            into: &output.bytes)
+        output.send(from: start, to: route.connection)
+    }
+
+    /// Passes the leader's response to the client, unchanged but for the client's own correlation number.
+    mutating func handleResponse(
+        _ response: ClientResponseView, on connection: ConnectionID, _ sessions: borrowing SessionTable,
+        _ admission: inout Admission, now: MonotonicTime, _ output: inout TurnOutput
+    ) {
+        guard let request = remove(response.header.correlation, answeredOn: connection) else {
+            return output.hit(.lateForwardedResponseDropped)
+        }
+        admission.release(request.ticket)
+        guard sessions[request.requester.connection] != nil else { return }
+        var header = response.header
+        header.correlation = request.requester.correlation
+        #if PLANTED_BUGS
+        if planted(.validityFromForwarding) { header.minRenewalInterval = now - request.sentAt }
+        #endif
+        let start = output.bytes.count
+        guard header.encodeFrame(body: response.body, into: &output.bytes) else { return }
+        output.send(from: start, to: request.requester.connection)
+    }
+
+    // MARK: Periodic work
+
+    /// Ends the requests that have lost their leader or have expired.
+    /// - Returns: The clients that still wait for them.
+    mutating func maintain(
+        route: Route?, _ sessions: SessionTable, _ admission: inout Admission, now: MonotonicTime
+    ) -> [Requester] {
+        let lost = removeLost(route: route, now: now) { sessions[$0] != nil }
+        for request in lost { admission.release(request.ticket) }
+        return lost.map(\.requester).filter { sessions[$0.connection] != nil }
+    }
+
+    /// When the periodic work is due.
+    var deadline: MonotonicTime { count > 0 ? nextCheck : .never }
+}

@@ -30,13 +30,12 @@ struct UninitializedPeer: Sendable {
 }
 
 /// The other nodes: a link to each of them, and what they have said about themselves.
-///
-/// This component sends and closes nothing. Functions return the connections that are no longer needed.
 struct Peers: Sendable {
     /// This node.
     let own: NodeIdentity
     private let listed: [ListedNode]
-    private let driftPartsPerMillion: UInt32
+    let driftPartsPerMillion: UInt32
+    let electionTimeout: Nanoseconds
     private let timeouts: LinkTimeouts
 
     /// One link for each node that consensus may have to send something to.
@@ -70,6 +69,7 @@ struct Peers: Sendable {
         own = NodeIdentity(node: configuration.id, incarnation: incarnation)
         listed = configuration.listed
         driftPartsPerMillion = configuration.clockDriftPartsPerMillion
+        electionTimeout = configuration.electionTimeout
         timeouts = LinkTimeouts(electionTimeout: configuration.electionTimeout)
     }
 
@@ -105,13 +105,6 @@ struct Peers: Sendable {
 
     /// The nodes to which messages can be sent.
     var connected: [NodeID] { links.filter { $0.openConnection != nil }.map(\.id) }
-
-    /// When a link needs attention next.
-    var deadline: MonotonicTime {
-        var deadline = MonotonicTime.never
-        for index in links.indices { deadline = min(deadline, links[index].deadline) }
-        return deadline
-    }
 
     /// The connection over which messages are sent to a node.
     func connection(to node: NodeID) -> ConnectionID? { index(of: node).flatMap { links[$0].openConnection } }

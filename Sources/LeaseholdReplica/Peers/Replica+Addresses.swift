@@ -56,56 +56,27 @@ extension Replica {
 
     /// Learns the addresses of other nodes. Nodes of other clusters or data directories are ignored.
     package mutating func learnPeerAddresses(_ known: [KnownPeer], now: TimeReading) {
-        for peer in known where peer.cluster == cluster {
-            learnAddress(peer.peerAddress, of: peer.node, peer.incarnation, now: now)
+        for peer in known where isInitialized && peer.cluster == cluster {
+            let node = NodeIdentity(node: peer.node, incarnation: peer.incarnation)
+            peers.learnAddress(peer.peerAddress, of: node, in: raft.membership, now: now.monotonic, &output)
         }
     }
 
     /// Handles another node's notice about members that have moved.
     mutating func handleAddressNotice(_ body: RawSpan, now: TimeReading) throws(ByteDecodingError) {
-        for member in try AddressNotice(decoding: body).members {
-            learnAddress(member.peerAddress, of: member.id, member.incarnation, now: now)
+        for member in try AddressNotice(decoding: body).members where isInitialized {
+            let node = NodeIdentity(node: member.id, incarnation: member.incarnation)
+            peers.learnAddress(member.peerAddress, of: node, in: raft.membership, now: now.monotonic, &output)
         }
-    }
-
-    private mutating func learnAddress(
-        _ address: String, of node: NodeID, _ incarnation: Incarnation, now: TimeReading
-    ) {
-        guard isInitialized, let index = peers.index(of: node),
-            raft.membership.member(node)?.incarnation == incarnation,
-            peers.learnAddress(address, of: index, now: now.monotonic)
-        else { return }
-        output.hit(.addressLearned)
-    }
-
-    /// Tells another node which members have moved, if it does not know yet.
-    mutating func sendAddressNotice(over index: Int) {
-        let moved = peers.unsentMovedMembers(for: index)
-        guard !moved.isEmpty, let connection = peers[index].openConnection else { return }
-        output.send(to: connection) { AddressNotice(members: moved).encodeFrame(into: &$0) }
     }
 
     // MARK: Recording addresses
 
     /// Records the new addresses of members in the membership.
-    ///
-    /// A typing error of an operator must not get into the membership. So each address needs a proof: this leader has
-    /// dialed the member there and completed the handshake, or another member has dialed this leader there.
     mutating func recordMovedMembers(now: TimeReading) {
         guard raft.isLeader, operations.isAddressCheckDue(now: now.monotonic) else { return }
         guard stopState == .running, operations.change == nil, raft.membershipChangeInProgress == nil else { return }
-        var moved: [Member] = []
-        for link in peers.links {
-            guard let confirmed = link.confirmedAddresses, var member = raft.membership.member(link.id) else {
-                continue
-            }
-            (member.peerAddress, member.clientAddress) = confirmed
-            moved.append(member)
-        }
-        if peers.isOwnAddressConfirmed, var own = raft.membership.member(configuration.id) {
-            (own.peerAddress, own.clientAddress) = advertisedAddresses
-            if own != raft.membership.member(configuration.id) { moved.append(own) }
-        }
+        let moved = peers.movedMembers(of: raft.membership, ownAddresses: advertisedAddresses)
         guard !moved.isEmpty, case .appended = raft.proposeAddressChanges(moved, now: now) else { return }
         output.hit(.newAddressesRecorded)
         let summary = moved.map {

@@ -54,89 +54,31 @@ extension Replica {
 
     // MARK: Periodic work
 
-    /// Dials, probes and closes connections that are due.
-    mutating func maintainLinks(now: TimeReading) {
+    /// Does the periodic work for other nodes, and tells consensus when this node's clock starts or stops to differ.
+    mutating func maintainPeers(now: TimeReading) {
         switch stopState {
-        case .running, .transferringLeadership: break
-        case .closingJournal, .stopped: return
-        }
-        for index in peers.links.indices {
-            if peers[index].openConnection != nil { maintainOpenLink(index, now: now) }
-            if let connection = peers[index].timedOutHandshake(now: now.monotonic) {
-                output.hit(.outgoingHandshakeTimedOut)
-                _ = peers[index].recordLoss(of: connection, now: now.monotonic, random: &random)
-                closeConnection(connection)
-            }
-            if peers[index].isDialDue(now: now.monotonic) {
-                let address = peers[index].beginDial(now: now.monotonic)
-                output.append(.dial(peers[index].id, address: address))
-            }
-        }
-    }
-
-    private mutating func maintainOpenLink(_ index: Int, now: TimeReading) {
-        sendAddressNotice(over: index)
-        switch peers[index].nextAction(now: now.monotonic) {
-        case .wait: break
-        case .probe(let connection):
-            let correlation = peers.beginProbe(over: index, now: now.monotonic)
+        case .running, .transferringLeadership:
             let requestsDiskSpace = now.monotonic < health.diskSpace.requestedUntil
-            let ping = PeerPing(correlation: correlation, requestsDiskSpace: requestsDiskSpace)
-            output.send(to: connection) { ping.encodeFrame(into: &$0) }
-        case .redial:
-            output.hit(.slowLinkRedialed)
-            peers[index].beginReplacement(now: now.monotonic)
-        case .close(let connection):
-            output.hit(.unresponsiveLinkClosed)
-            log(.warning, "peer_unresponsive", "node \(peers[index].id) does not respond; reconnecting")
-            peers[index].recordOpenConnectionLoss(now: now.monotonic, random: &random)
-            closeConnection(connection)
+            peers.maintain(requestsDiskSpace: requestsDiskSpace, &sessions, &random, now: now.monotonic, &output)
+        case .closingJournal, .stopped: break
         }
+        if let others = peers.updateClockStatus(in: raft.membership, &output) {
+            raft.step(.clockChecked(differingFrom: others), now: now, into: &turn.raftEffects)
+            processRaftEffects(now: now)
+        }
+        if raft.isLeader { peers.logClockVerdicts(&output) }
     }
 
-    // MARK: Probes
-
-    /// Handles the response to a probe.
-    ///
-    /// Its report belongs to that probe and to no other: the other node read its clock, and had applied that much,
-    /// between the probe and the response.
+    /// Handles the response to a probe. That of the leader shows how far this node is behind.
     mutating func handlePingResponse(
         _ body: RawSpan, from node: NodeID, _ connection: ConnectionID, now: TimeReading
     ) throws(ByteDecodingError) {
         let response = try PeerPing(decoding: body)
-        guard let index = peers.index(of: node, using: connection) else { return }
-        guard response.correlation != PeerPing.unsolicited else {
-            return peers[index].recordDiskReport(isLow: response.report?.isDiskLow)
-        }
-        if let probe = peers[index].pendingProbe, probe.correlation == response.correlation {
-            peers[index].recordRoundTrip(now.monotonic - probe.at, now: now.monotonic)
-            warnIfDistant(index)
-            if let report = response.report {
-                peers[index].clock.recordExchange(
-                    sentAt: probe.at, reading: report.clock, receivedAt: now.monotonic)
-                peers[index].recordDiskReport(isLow: report.isDiskLow)
-                if node == raft.leader {
-                    health.staleness.recordProgress(
-                        leaderApplied: report.applied, ownApplied: appliedIndex, probedAt: probe.at,
-                        now: now.monotonic)
-                    health.readiness.recordRoundTrip(
-                        begunAt: probe.at, leaderApplied: report.applied, ownApplied: appliedIndex)
-                }
-            }
-        }
-        peers[index].recordProbeResponse()
-    }
-
-    /// Warns the operator once if the round trip to another node is too long for the election timeout.
-    private mutating func warnIfDistant(_ index: Int) {
-        let (roundTrip, timeout) = (peers[index].roundTrip, configuration.electionTimeout)
-        guard roundTrip * 2 > timeout, !peers[index].isDistanceLogged else { return }
-        peers[index].isDistanceLogged = true
-        output.hit(.distanceWarned)
-        log(
-            .warning, "distant_node",
-            "the round trip to node \(peers[index].id) takes \(roundTrip.milliseconds) ms, which is too long for the "
-                + "election timeout of \(timeout.milliseconds) ms; restart the nodes, one by one, with --election-timeout "
-                + "\(max(1, (roundTrip * 6).milliseconds / 1_000 + 1))s or more")
+        guard let probe = peers.handleProbeResponse(response, from: node, connection, now: now.monotonic, &output),
+            node == raft.leader
+        else { return }
+        health.staleness.recordProgress(
+            leaderApplied: probe.applied, ownApplied: appliedIndex, probedAt: probe.sentAt, now: now.monotonic)
+        health.readiness.recordRoundTrip(begunAt: probe.sentAt, leaderApplied: probe.applied, ownApplied: appliedIndex)
     }
 }

@@ -30,7 +30,7 @@ extension Replica {
             confirmCluster(by: hello.sender.node)
         }
         if let refusal {
-            logRefusal(refusal, of: hello.sender, now: now)
+            peers.logRefusal(refusal, of: hello.sender, sessions, now: now.monotonic, &output)
             return refuseConnection(session.connection, refusal.code, refusal.message)
         }
         peers.recordBatch(hello.newestSyncedBatch, of: hello.sender)
@@ -121,32 +121,6 @@ extension Replica {
             )
         }
         return nil
-    }
-
-    /// Whether there is a connection with a certain data directory of another node, in either direction.
-    private func isConnected(with other: NodeIdentity) -> Bool {
-        if sessions.isConnected(from: other) { return true }
-        guard let link = peers[other.node], link.openConnection != nil else { return false }
-        return link.incarnation == other.incarnation
-    }
-
-    private mutating func logRefusal(
-        _ refusal: (code: ConnectionErrorCode, message: String), of sender: NodeIdentity, now: TimeReading
-    ) {
-        switch refusal.code {
-        case .levelUnsupported: output.hit(.oldProgramRefused)
-        case .wrongNode: output.hit(.incarnationRefused)
-        case .diskRolledBack: output.hit(.rolledBackRefused)
-        default: break
-        }
-        // A node that was paused may read a handshake after a later one from the same directory. That says nothing
-        // about the disk. If the disk was rolled back, the other node reports that when it stops.
-        if refusal.code == .diskRolledBack, isConnected(with: sender) { return }
-        guard
-            let suppressed = peers.sentRefusals.recordRefusal(of: sender.node, refusal.code, now: now.monotonic)
-        else { return }
-        let note = RefusalLogLimiter.suppressionNote(suppressed)
-        log(.warning, "peer_refused", "refused node \(sender.node): \(refusal.message)\(note)")
     }
 
     // MARK: Refused by another node

@@ -50,25 +50,4 @@ extension Replica {
         }
         output.send(to: session.connection) { ping.encodeFrame(into: &$0) }
     }
-
-    // MARK: Sending
-
-    /// Sends a message of consensus. Without a connection it is dropped, which consensus tolerates.
-    mutating func sendRaftMessage(
-        to node: NodeID, _ message: RaftMessage, from first: LogIndex, source: EntrySource
-    ) {
-        guard let route = peers.route(to: node) else { return output.hit(.messageDroppedWithoutLink) }
-        let start = output.bytes.count
-        guard case .appendEntries(_, _, _, _, let count) = message.body, count > 0 else {
-            RaftMessageCodec.encodeFrame(message, route.envelope, into: &output.bytes)
-            return output.send(from: start, to: route.connection)
-        }
-        let frame = RaftMessageCodec.begin(message, route.envelope, in: &output.bytes)
-        switch source {
-        case .log: raft.log.copyEntries(first..<first + UInt64(count), into: &output.bytes)
-        case .readBack: turn.entries.copyEntries(count, into: &output.bytes)
-        }
-        guard FrameWriter.finish(at: frame, in: &output.bytes) else { return }
-        output.send(from: start, to: route.connection)
-    }
 }

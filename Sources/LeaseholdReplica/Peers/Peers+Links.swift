@@ -1,0 +1,130 @@
+internal import LeaseholdBase
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+internal import Raft
+
+/// Keeps the links open, and sends over them.
+extension Peers {
+    // MARK: Periodic work
+
+    /// When a link needs attention next.
+    var deadline: MonotonicTime {
+        var deadline = MonotonicTime.never
+        for index in links.indices { deadline = min(deadline, links[index].deadline) }
+        return deadline
+    }
+
+    /// Dials, probes and closes the connections that are due.
+    /// - Parameter requestsDiskSpace: Whether probes ask the other nodes to check for free space.
+    mutating func maintain(
+        requestsDiskSpace: Bool, _ sessions: inout SessionTable, _ random: inout RandomSource, now: MonotonicTime,
+        _ output: inout TurnOutput
+    ) {
+        for index in links.indices {
+            if self[index].openConnection != nil {
+                maintainOpenLink(index, requestsDiskSpace: requestsDiskSpace, &sessions, &random, now: now, &output)
+            }
+            if let connection = self[index].timedOutHandshake(now: now) {
+                output.hit(.outgoingHandshakeTimedOut)
+                _ = self[index].recordLoss(of: connection, now: now, random: &random)
+                close(connection, &sessions, &output)
+            }
+            if self[index].isDialDue(now: now) {
+                let address = self[index].beginDial(now: now)
+                output.append(.dial(self[index].id, address: address))
+            }
+        }
+    }
+
+    private mutating func maintainOpenLink(
+        _ index: Int, requestsDiskSpace: Bool, _ sessions: inout SessionTable, _ random: inout RandomSource,
+        now: MonotonicTime, _ output: inout TurnOutput
+    ) {
+        let moved = unsentMovedMembers(for: index)
+        if !moved.isEmpty, let connection = self[index].openConnection {
+            output.send(to: connection) { AddressNotice(members: moved).encodeFrame(into: &$0) }
+        }
+        switch self[index].nextAction(now: now) {
+        case .wait: break
+        case .probe(let connection):
+            let correlation = beginProbe(over: index, now: now)
+            let ping = PeerPing(correlation: correlation, requestsDiskSpace: requestsDiskSpace)
+            output.send(to: connection) { ping.encodeFrame(into: &$0) }
+        case .redial:
+            output.hit(.slowLinkRedialed)
+            self[index].beginReplacement(now: now)
+        case .close(let connection):
+            output.hit(.unresponsiveLinkClosed)
+            output.log(.warning, "peer_unresponsive", "node \(self[index].id) does not respond; reconnecting")
+            self[index].recordOpenConnectionLoss(now: now, random: &random)
+            close(connection, &sessions, &output)
+        }
+    }
+
+    /// Closes the connection of a link. It carries no requests or watches that would have to end.
+    private func close(_ connection: ConnectionID, _ sessions: inout SessionTable, _ output: inout TurnOutput) {
+        _ = sessions.remove(connection)
+        output.append(.close(connection))
+    }
+
+    // MARK: Probes
+
+    /// Handles the response to a probe.
+    ///
+    /// Its report belongs to that probe and to no other: the other node read its clock, and had applied that much,
+    /// between the probe and the response.
+    /// - Returns: When the probe was sent, and what the other node had applied. Nil for any other response.
+    mutating func handleProbeResponse(
+        _ response: PeerPing, from node: NodeID, _ connection: ConnectionID, now: MonotonicTime,
+        _ output: inout TurnOutput
+    ) -> (sentAt: MonotonicTime, applied: LogIndex)? {
+        guard let index = index(of: node, using: connection) else { return nil }
+        guard response.correlation != PeerPing.unsolicited else {
+            self[index].recordDiskReport(isLow: response.report?.isDiskLow)
+            return nil
+        }
+        defer { self[index].recordProbeResponse() }
+        guard let probe = self[index].pendingProbe, probe.correlation == response.correlation else { return nil }
+        self[index].recordRoundTrip(now - probe.at, now: now)
+        warnIfDistant(index, &output)
+        guard let report = response.report else { return nil }
+        self[index].clock.recordExchange(sentAt: probe.at, reading: report.clock, receivedAt: now)
+        self[index].recordDiskReport(isLow: report.isDiskLow)
+        return (probe.at, report.applied)
+    }
+
+    /// Warns the operator once if the round trip to another node is too long for the election timeout.
+    private mutating func warnIfDistant(_ index: Int, _ output: inout TurnOutput) {
+        let (roundTrip, timeout) = (self[index].roundTrip, electionTimeout)
+        guard roundTrip * 2 > timeout, !self[index].isDistanceLogged else { return }
+        self[index].isDistanceLogged = true
+        output.hit(.distanceWarned)
+        output.log(
+            .warning, "distant_node",
+            "the round trip to node \(self[index].id) takes \(roundTrip.milliseconds) ms, which is too long for the "
+                + "election timeout of \(timeout.milliseconds) ms; restart the nodes, one by one, with --election-timeout "
+                + "\(max(1, (roundTrip * 6).milliseconds / 1_000 + 1))s or more")
+    }
+
+    // MARK: Sending
+
+    /// Sends a message of consensus. Without a connection it is dropped, which consensus tolerates.
+    func send(
+        _ message: RaftMessage, to node: NodeID, from first: LogIndex, source: EntrySource, _ raft: borrowing RaftNode,
+        readBack: borrowing EntryBatch, _ output: inout TurnOutput
+    ) {
+        guard let route = self.route(to: node) else { return output.hit(.messageDroppedWithoutLink) }
+        let start = output.bytes.count
+        guard case .appendEntries(_, _, _, _, let count) = message.body, count > 0 else {
+            RaftMessageCodec.encodeFrame(message, route.envelope, into: &output.bytes)
+            return output.send(from: start, to: route.connection)
+        }
+        let frame = RaftMessageCodec.begin(message, route.envelope, in: &output.bytes)
+        switch source {
+        case .log: raft.log.copyEntries(first..<first + UInt64(count), into: &output.bytes)
+        case .readBack: readBack.copyEntries(count, into: &output.bytes)
+        }
+        guard FrameWriter.finish(at: frame, in: &output.bytes) else { return }
+        output.send(from: start, to: route.connection)
+    }
+}

@@ -212,7 +212,7 @@ def create_token(instance, sequence, newest_seen, secret_hash, owner, principal)
 
 # Messages of nodes
 
-def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, batch=0, levels=(4, 2)):
+def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, batch=0, levels=(1, 1)):
     """Encodes the handshake of a node. The levels are the supported command level and the level in force."""
     return frame(
         PEER_HELLO,

@@ -214,7 +214,7 @@ def bad_peers(cluster, node, chance):
         (wire.client_hello(7), "handshake_expected", "a client at a peer's port"),
         (b"\xff" * 64, "frame_length", "a length of 4 GiB at a peer's port"),
         (wire.frame(200), "kind_unknown", "an unknown kind at a peer's port"),
-        (wire.frame(wire.PEER_HELLO, bytes(10)), "malformed", "a truncated hello at a peer's port"),
+        (wire.frame(wire.PEER_HELLO, b"\2\0\2\0" + bytes(6)), "malformed", "a truncated hello at a peer's port"),
         (wire.peer_hello(other, node.id, own, oldest=3, newest=4), "protocol_unsupported", "a peer of version 3"),
         (wire.peer_hello(other, other, own), "wrong_node", "a hello to another node"),
         (wire.peer_hello(other, node.id, own, meant=77), "wrong_node", "a hello to another directory"),

@@ -53,6 +53,16 @@ struct LayoutTests {
         }
     }
 
+    /// Comments count too, so this test reads the whole text.
+    @Test func onlyOneFileOfTheCoreNamesOtherProducts() throws {
+        let core = ["LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdReplica"].map { "Sources/\($0)" }
+        let found = try Self.files(below: core).filter { file in
+            let pattern = "kubernetes|k8s|consul(?!t(s|ed|ing)?\\b)"
+            return try Repository.text(file).range(of: pattern, options: [.regularExpression, .caseInsensitive]) != nil
+        }
+        #expect(found == ["Sources/LeaseModel/Records/ReservedNamespace.swift"])
+    }
+
     @Test func productionCodeDoesNotImportFoundation() throws {
         for file in try Self.files(below: ["Sources", "Tools/command-line", "Tools/leasehold"]) {
             let found = try Code(path: file).locations(matching: #"\bimport (Foundation|Dispatch)"#)

@@ -14,7 +14,7 @@ package struct StoredRecord: Hashable, Sendable {
     package var createdIndex: UInt64
     /// How long the record is kept after its last write and its lease's last holder. Zero keeps it until it is deleted.
     package var ttl = Nanoseconds.zero
-    /// A number that belongs to the content. Consul clients use it.
+    /// A number that the client stores with the content.
     package var flags: UInt64 = 0
     /// The label of the holder that the record names, or empty. Only records in a ``ReservedNamespace`` name one.
     package var holder = ""
@@ -74,41 +74,4 @@ package enum RecordChange: Hashable, Sendable, CaseIterable {
     case written
     /// The record was deleted, or its TTL has passed. The event has its last content, and the entry's index as version.
     case deleted
-}
-
-/// Names whose leases follow the rules of another system. Their claims are made only together with a record, which
-/// names the holder. A native acquire is refused with ``LeaseError/nameReserved``.
-package enum ReservedNamespace: String, Sendable, CaseIterable {
-    /// The Lease object `NAMESPACE/NAME` of Kubernetes. Its record keeps naming a holder that has expired.
-    case kubernetes = "k8s/"
-    /// The keys of Consul. A key's claim belongs to a session, and is renewed and ended with it.
-    case consul = "consul/"
-
-    /// The leases whose claims are Consul sessions. They are acquired and renewed like any other lease.
-    package static let sessionPrefix = "consul-session/"
-
-    /// The namespace of a name, if it is in one.
-    package init?(of name: RawSpan) {
-        guard name.byteCount >= 4 else { return nil }
-        let namespace: ReservedNamespace = name[0] == UInt8(ascii: "k") ? .kubernetes : .consul
-        guard name.hasPrefix(text: namespace.rawValue) else { return nil }
-        self = namespace
-    }
-
-    /// Whether a name belongs to Kubernetes or Consul, whose clients read a lease before they renew it.
-    package static func isReadBeforeRenewal(_ name: RawSpan) -> Bool {
-        ReservedNamespace(of: name) != nil || name.hasPrefix(text: sessionPrefix)
-    }
-}
-
-extension RawSpan {
-    /// Whether the bytes begin with a text in UTF-8.
-    package func hasPrefix(text: String) -> Bool {
-        var offset = 0
-        for byte in text.utf8 {
-            guard offset < byteCount, self[offset] == byte else { return false }
-            offset += 1
-        }
-        return true
-    }
 }

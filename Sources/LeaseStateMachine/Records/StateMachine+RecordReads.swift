@@ -5,7 +5,7 @@ extension StateMachine {
     /// The number of records.
     package var recordCount: Int { recordStore.count }
 
-    /// The number of Consul sessions, counted up to 100,000.
+    /// The number of sessions, counted up to 100,000.
     /// - Complexity: O(sessions).
     package var sessionCount: Int {
         let prefix = Array(ReservedNamespace.sessionPrefix.utf8)

@@ -215,7 +215,7 @@ extension StateMachine {
 
     // MARK: Ends of claims
 
-    /// Updates the record of a lease whose holder ends: its TTL begins again, and a key of Consul is unlocked.
+    /// Updates the record of a lease whose holder ends: its TTL begins again, and a key of a session is unlocked.
     mutating func updateRecord(atEndOf claim: UInt32, _ reason: EndReason, into output: inout ApplyOutput) {
         guard let slot = recordStore.slot(named: claimStore.name(ofLease: claimStore.claims[claim].lease)) else {
             return
@@ -225,7 +225,7 @@ extension StateMachine {
         if entry.session.rawValue > 0 { removeHolder(claim, mayDelete: reason != .released, into: &output) }
     }
 
-    /// Removes a holder from the record that names it. Clients of Kubernetes and Consul notice a loss only this way.
+    /// Removes a holder from the record that names it. Clients of reserved namespaces notice a loss only this way.
     /// - Parameter mayDelete: Whether to delete a key whose session has asked for that.
     mutating func removeHolder(_ claim: UInt32, mayDelete: Bool, into output: inout ApplyOutput) {
         guard var entry = recordStore.entry(named: claimStore.name(ofLease: claimStore.claims[claim].lease)),

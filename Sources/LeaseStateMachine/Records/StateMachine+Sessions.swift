@@ -1,9 +1,9 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// Sessions of Consul: one claim whose renewal extends the claims of all its keys, and whose end ends them.
+/// A session is one claim whose renewal extends the claims of all its keys, and whose end ends them.
 ///
-/// A session is the claim on a lease under ``ReservedNamespace/sessionPrefix``. So it expires, is revoked, counts
+/// It is the claim on a lease under ``ReservedNamespace/sessionPrefix``. So it expires, is revoked, counts
 /// against quotas and belongs to a principal like any other claim. The record of each key names its session.
 extension StateMachine {
     /// Acquires a key for a session, unless the session has it already. Renews the session, so that both have the same
@@ -84,7 +84,8 @@ extension StateMachine {
             let key = claimStore.claim(ClaimID(entry.record.token.rawValue))
         else { return false }
         let name = unsafe entry.key.span.bytes
-        return ReservedNamespace(of: name) == .consul && claimStore.belongs(key, toLeaseNamed: name)
+        return ReservedNamespace(of: name)?.rules.claimsHaveSession == true
+            && claimStore.belongs(key, toLeaseNamed: name)
             && !entry.record.holder.isEmpty && claimStore.claims[key].token == entry.record.token
             && claimStore.claims[session].phase == .holding
             && claimStore.name(ofLease: claimStore.claims[session].lease).hasPrefix(

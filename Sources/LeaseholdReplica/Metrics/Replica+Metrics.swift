@@ -11,7 +11,7 @@ extension Replica {
         page.addGauge("leasehold_leases_held", "Claims that hold a lease.", machine.claimCount - machine.waiterCount)
         page.addGauge("leasehold_claims_waiting", "Claims that wait in a queue.", machine.waiterCount)
         page.addGauge("leasehold_records", "Stored records.", machine.recordCount)
-        page.addGauge("leasehold_sessions", "Sessions of Consul clients.", machine.sessionCount)
+        page.addGauge("leasehold_sessions", "Sessions, which lock keys.", machine.sessionCount)
         page.addGauge("leasehold_idempotency_keys", "Stored requests with a key.", machine.keyedRequestCount)
         output.metrics.value.write(to: &page)
         admission.heldBack.write(to: &page)

@@ -5,7 +5,7 @@ extension RequestOperation {
     /// Whether a delay or a refusal of a request could lose a lease or block one.
     ///
     /// Clients, followers and the leader serve such requests beyond their limits for others. They are the commands with
-    /// ``CommandTraits/Priority/urgent``, the reads with which clients of Kubernetes and Consul renew, and the requests
+    /// ``CommandTraits/Priority/urgent``, the reads with which clients of reserved namespaces renew, and the requests
     /// with which a gateway waits for a grant or looks for a leader.
     /// - Parameter body: The encoded request.
     /// - Complexity: O(1) for commands, otherwise O(body).

@@ -17,8 +17,7 @@ package import LeaseholdBase
 ///   member stops counting here once that member has left.
 ///
 /// Percentages refer to the expected members, and are rounded to the safe side. Of seven members, "at most 30 %
-/// unavailable" permits two, and "at least 50 % available" requires four. Kubernetes rounds both up, and would permit
-/// three.
+/// unavailable" permits two, and "at least 50 % available" requires four.
 ///
 /// A service without members permits no disruption. Granted permissions stay granted when members fail later; only
 /// further grants wait. The first waiter is granted once the service has recovered, and nobody overtakes it.

@@ -20,9 +20,9 @@ package struct RecordWrite: Hashable, Sendable {
         case complete(ClaimID)
         /// Acquires the lease with capacity 1, without waiting.
         case acquire(holder: String, ttl: Nanoseconds)
-        /// Acquires a key of Consul for a session, unless the session has it already. Renews the session.
+        /// Acquires a key for a session, unless the session has it already. Renews the session.
         case lock(session: ClaimReference, lockDelay: Nanoseconds, deletesWithSession: Bool)
-        /// Clears the holder of a Kubernetes Lease object. Its claim keeps the slot until its deadline.
+        /// Clears the holder that the record names. Its claim keeps the slot until its deadline.
         case vacate
     }
 
@@ -124,7 +124,7 @@ package struct RecordWriteView: ~Escapable {
         let namespace = ReservedNamespace(of: claim.name)
         guard isAllowed(in: namespace) else { return namespace == nil ? .malformed : .nameReserved }
         if let ttl, ttl != .zero, !Limits.recordTTL.contains(ttl) { return .malformed }
-        if version == nil, action == .none || namespace == .kubernetes { return .versionRequired }
+        if version == nil, action == .none || namespace?.rules.requiresVersion == true { return .versionRequired }
         switch action {
         case .none, .vacate: return claim.id.rawValue == 0 ? nil : .malformed
         case .keep, .release, .complete: return nil
@@ -143,13 +143,14 @@ package struct RecordWriteView: ~Escapable {
     /// Whether the action is possible for the name and the kind of change.
     private func isAllowed(in namespace: ReservedNamespace?) -> Bool {
         if namespace != nil, ttl ?? .zero != .zero { return false }
+        let rules = namespace?.rules ?? ReservedNamespace.Rules()
         return switch action {
         case .none: true
-        case .release: namespace != .consul || !deletes
+        case .release: !rules.claimsHaveSession || !deletes
         case .keep, .complete: namespace == nil
-        case .renew, .acquire: namespace != .consul && !deletes
-        case .lock: namespace == .consul && !deletes
-        case .vacate: namespace == .kubernetes && !deletes
+        case .renew, .acquire: !rules.claimsHaveSession && !deletes
+        case .lock: rules.claimsHaveSession && !deletes
+        case .vacate: rules.allowsVacating && !deletes
         }
     }
 }

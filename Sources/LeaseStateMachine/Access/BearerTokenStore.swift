@@ -151,3 +151,14 @@ struct BearerTokenCapture: Sendable {
         return true
     }
 }
+
+extension SnapshotLoader {
+    @_lifetime(body: copy body)
+    mutating func readBearerToken(_ body: inout ByteReader) throws {
+        let hash = try BearerTokenHash(decoding: &body)
+        let token = try BearerToken(decoding: &body)
+        guard token.isValid, token.id.rawValue <= machine.appliedIndex.rawValue,
+            machine.bearerTokens.add(token, hash: hash)
+        else { throw SnapshotRecordError("invalid bearer token") }
+    }
+}

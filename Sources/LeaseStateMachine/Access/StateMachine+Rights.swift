@@ -87,7 +87,7 @@ extension StateMachine {
 
     /// Ends a waiter instead of granting it the lease.
     mutating func endWaiterWithoutRight(_ slot: UInt32, into output: inout ApplyOutput) {
-        waitersRevoked += 1
+        entryState.waitersRevoked += 1
         marks.hit(.waiterWithoutRight)
         endClaim(slot, .revoked, note: Self.lostRightNote, into: &output)
     }

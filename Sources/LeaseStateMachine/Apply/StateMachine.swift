@@ -70,26 +70,8 @@ package struct StateMachine: Sendable {
     /// Inputs for planted bugs.
     package var plantedBugState = PlantedBugState()
     #endif
-    /// Whether anything was due at the beginning of this entry. If not, which is usual, no lease has to be checked for
-    /// expirations.
-    var isAnythingDue = false
-    /// Leases with a free slot that this entry could not grant, because it had already granted the lease.
-    var deferredGrants: [UInt32] = []
-    /// Leases on which a disruption budget check recorded expirations. Their waiters are granted at the end of the
-    /// entry.
-    var freedLeases: [UInt32] = []
-    /// The last waiter whose queue position this entry has counted up to the maximum, with its lease.
-    var lastCountedWaiter: (lease: UInt32, last: ClaimID)?
-    /// How many queue positions this entry has counted.
-    var queuePositionsCounted = 0
-    /// How many due expirations this entry has recorded.
-    var expirationsRecorded: UInt64 = 0
-    /// How many expirations this entry has recorded because it accessed their lease or service.
-    var expirationsOnAccess = 0
-    /// The number of claims of each lease that this entry has renewed, added up.
-    var claimsOfRenewedLeases: UInt64 = 0
-    /// How many waiters this entry has ended because they have lost their right.
-    var waitersRevoked: UInt64 = 0
+    /// Not part of the replicated state.
+    var entryState = EntryState()
     /// The highest command level that this node supports. It is not part of the state, and only decides whether an
     /// entry can be applied.
     package var knownLevel = Settings.knownLevel
@@ -223,13 +205,7 @@ package struct StateMachine: Sendable {
         if let own = plantedBugState.time(of: stamp) { logTime = max(logTime, own) }
         #endif
         retentionFloor = max(retentionFloor, logTime - settings.retention)
-        isAnythingDue = claimStore.firstDue(at: logTime) != nil
-        lastCountedWaiter = nil
-        queuePositionsCounted = 0
-        expirationsRecorded = 0
-        expirationsOnAccess = 0
-        claimsOfRenewedLeases = 0
-        waitersRevoked = 0
+        entryState.reset(isAnythingDue: claimStore.firstDue(at: logTime) != nil)
     }
 
     private mutating func executeOnce(

@@ -165,4 +165,40 @@ extension ClaimStore {
         digest &+= hashOfDetails(slot)
         budgetStore.markChanged(budgetStore.budgets[budget].service)
     }
+
+    /// Checks that the budget of every claim is in the list of its service, and that all counts are correct.
+    func budgetViolations() -> [String] {
+        var violations: [String] = []
+        var seen = 0
+        for slot in 0..<UInt32(claims.slotCount) where claims[slot].id.rawValue > 0 {
+            guard let budget = budget(ofClaim: slot) else { continue }
+            seen += 1
+            let record = budgetStore.budgets[budget]
+            let name = budgetStore.name(record.service)
+            if record.claim != slot { violations.append("claim \(claims[slot].id) has the budget of another claim") }
+            guard budgetStore.service(named: name) == record.service else {
+                violations.append("a service is not found by its name")
+                continue
+            }
+            let availability = budgetStore.services[record.service].availability
+            if let availability, availability != countAvailability(ofServiceNamed: name) {
+                violations.append("the availability of a service is wrong")
+            }
+            var (count, next) = (0, budgetStore.services[record.service].firstBudget)
+            while next != noSlot, count <= Limits.budgetsPerService {
+                count += 1
+                next = budgetStore.budgets[next].next
+            }
+            if count != budgetStore.count(ofService: name) {
+                violations.append("the number of budgets of a service is wrong")
+            }
+        }
+        if seen != budgetStore.budgets.count {
+            violations.append("\(seen) of \(budgetStore.budgets.count) budgets belong to a claim")
+        }
+        if budgetStore.hasChangedServices {
+            violations.append("waiters were not checked after a service changed")
+        }
+        return violations
+    }
 }

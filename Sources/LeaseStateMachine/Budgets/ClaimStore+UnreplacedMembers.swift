@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 
 /// A service member that ended without a release and has not been replaced.

@@ -40,7 +40,7 @@ extension StateMachine {
     /// entry.
     /// - Complexity: O(1) if nothing is due, otherwise O(members and budgets of the service) once per entry.
     mutating func recordExpirations(ofServiceNamed name: RawSpan, into output: inout ApplyOutput) {
-        guard isAnythingDue else { return }
+        guard entryState.isAnythingDue else { return }
         if let service = claimStore.budgetStore.service(named: name) {
             guard claimStore.budgetStore.services[service].expirationsRecordedAt < appliedIndex else { return }
             claimStore.budgetStore.services[service].expirationsRecordedAt = appliedIndex
@@ -48,11 +48,11 @@ extension StateMachine {
         }
         if let lease = claimStore.lease(named: name), recordExpirations(ofLease: lease, into: &output) {
             claimStore.recordDueTime(.zero, onLease: lease)
-            freedLeases.append(lease)
+            entryState.freedLeases.append(lease)
         }
         for (_, slot) in claimStore.expiredDrains(ofServiceNamed: name, at: logTime) {
-            freedLeases.append(claimStore.claims[slot].lease)
-            expirationsOnAccess += 1
+            entryState.freedLeases.append(claimStore.claims[slot].lease)
+            entryState.expirationsOnAccess += 1
             if claimStore.claims[slot].phase == .lockDelayed {
                 marks.hit(.lockDelayOver)
                 claimStore.remove(slot)
@@ -67,7 +67,7 @@ extension StateMachine {
     /// disruption budget. Returns whether there was anything to check.
     /// - Complexity: O(budgets of the services that have changed).
     mutating func updatePendingGrants() -> Bool {
-        guard claimStore.budgetStore.hasChangedServices || !freedLeases.isEmpty else { return false }
+        guard claimStore.budgetStore.hasChangedServices || !entryState.freedLeases.isEmpty else { return false }
         while let service = claimStore.budgetStore.popChangedService() {
             claimStore.chargeForBudgets(ofService: service)
             var next = claimStore.budgetStore.services[service].firstBudget
@@ -81,14 +81,14 @@ extension StateMachine {
                 }
             }
         }
-        for lease in freedLeases {
+        for lease in entryState.freedLeases {
             if hasGrantedWaiter(ofLease: lease) {
-                deferredGrants.append(lease)
+                entryState.deferredGrants.append(lease)
             } else {
                 claimStore.updatePendingGrant(ofLease: lease)
             }
         }
-        freedLeases.removeAll(keepingCapacity: true)
+        entryState.freedLeases.removeAll(keepingCapacity: true)
         return true
     }
 

@@ -232,3 +232,109 @@ extension ClaimStore {
         !name(ofLease: lease).precedes(capture.savedLeases.name(saved))
     }
 }
+
+extension SnapshotLoader {
+    @_lifetime(body: copy body)
+    mutating func readLease(_ body: inout ByteReader) throws {
+        try finishLease()
+        let capacity = try body.uint32()
+        let name = try body.slice(Int(try body.byte()))
+        guard capacity > 0 else { throw ByteDecodingError.unsupported }
+        guard name.leaseNameError == nil else { throw SnapshotRecordError("invalid lease name") }
+        let isNext = unsafe CriticalBit(between: lastName.span.bytes, and: name)?.isSet(in: name)
+        guard isNext == true else { throw SnapshotRecordError("leases are out of order") }
+        lastClaim = ClaimID(0)
+        lastName.removeAll(keepingCapacity: true)
+        lastName.append(bytes: name)
+        lease = machine.claimStore.addLease(named: name, capacity: capacity, hash: machine.claimStore.hash(name))
+    }
+
+    mutating func finishLease() throws(SnapshotRecordError) {
+        guard lease != noSlot else { return }
+        guard machine.claimStore.claimCount(ofLease: lease) > 0 else {
+            throw SnapshotRecordError("lease without claims")
+        }
+        machine.claimStore.updatePendingGrant(ofLease: lease)
+    }
+
+    @_lifetime(body: copy body)
+    mutating func readClaim(_ body: inout ByteReader) throws {
+        guard lease != noSlot else { throw SnapshotRecordError("claim without a lease") }
+        let id = ClaimID(try body.uint64())
+        let token = FencingToken(try body.uint64())
+        let deadline = LogTime(try body.uint64())
+        let ttl = Nanoseconds(Int64(clamping: try body.uint64()))
+        let request = RequestID(
+            instance: ClientInstance(try body.uint64()), sequence: RequestSequence(try body.uint64()))
+        var claim = ClaimRecord(id: id, token: token, deadline: deadline, ttl: ttl, request: request)
+        claim.grantedAt = LogTime(try body.uint64())
+        claim.grantedAtWallTime = WallTime(try body.uint64())
+        let holderBytes = Int(try body.byte())
+        let principalBytes = Int(try body.byte())
+        let valueBytes = Int(try body.uint16())
+        let hasDetails = try body.byte() > 0
+        let details = hasDetails ? try readDetails(&body) : ClaimDetails()
+        let kind = hasDetails ? try body.byte() : 0
+        let budget = kind > 0 ? try PackedBudgetRule(kind, &body) : nil
+        let service = budget == nil ? RawSpan() : try body.slice(Int(try body.uint16()))
+        let holder = try body.slice(holderBytes)
+        let principal = try body.slice(principalBytes)
+        let value = try body.slice(valueBytes)
+        guard !hasDetails || !details.isEmpty || budget != nil else {
+            throw SnapshotRecordError("claim with empty details")
+        }
+        if let budget {
+            guard budget.isValid, service.leaseNameError == nil,
+                !service.hasSameBytes(as: machine.claimStore.name(ofLease: lease)),
+                machine.claimStore.budgetStore.count(ofService: service) < Limits.budgetsPerService
+            else { throw SnapshotRecordError("invalid disruption budget") }
+        }
+        guard claim.phase == .waiting || machine.claimStore.hasFreeSlot(lease) else {
+            throw SnapshotRecordError("lease has more holders than slots")
+        }
+        guard lastClaim < id, id.rawValue <= machine.appliedIndex.rawValue, machine.claimStore.claim(id) == nil,
+            token.rawValue == 0 || token.rawValue >= id.rawValue, token.rawValue <= machine.appliedIndex.rawValue
+        else { throw SnapshotRecordError("invalid claim ID") }
+        // A forced end or a lock-delay may last longer than the claim's TTL.
+        let isBoundedByTTL = claim.phase != .lockDelayed && details.forcedEndReason == 0
+        guard claim.phase == .lockDelayed || Limits.ttl.contains(ttl),
+            deadline <= machine.logTime + (isBoundedByTTL ? ttl : Limits.ttl.upperBound),
+            claim.grantedAt <= machine.logTime
+        else { throw SnapshotRecordError("invalid deadline of a claim") }
+        guard holderBytes > 0, holder.isPrintableText, principal.isPrintableText, valueBytes <= Limits.valueBytes,
+            request.instance.rawValue > 0, request.sequence.rawValue > 0
+        else { throw SnapshotRecordError("claim exceeds a limit") }
+        lastClaim = id
+        let slot = machine.claimStore.add(
+            claim, to: lease, holder: holder, principal: principal, value: value, details: details)
+        if let budget { machine.claimStore.setBudget(of: slot, budget, service: service) }
+        if claim.phase != .lockDelayed { machine.quotaStore.add(slot, of: machine.claimStore) }
+    }
+
+    @_lifetime(body: copy body)
+    private mutating func readDetails(_ body: inout ByteReader) throws -> ClaimDetails {
+        var details = ClaimDetails(
+            lockDelay: Nanoseconds(Int64(clamping: try body.uint64())), waitDeadline: LogTime(try body.uint64()))
+        try readPeriod(&body, into: &details)
+        details.forcedEndReason = try body.byte()
+        let note = try body.slice(Int(try body.uint16()))
+        guard details.lockDelay <= Limits.ttl.upperBound, note.byteCount <= Limits.storedNoteBytes,
+            details.forcedEndReason == 0
+                ? note.byteCount == 0 : [.revoked, .broken].contains(EndReason(rawValue: details.forcedEndReason))
+        else { throw SnapshotRecordError("invalid details of a claim") }
+        details.noteSlot = machine.claimStore.texts.insert(note)
+        details.noteLength = UInt16(truncatingIfNeeded: note.byteCount)
+        return details
+    }
+
+    /// Reads the period in which a claim's work needs to succeed once.
+    @_lifetime(body: copy body)
+    private func readPeriod(_ body: inout ByteReader, into details: inout ClaimDetails) throws {
+        details.oncePer = Nanoseconds(Int64(clamping: try body.uint64()))
+        details.requestedAt = LogTime(try body.uint64())
+        if details.oncePer == .zero, details.requestedAt == .zero { return }
+        guard Limits.oncePer.contains(details.oncePer), details.requestedAt <= machine.logTime,
+            machine.claimStore.leases[lease].capacity == 1
+        else { throw SnapshotRecordError("invalid period of a claim") }
+    }
+}

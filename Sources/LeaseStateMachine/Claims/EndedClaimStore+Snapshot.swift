@@ -73,3 +73,26 @@ extension EndedClaimStore {
         return false
     }
 }
+
+extension SnapshotLoader {
+    @_lifetime(body: copy body)
+    mutating func readEndedClaim(_ body: inout ByteReader) throws {
+        let id = ClaimID(try body.uint64())
+        let endedAt = LogTime(try body.uint64())
+        let nameTag = try body.uint32()
+        let principalTag = try body.uint32()
+        guard let reason = EndReason(rawValue: try body.byte()) else { throw ByteDecodingError.unsupported }
+        let note = try EndNote?(decoding: &body)
+        let previous = machine.endedClaimStore.last
+        guard endedAt <= machine.logTime,
+            previous == noSlot || machine.endedClaimStore.endedClaims[previous].endedAt <= endedAt
+        else {
+            throw SnapshotRecordError("ended claims are out of order")
+        }
+        guard id.rawValue > 0, id.rawValue <= machine.appliedIndex.rawValue, machine.claimStore.claim(id) == nil,
+            machine.endedClaimStore.reason(of: id) == nil
+        else { throw SnapshotRecordError("invalid claim ID of an ended claim") }
+        machine.endedClaimStore.append(
+            id, reason, note: note, at: endedAt, nameTag: nameTag, principalTag: principalTag)
+    }
+}

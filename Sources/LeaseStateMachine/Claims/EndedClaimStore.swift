@@ -147,4 +147,31 @@ struct EndedClaimStore: Sendable {
         hash.add(bytes)
         return UInt32(truncatingIfNeeded: hash.value64)
     }
+
+    func violations() -> [String] {
+        var violations: [String] = []
+        var sum: UInt128 = 0
+        var count = 0
+        var time = LogTime.zero
+        var next = first
+        while next != noSlot, count <= endedClaims.count {
+            let endedClaim = endedClaims[next]
+            count += 1
+            sum &+= hashOfEndedClaim(next)
+            if endedClaim.endedAt < time { violations.append("ended claims are out of order") }
+            if reason(of: endedClaim.id) != endedClaim.reason {
+                violations.append("ended claim \(endedClaim.id) is not found")
+            }
+            if endedClaim.next == noSlot, last != next {
+                violations.append("the last ended claim is not the end of the list")
+            }
+            time = endedClaim.endedAt
+            next = endedClaim.next
+        }
+        if count != endedClaims.count || endedClaimByID.count != count {
+            violations.append("\(count) of \(endedClaims.count) ended claims are in the list")
+        }
+        if sum != digest { violations.append("the digest of the ended claims is wrong") }
+        return violations
+    }
 }

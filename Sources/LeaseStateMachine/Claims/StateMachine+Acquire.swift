@@ -32,7 +32,7 @@ extension StateMachine {
             if recordExpirationsToMakeRoom(into: &output) { return acquire(command, header, into: &output) }
             // More expirations may be due than one entry records, so a retry may find room.
             if case .quotaExceeded = error,
-                expirationsRecorded >= settings.expirationsPerEntry || hasReachedExpirationLimit
+                entryState.expirationsRecorded >= settings.expirationsPerEntry || hasReachedExpirationLimit
             {
                 error = .overloaded
             }
@@ -43,7 +43,7 @@ extension StateMachine {
         // If the claim waits only because this entry has already granted the lease, the next entry grants it.
         if reason != nil, let lease, claimStore.hasFreeSlot(lease) {
             if hasGrantedWaiter(ofLease: lease) { marks.hit(.grantDeferred) }
-            deferredGrants.append(lease)
+            entryState.deferredGrants.append(lease)
         }
         if reason != nil {
             let waiters = claimStore[.waiting, claimStore.claims[slot].lease].count

@@ -49,7 +49,7 @@ extension StateMachine {
             return status(ofLive: expired)
         }
         #endif
-        if let found, isAnythingDue, !reserveExpirationWork(forRenewalOf: found) {
+        if let found, entryState.isAnythingDue, !reserveExpirationWork(forRenewalOf: found) {
             marks.hit(.renewalLeftExpirations)
             guard claimStore.matches(found, name: item.name, principal: item.principal) else { return .unknown }
             return claimStore.isExpired(found, at: logTime) ? status(of: item.claimID) : extend(found, into: &output)
@@ -66,8 +66,8 @@ extension StateMachine {
     /// Whether a renewal may record the expirations of its lease. One entry renews claims of thousands of leases, and
     /// each can have thousands of expired claims. Recording them all would stall every node (trap 50).
     private mutating func reserveExpirationWork(forRenewalOf slot: UInt32) -> Bool {
-        claimsOfRenewedLeases += UInt64(claimStore.claimCount(ofLease: claimStore.claims[slot].lease))
-        return claimsOfRenewedLeases <= settings.expirationsPerEntry && !hasReachedExpirationLimit
+        entryState.claimsOfRenewedLeases += UInt64(claimStore.claimCount(ofLease: claimStore.claims[slot].lease))
+        return entryState.claimsOfRenewedLeases <= settings.expirationsPerEntry && !hasReachedExpirationLimit
     }
 
     /// Renews a claim that has not expired.
@@ -243,7 +243,7 @@ extension StateMachine {
     /// claim.
     mutating func findLiveClaim(_ id: ClaimID, at found: UInt32?, into output: inout ApplyOutput) -> UInt32? {
         // Usually nothing is due, and the lease need not be loaded into the cache.
-        guard let slot = found, isAnythingDue else { return found }
+        guard let slot = found, entryState.isAnythingDue else { return found }
         recordExpirationsAndGrant(onLease: claimStore.claims[slot].lease, into: &output)
         return claimStore.isActive(id, atSlot: slot) ? slot : nil
     }

@@ -21,7 +21,7 @@ extension StateMachine {
             updateRecord(atEndOf: slot, reason, into: &output)
             endKeys(ofSession: claim.id, into: &output)
         }
-        if claim.phase == .waiting { lastCountedWaiter = nil }
+        if claim.phase == .waiting { entryState.lastCountedWaiter = nil }
         #if PLANTED_BUGS
         let skippingLockDelay = skippingLockDelay || planted(.lockDelayIgnored)
         #endif
@@ -41,14 +41,6 @@ extension StateMachine {
             claim.id, reason, note: note, at: logTime,
             nameTag: EndedClaimStore.tag(claimStore.name(ofLease: claim.lease)),
             principalTag: EndedClaimStore.tag(claimStore.principal(ofClaim: slot)), atMost: settings.endedClaims)
-    }
-
-    private mutating func recordTenure(of slot: UInt32, _ reason: EndReason, _ note: EndNote?) {
-        historyStore.evictTenures(
-            toAdd: slot, of: claimStore, perLease: settings.tenuresPerLease, total: settings.tenures)
-        guard settings.tenuresPerLease > 0, settings.tenures > 0 else { return }
-        let stamp = EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime)
-        historyStore.add(slot, of: claimStore, endedAt: stamp, reason, note)
     }
 
     /// Ends an expired claim, with the administrator's reason if there is one. A waiter that only reached the end of
@@ -73,8 +65,8 @@ extension StateMachine {
         let limit = Int(clamping: settings.expirationsPerEntry)
         _ = recordDueExpirations(into: &output)
         _ = updatePendingGrants()
-        for lease in deferredGrants { claimStore.updatePendingGrant(ofLease: lease) }
-        if !deferredGrants.isEmpty { deferredGrants.removeAll(keepingCapacity: true) }
+        for lease in entryState.deferredGrants { claimStore.updatePendingGrant(ofLease: lease) }
+        if !entryState.deferredGrants.isEmpty { entryState.deferredGrants.removeAll(keepingCapacity: true) }
         if recordStore.expirations.count > 0 { deleteExpiredRecords(atMost: limit, into: &output) }
         if let next = nextDue, next <= logTime { marks.hit(.expirationLimitReached) }
         countClaimsUnderNewQuotas(atMost: limit)
@@ -88,15 +80,15 @@ extension StateMachine {
     /// Records due expirations in the order of (due time, claim ID), up to the limit per entry. Returns whether any
     /// were due.
     private mutating func recordDueExpirations(into output: inout ApplyOutput) -> Bool {
-        let before = expirationsRecorded
+        let before = entryState.expirationsRecorded
         _ = updatePendingGrants()
-        while expirationsRecorded < settings.expirationsPerEntry {
+        while entryState.expirationsRecorded < settings.expirationsPerEntry {
             guard let slot = claimStore.firstDue(at: logTime) else {
                 // The recorded expirations may have made room in a disruption budget.
                 guard updatePendingGrants() else { break }
                 continue
             }
-            expirationsRecorded += 1
+            entryState.expirationsRecorded += 1
             let claim = claimStore.claims[slot]
             if claim.phase == .lockDelayed {
                 marks.hit(.lockDelayOver)
@@ -109,18 +101,18 @@ extension StateMachine {
             // A grant under a disruption budget records the expirations of a whole service.
             if hasReachedExpirationLimit { break }
         }
-        return expirationsRecorded > before
+        return entryState.expirationsRecorded > before
     }
 
     /// Whether this entry must leave the expirations of further leases to later entries.
-    var hasReachedExpirationLimit: Bool { expirationsOnAccess >= Limits.expirationsOnAccessPerEntry }
+    var hasReachedExpirationLimit: Bool { entryState.expirationsOnAccess >= Limits.expirationsOnAccessPerEntry }
 
     /// Records due expirations before a limit refuses a command, because expired claims count until they are recorded.
     /// Returns whether any were due; the caller then starts over, as any state may have changed.
     ///
     /// Has an effect at most once per entry. Shares its limit with the expirations that `finishEntry` records.
     mutating func recordExpirationsToMakeRoom(into output: inout ApplyOutput) -> Bool {
-        guard expirationsRecorded == 0, recordDueExpirations(into: &output) else { return false }
+        guard entryState.expirationsRecorded == 0, recordDueExpirations(into: &output) else { return false }
         marks.hit(.expiredToMakeRoom)
         return true
     }

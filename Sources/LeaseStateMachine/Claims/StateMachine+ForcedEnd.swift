@@ -82,9 +82,9 @@ extension StateMachine {
         grant(next, into: &output)
         // Other slots may be free, and the new first waiter may fit its disruption budget although the previous one did
         // not.
-        deferredGrants.append(lease)
+        entryState.deferredGrants.append(lease)
         #if PLANTED_BUGS
-        if planted(.transferForgetsQueue) { deferredGrants.removeLast() }
+        if planted(.transferForgetsQueue) { entryState.deferredGrants.removeLast() }
         if planted(.transferKeepsToken) { claimStore.setToken(next, to: previousToken) }
         #endif
         return .transferred(to: successor, token: claimStore.claims[next].token)

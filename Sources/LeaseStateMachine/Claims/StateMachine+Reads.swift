@@ -30,12 +30,6 @@ extension StateMachine {
         return claimStore.claims[slot].ttl
     }
 
-    /// The number of quotas for name prefixes.
-    package var quotaCount: Int { quotaStore.quotas.count }
-
-    /// The number of stored requests with a key (``Limits/keyedRequests``).
-    package var keyedRequestCount: UInt64 { requestStore.keyedCount }
-
     /// Appends the encoded view of a lease without creating the view.
     package func encodeLease(named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]) {
         guard let slot = claimStore.lease(named: name), isVisible(slot) else {
@@ -59,12 +53,6 @@ extension StateMachine {
         claimStore.lease(named: name).map { visitHolders(ofLease: $0, after: ClaimID(0)) { _, _ in } } ?? 0
     }
 
-    /// The maximum size of a lease's encoded past tenures.
-    /// - Complexity: O(past tenures of the lease).
-    package func historyByteCount(ofLeaseNamed name: RawSpan) -> Int {
-        history(ofLeaseNamed: name).count * (64 + Limits.holderBytes + Limits.principalBytes + Limits.storedNoteBytes)
-    }
-
     /// Whether a fencing token belongs to a current holder, for resources that cannot store the highest token
     /// themselves. Holders from before a restore do not count, because the old cluster may have granted their lease
     /// again after the backup.
@@ -81,31 +69,6 @@ extension StateMachine {
             next = record.next
         }
         return .notCurrent(newest: newest)
-    }
-
-    /// The past tenures of a lease, most recent first.
-    package func history(ofLeaseNamed name: RawSpan) -> [TenureView] {
-        var tenures: [TenureView] = []
-        var next = historyStore.history(named: name).map { historyStore.histories[$0].newest } ?? noSlot
-        while next != noSlot {
-            let record = historyStore.tenures[next]
-            tenures.append(
-                TenureView(
-                    claimID: record.claimID, token: record.token, holder: Text.string(historyStore.holder(next)),
-                    logTimes: record.grantedAt..<record.endedAt, grantedAt: record.grantedAtWallTime,
-                    endedAt: record.endedAtWallTime,
-                    reason: record.reason, note: EndNote.stored(historyStore.note(next)),
-                    principal: Text.string(historyStore.principal(next))))
-            next = record.older
-        }
-        return tenures
-    }
-
-    /// Appends the past tenures of a lease: count 4, then each tenure, most recent first.
-    package func encodeHistory(ofLeaseNamed name: RawSpan, into bytes: inout [UInt8]) {
-        let tenures = history(ofLeaseNamed: name)
-        bytes.append(uint32: UInt32(clamping: tenures.count))
-        for tenure in tenures { tenure.encode(into: &bytes) }
     }
 
     /// One page of the leases whose names begin with `prefix` and come after `after`, in byte order. A page ends after

@@ -197,4 +197,33 @@ struct HistoryStore: Sendable {
         if tenure.principalLength > 0 { hash.add(principal(slot)) }
         return hash.value
     }
+
+    func violations() -> [String] {
+        var violations: [String] = []
+        var sum: UInt128 = 0
+        var count = 0
+        var previous = noSlot
+        var next = earliest
+        while next != noSlot, count <= tenures.count {
+            let tenure = tenures[next]
+            count += 1
+            sum &+= hashOfTenure(next)
+            if tenure.earlier != previous { violations.append("tenure \(tenure.token) has a wrong neighbor") }
+            if history(named: name(tenure.history)) != tenure.history {
+                violations.append("a history is not found by its name")
+            }
+            let newer = tenure.newer == noSlot ? histories[tenure.history].newest : tenures[tenure.newer].older
+            if newer != next { violations.append("tenure \(tenure.token) is not in its history") }
+            previous = next
+            next = tenure.later
+        }
+        if latest != previous || count != tenures.count {
+            violations.append("\(count) of \(tenures.count) tenures are in the list")
+        }
+        if historyByName.count != histories.count {
+            violations.append("\(historyByName.count) histories are indexed by name")
+        }
+        if sum != digest { violations.append("the digest of the tenures is wrong") }
+        return violations
+    }
 }

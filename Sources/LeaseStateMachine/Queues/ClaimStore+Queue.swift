@@ -221,4 +221,30 @@ extension ClaimStore {
         details.remove(claims[slot].details)
         claims[slot].details = noSlot
     }
+
+    func queueViolations(ofLease slot: UInt32) -> [String] {
+        var violations: [String] = []
+        if claimCount(ofLease: slot) == 0 { violations.append("lease \(slot) has no claims") }
+        if takenSlotCount(ofLease: slot) > Int(leases[slot].capacity) {
+            violations.append("lease \(slot) has more holders than slots")
+        }
+        guard leases[slot].queue != noSlot else { return violations }
+        if leases[slot].capacity == Limits.unlimited {
+            var copy = self
+            let first = lockDelays(ofLease: slot).filter({ budget(ofClaim: $0.slot) == nil }).min { $0.precedes($1) }
+            if copy.popFirstUnreplacedMember(ofLease: slot) != first?.slot {
+                violations.append("a new member of lease \(slot) would replace the wrong one")
+            }
+        }
+        let queue = queues[leases[slot].queue]
+        let isPending =
+            queue.waiters.count > 0 && hasFreeSlot(slot) && recountedBudgetAllowsGrant(to: queue.waiters.first)
+        if queue.hasPendingGrant != isPending {
+            violations.append("lease \(slot) has a pending grant that is not scheduled, or none that is")
+        }
+        if isPending, dueHeap.entry(of: queue.waiters.first)?.key != 0 {
+            violations.append("the pending grant of lease \(slot) is not due immediately")
+        }
+        return violations
+    }
 }

@@ -13,14 +13,14 @@ extension StateMachine {
         if planted(.expiresAPulseEarly) { expireEarly(onLease: lease, into: &output) }
         #endif
         let mayHaveExpired = recordExpirations(ofLease: lease, into: &output)
-        if mayHaveExpired || isAnythingDue && firstWaiterHasBudget(ofLease: lease) {
+        if mayHaveExpired || entryState.isAnythingDue && firstWaiterHasBudget(ofLease: lease) {
             grantWaiters(ofLease: lease, into: &output)
         }
     }
 
     /// Records the due expirations of a lease without granting any waiter. Returns whether anything may have been due.
     mutating func recordExpirations(ofLease lease: UInt32, into output: inout ApplyOutput) -> Bool {
-        guard isAnythingDue, !claimStore.hasNothingDue(onLease: lease, at: logTime) else { return false }
+        guard entryState.isAnythingDue, !claimStore.hasNothingDue(onLease: lease, at: logTime) else { return false }
         claimStore.work += claimStore.claimCount(ofLease: lease) * Work.visit
         // Lock-delays come last, because the expiration of a holder can begin one.
         var earliestDue = recordExpirations(in: claimStore[.holding, lease], into: &output)
@@ -30,7 +30,7 @@ extension StateMachine {
             let record = claimStore.claims[next]
             if record.deadline <= logTime {
                 marks.hit(.lockDelayOver)
-                expirationsOnAccess += 1
+                entryState.expirationsOnAccess += 1
                 claimStore.remove(next)
             } else {
                 earliestDue = min(earliestDue, record.deadline)
@@ -49,7 +49,7 @@ extension StateMachine {
             let following = claimStore.claims[next].next
             if claimStore.isExpired(next, at: logTime) {
                 marks.hit(.expiredOnAccess)
-                expirationsOnAccess += 1
+                entryState.expirationsOnAccess += 1
                 endExpiredClaim(next, into: &output)
             } else {
                 earliestDue = min(earliestDue, claimStore.dueTime(of: next))
@@ -75,7 +75,7 @@ extension StateMachine {
         #endif
         guard claimStore.queues[queue].lastGrant < appliedIndex else {
             marks.hit(.grantDeferred)
-            return deferredGrants.append(lease)
+            return entryState.deferredGrants.append(lease)
         }
         var first = claimStore.queues[queue].waiters.first
         while true {
@@ -88,7 +88,7 @@ extension StateMachine {
             }
             guard mayNotBeGranted(first) else { break }
             // A blocked principal may have thousands of claims in the queue. The next entry continues.
-            guard waitersRevoked < settings.expirationsPerEntry else {
+            guard entryState.waitersRevoked < settings.expirationsPerEntry else {
                 return claimStore.updatePendingGrant(ofLease: lease)
             }
             endWaiterWithoutRight(first, into: &output)
@@ -101,14 +101,14 @@ extension StateMachine {
         #endif
         guard claimStore.queues[queue].waiters.count > 0, claimStore.hasFreeSlot(lease) else { return }
         marks.hit(.grantDeferred)
-        deferredGrants.append(lease)
+        entryState.deferredGrants.append(lease)
     }
 
     /// Makes a waiter a holder, with this entry's index as its token.
     mutating func grant(_ slot: UInt32, into output: inout ApplyOutput) {
         marks.hit(.waiterGranted)
         if claimStore.budget(ofClaim: slot) != nil { marks.hit(.waiterGrantedUnderBudget) }
-        lastCountedWaiter = nil
+        entryState.lastCountedWaiter = nil
         claimStore.work += Work.claimChange
         let stamp = EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime)
         claimStore.grant(slot, FencingToken(appliedIndex.rawValue), at: stamp)
@@ -126,14 +126,14 @@ extension StateMachine {
         let claim = claimStore.claims[slot]
         // Often one entry renews many waiters of the same lease. Beyond the maximum position nothing needs to be
         // counted again.
-        if let lastCountedWaiter, lastCountedWaiter.lease == claim.lease, lastCountedWaiter.last <= claim.id {
+        if let counted = entryState.lastCountedWaiter, counted.lease == claim.lease, counted.last <= claim.id {
             return Limits.maxQueuePosition
         }
-        guard queuePositionsCounted < Limits.queuePositionsPerEntry else { return Limits.maxQueuePosition }
+        guard entryState.queuePositionsCounted < Limits.queuePositionsPerEntry else { return Limits.maxQueuePosition }
         let (position, expiredCount) = claimStore.countWaiters(upTo: slot, at: logTime)
-        queuePositionsCounted += Int(position) + expiredCount
+        entryState.queuePositionsCounted += Int(position) + expiredCount
         claimStore.work += (Int(position) + expiredCount) * Work.visit
-        if position == Limits.maxQueuePosition { lastCountedWaiter = (claim.lease, claim.id) }
+        if position == Limits.maxQueuePosition { entryState.lastCountedWaiter = (claim.lease, claim.id) }
         return position
     }
 }

@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 
 /// How many records of a store belong to each principal, and their size. Derived from the state, and not part of it.

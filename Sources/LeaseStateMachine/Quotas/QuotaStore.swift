@@ -142,3 +142,22 @@ struct QuotaStore: Sendable {
         return sum
     }
 }
+
+extension SnapshotLoader {
+    @_lifetime(body: copy body)
+    mutating func readQuota(_ body: inout ByteReader) throws {
+        let limit = try body.uint64()
+        let isCounting = try body.byte()
+        let previous = try body.slice(Int(try body.byte()))
+        let prefix = try body.slice(Int(try body.byte()))
+        let before = machine.quotaStore.quotas.last?.bytes ?? []
+        guard prefix.leaseNameError == nil, before.precedes(prefix),
+            machine.quotaStore.setQuota(
+                prefix: prefix, maxClaims: limit, records: RecordStore(hash: machine.claimStore.hash)),
+            isCounting <= 1,
+            isCounting == 1 || previous.byteCount == 0
+        else { throw SnapshotRecordError("invalid quota") }
+        let index = machine.quotaStore.quotas.count - 1
+        machine.quotaStore.quotas[index].countedThrough = isCounting == 1 ? previous.array : nil
+    }
+}

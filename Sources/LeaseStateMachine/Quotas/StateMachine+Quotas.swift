@@ -86,6 +86,29 @@ extension StateMachine {
         prefix.countedThrough = last
         quotaStore.quotas[index] = prefix
     }
+
+    /// Recounts the claims under each quota.
+    func quotaViolations() -> [String] {
+        var counts = [UInt64](repeating: 0, count: quotaStore.quotas.count)
+        var anonymous: UInt64 = 0
+        for slot in 0..<UInt32(claimStore.claims.slotCount)
+        where claimStore.claims[slot].id.rawValue > 0 && claimStore.claims[slot].phase != .lockDelayed {
+            let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
+            if claimStore.claims[slot].principalLength == 0 { anonymous += 1 }
+            for (index, quota) in quotaStore.quotas.enumerated() where quota.includesClaims(named: name) {
+                counts[index] += 1
+            }
+        }
+        var violations: [String] = []
+        if counts != quotaStore.quotas.map(\.count) { violations.append("the number of claims under a quota is wrong") }
+        if anonymous != quotaStore.count(of: RawSpan()) {
+            violations.append("the number of claims without a principal is wrong")
+        }
+        return violations
+    }
+
+    /// The number of quotas for name prefixes.
+    package var quotaCount: Int { quotaStore.quotas.count }
 }
 
 extension ClaimStore {

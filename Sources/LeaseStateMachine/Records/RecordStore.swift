@@ -183,35 +183,3 @@ extension RecordStore.Entry {
         return hash.value
     }
 }
-
-/// The records as of a snapshot.
-struct RecordCapture: Sendable {
-    private let store: RecordStore
-    /// The name of the last record that was written.
-    private var last: [UInt8] = []
-
-    init(_ store: RecordStore) { self.store = store }
-
-    /// Writes records until the limit of this turn is reached. Returns whether all are written.
-    mutating func write(into chunks: inout SnapshotChunkWriter) -> Bool {
-        var (bytes, isDone, after): ([UInt8], Bool, [UInt8]) = ([], true, last)
-        let start = last
-        unsafe store.visit(prefix: RawSpan(), after: start.span.bytes) { entry in
-            isDone = !chunks.hasReachedTurnLimit
-            guard isDone else { return false }
-            bytes.removeAll(keepingCapacity: true)
-            let start = SnapshotFormat.beginRecord(.storedRecord, in: &bytes)
-            entry.record.encode(into: &bytes)
-            bytes.append(uint64: entry.expiresAt.rawValue)
-            bytes.append(uint64: entry.session.rawValue)
-            bytes.append(entry.deletesWithSession ? 1 : 0)
-            unsafe bytes.append(shortBytes: entry.owner.span.bytes)
-            SnapshotFormat.endRecord(start, in: &bytes)
-            unsafe chunks.add(bytes.span.bytes, to: .tenures)
-            after = entry.key
-            return true
-        }
-        last = after
-        return isDone
-    }
-}

@@ -68,6 +68,20 @@ extension StateMachine {
         }
         return page
     }
+
+    func recordViolations() -> [String] {
+        var violations = recordStore.violations()
+        var counts = [Int](repeating: 0, count: quotaStore.quotas.count)
+        recordStore.visit(prefix: RawSpan()) { entry in
+            if !hasValidSession(entry) { violations.append("the session or the claim of \(entry.record.name) is gone") }
+            for (index, quota) in quotaStore.quotas.enumerated() where entry.key.starts(with: quota.bytes) {
+                counts[index] += 1
+            }
+            return true
+        }
+        if counts != quotaStore.quotas.map(\.recordCount) { violations.append("a quota counts its records wrongly") }
+        return violations
+    }
 }
 
 extension StoredRecord {

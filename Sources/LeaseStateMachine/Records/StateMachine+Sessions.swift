@@ -58,7 +58,7 @@ extension StateMachine {
         for id in recordStore.keys(ofSession: session) {
             guard let key = claimStore.claim(id) else { continue }
             marks.hit(.keyEndedWithSession)
-            expirationsOnAccess += 1
+            entryState.expirationsOnAccess += 1
             if claimStore.isExpired(key, at: logTime) {
                 endClaim(key, .expired, into: &output)
             } else {

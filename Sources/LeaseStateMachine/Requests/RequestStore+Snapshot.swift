@@ -121,3 +121,62 @@ extension RequestStore {
         return false
     }
 }
+
+extension SnapshotLoader {
+    @_lifetime(body: copy body)
+    mutating func readInstance(_ body: inout ByteReader) throws {
+        let number = ClientInstance(try body.uint64())
+        let lowestUnanswered = RequestSequence(try body.uint64())
+        let lastContact = LogTime(try body.uint64())
+        let principal = try body.slice(Int(try body.byte()))
+        let mostRecent = machine.requestStore.mostRecent
+        guard number.rawValue > 0, machine.requestStore.instance(number, of: principal) == nil,
+            principal.isPrintableText
+        else { throw SnapshotRecordError("invalid client instance") }
+        guard lastContact <= machine.logTime,
+            mostRecent == noSlot || machine.requestStore.instances[mostRecent].lastContact <= lastContact
+        else { throw SnapshotRecordError("instances are out of order") }
+        instance = machine.requestStore.addInstance(number, of: principal, at: lastContact)
+        machine.requestStore.recordContact(with: instance, at: lastContact, lowestUnanswered: lowestUnanswered)
+        lastSequence = RequestSequence(0)
+    }
+
+    @_lifetime(body: copy body)
+    mutating func readRequest(_ body: inout ByteReader) throws {
+        let sequence = RequestSequence(try body.uint64())
+        let contentHash = try body.uint64()
+        let claim = ClaimID(try body.uint64())
+        let kind = RequestRecord.Kind(rawValue: try body.byte())
+        let answer = try body.slice(Int(try body.uint16()))
+        guard instance != noSlot else { throw SnapshotRecordError("request without a client instance") }
+        let owner = machine.requestStore.instances[instance]
+        guard sequence > lastSequence, sequence >= owner.lowestUnanswered else {
+            throw SnapshotRecordError("requests are out of order")
+        }
+        guard UInt64(owner.requestCount) < SettingKey.requestsPerInstance.range.upperBound + Limits.operatorReserve
+        else {
+            throw SnapshotRecordError("instance has more requests than any setting allows")
+        }
+        guard let kind else { throw ByteDecodingError.unsupported }
+        switch kind {
+        case .acquired:
+            guard answer.byteCount == 0, claim.rawValue > 0 else {
+                throw SnapshotRecordError("acquire without a claim")
+            }
+        case .cancelledInAdvance:
+            guard answer.byteCount == 0, claim.rawValue == 0, contentHash == 0 else {
+                throw SnapshotRecordError("cancelled request with an outcome")
+            }
+        case .answered:
+            guard claim.rawValue == 0, answer.byteCount <= ByteArena.maximumLength else {
+                throw SnapshotRecordError("invalid outcome of a request")
+            }
+            var reader = ByteReader(answer)
+            _ = try Outcome(decoding: &reader, statuses: &statuses)
+            try reader.expectEnd()
+        }
+        lastSequence = sequence
+        machine.requestStore.add(
+            sequence, of: instance, kind: kind, contentHash: contentHash, claimID: claim, answer: answer)
+    }
+}

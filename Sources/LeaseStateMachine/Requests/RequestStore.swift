@@ -344,4 +344,83 @@ struct RequestStore: Sendable {
         hash.add(answer(slot))
         return hash.value
     }
+
+    func violations() -> [String] {
+        var violations: [String] = []
+        var sum: UInt128 = 0
+        var count = 0
+        var requestsSeen = 0
+        var previous = noSlot
+        var next = leastRecent
+        while next != noSlot, count <= instances.count {
+            let record = instances[next]
+            count += 1
+            sum &+= hashOfInstance(next)
+            if instance(record.instance, of: principal(of: next)) != next {
+                violations.append("instance \(record.instance) is not found")
+            }
+            if record.earlier != previous { violations.append("instance \(record.instance) has a wrong neighbor") }
+            if previous != noSlot, instances[previous].lastContact > record.lastContact {
+                violations.append("instances are out of order")
+            }
+            sum &+= visitRequests(of: next, &requestsSeen, &violations)
+            previous = next
+            next = record.later
+        }
+        if mostRecent != previous { violations.append("the most recent instance is not the end of the list") }
+        violations += ownerViolations()
+        if count != instances.count || instanceByNumber.count != count {
+            violations.append("\(count) of \(instances.count) instances are in the list")
+        }
+        if requestsSeen != requests.count || requestByID.count != requestsSeen {
+            violations.append("\(requestsSeen) of \(requests.count) requests belong to an instance")
+        }
+        if sum != digest { violations.append("the digest of the requests is wrong") }
+        return violations
+    }
+
+    /// Recounts the instances and requests of each principal.
+    private func ownerViolations() -> [String] {
+        var counts: [[UInt8]: (instances: UInt64, requests: UInt64)] = [:]
+        var next = leastRecent
+        for _ in 0..<instances.count where next != noSlot {
+            let name = principal(of: next).array
+            counts[name, default: (0, 0)].instances += 1
+            counts[name, default: (0, 0)].requests += UInt64(instances[next].requestCount)
+            next = instances[next].later
+        }
+        let isWrong = counts.contains { name, count in
+            guard !name.isEmpty else { return false }
+            return unsafe instanceCount(of: name.span.bytes) != count.instances
+                || requestCount(of: name.span.bytes) != count.requests
+        }
+        return isWrong ? ["the number of instances or requests of a principal is wrong"] : []
+    }
+
+    private func visitRequests(of owner: UInt32, _ seen: inout Int, _ violations: inout [String]) -> UInt128 {
+        var sum: UInt128 = 0
+        var count: UInt32 = 0
+        var previous = noSlot
+        var next = instances[owner].firstRequest
+        while next != noSlot, count <= instances[owner].requestCount {
+            let record = requests[next]
+            count += 1
+            seen += 1
+            sum &+= hashOfRequest(next)
+            let id = RequestID(instance: instances[owner].instance, sequence: record.sequence)
+            if record.owner != owner || record.previous != previous {
+                violations.append("request \(id) is in the wrong place of a list")
+            }
+            if record.sequence < instances[owner].lowestUnanswered {
+                violations.append("request \(id) is below the lowest unanswered one")
+            }
+            if request(record.sequence, of: owner) != next { violations.append("request \(id) is not found") }
+            previous = next
+            next = record.next
+        }
+        if count != instances[owner].requestCount {
+            violations.append("instance \(owner) has a broken list of requests")
+        }
+        return sum
+    }
 }

@@ -150,6 +150,9 @@ extension StateMachine {
         }
         return endedClaimStore.status(of: claim) ?? .unknown
     }
+
+    /// The number of stored requests with a key (``Limits/keyedRequests``).
+    package var keyedRequestCount: UInt64 { requestStore.keyedCount }
 }
 
 extension CommandView {

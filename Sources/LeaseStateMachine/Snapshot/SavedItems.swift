@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 
 /// Encoded records that a snapshot has saved but not yet written.

@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 
 /// Combines records into chunks. Where a chunk ends depends only on its records, so that snapshots are identical on all

@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 
 /// Why a snapshot cannot be loaded. Offsets count from the first byte of the snapshot.

@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 
 /// The format of state machine snapshots.

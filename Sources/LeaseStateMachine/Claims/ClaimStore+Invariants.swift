@@ -1,0 +1,127 @@
+internal import LeaseModel
+internal import LeaseholdBase
+
+extension ClaimStore {
+    func violations() -> [String] {
+        var violations = dueHeap.violations()
+        var sum: UInt128 = 0
+        var (claimsSeen, leasesSeen, endedSeen, queuesSeen) = (0, 0, 0, 0)
+        var isFree = [Bool](repeating: false, count: leases.slotCount)
+        for slot in leases.freeSlots { isFree[Int(slot)] = true }
+        for slot in 0..<UInt32(leases.slotCount) where !isFree[Int(slot)] {
+            leasesSeen += 1
+            sum &+= hashOfLease(slot)
+            if lease(named: name(ofLease: slot)) != slot { violations.append("lease \(slot) is not found by its name") }
+            claimsSeen += claimCount(ofLease: slot)
+            endedSeen += Int(self[.lockDelayed, slot].count)
+            if leases[slot].queue != noSlot { queuesSeen += 1 }
+            for phase in [ClaimPhase.holding, .waiting, .lockDelayed] {
+                sum &+= visit(phase, ofLease: slot, &violations)
+            }
+            violations += queueViolations(ofLease: slot)
+        }
+        if leasesSeen != leases.count { violations.append("\(leasesSeen) of \(leases.count) leases are in use") }
+        if queuesSeen != queues.count { violations.append("\(queuesSeen) of \(queues.count) queue records are in use") }
+        if claimsSeen != claims.count { violations.append("\(claimsSeen) of \(claims.count) claims are in a list") }
+        if leaseByName.count != leases.count { violations.append("\(leaseByName.count) leases are indexed by name") }
+        if claimByID.count != claims.count - endedSeen {
+            violations.append("\(claimByID.count) claims are indexed by ID")
+        }
+        if lockDelayedByID.count != endedSeen {
+            violations.append("\(lockDelayedByID.count) lock-delays are indexed by ID")
+        }
+        if claimByRequest.count != claimByID.count {
+            violations.append("\(claimByRequest.count) claims are indexed by request")
+        }
+        if dueHeap.count != claims.count {
+            violations.append("\(dueHeap.count) of \(claims.count) claims have a due time")
+        }
+        if sum != digest { violations.append("the digest of the claims is wrong") }
+        return violations + orderViolations() + budgetViolations() + countViolations()
+    }
+
+    /// Recounts the waiters and the size of all values.
+    private func countViolations() -> [String] {
+        var sum: UInt64 = 0
+        var waiters = 0
+        for slot in 0..<UInt32(claims.slotCount) where claims[slot].id.rawValue > 0 {
+            sum += UInt64(claims[slot].valueLength)
+            if claims[slot].phase == .waiting { waiters += 1 }
+        }
+        if waiters != waiterCount { return ["\(waiters) claims wait instead of \(waiterCount)"] }
+        return sum == valueBytes ? [] : ["the values have \(sum) bytes instead of \(valueBytes)"]
+    }
+
+    private func visit(_ phase: ClaimPhase, ofLease slot: UInt32, _ violations: inout [String]) -> UInt128 {
+        let list = self[phase, slot]
+        var sum: UInt128 = 0
+        var count: UInt32 = 0
+        var previous = noSlot
+        var next = list.first
+        while next != noSlot, count <= list.count {
+            let record = claims[next]
+            count += 1
+            sum &+= hashOfClaim(next) &+ hashOfValue(next) &+ hashOfDetails(next)
+            sum &+= Self.hash(of: record.id, deadline: record.deadline)
+            if record.lease != slot || record.phase != phase {
+                violations.append("claim \(record.id) is in the wrong list")
+            }
+            if record.previous != previous { violations.append("claim \(record.id) has a wrong neighbor") }
+            let isDelayed = phase == .lockDelayed
+            if !isDelayed, previous != noSlot, claims[previous].id >= record.id {
+                violations.append("claims out of order")
+            }
+            if claim(record.id) != (isDelayed ? nil : next)
+                || lockDelayedClaim(record.id, ofLease: slot) != (isDelayed ? next : nil)
+            {
+                violations.append("claim \(record.id) is not found by its ID")
+            }
+            if phase != .lockDelayed,
+                claim(of: record.request, inLease: slot, principal: principal(ofClaim: next)) == nil
+            {
+                violations.append("claim \(record.id) is not found by its request")
+            }
+            if let entry = dueHeap.entry(of: next) {
+                if entry.key > dueTime(of: next).rawValue || entry.tie != Self.tieBreaker(of: record.id) {
+                    violations.append("claim \(record.id) would be due too late or in the wrong order")
+                }
+            } else {
+                violations.append("claim \(record.id) has no due time")
+            }
+            if hasNothingDue(onLease: slot, at: dueTime(of: next)) {
+                violations.append("lease \(slot) would be checked too late")
+            }
+            previous = next
+            next = record.next
+        }
+        if count != list.count || list.last != previous {
+            violations.append("lease \(slot) has a broken list of claims")
+        }
+        return sum
+    }
+
+    private func orderViolations() -> [String] {
+        var violations: [String] = []
+        let start = RawSpan()
+        let difference = nameOrder.closest(to: start).flatMap {
+            CriticalBit(between: start, and: name(ofLease: $0))
+        }
+        var cursor = nameOrder.cursor(from: start, strictly: false, difference: difference)
+        var previous: UInt32?
+        var count = 0
+        while let slot = nameOrder.next(&cursor) {
+            if let previous {
+                let bit = CriticalBit(between: name(ofLease: previous), and: name(ofLease: slot))
+                if bit?.isSet(in: name(ofLease: slot)) != true {
+                    violations.append("the name of lease \(slot) is out of order")
+                }
+            }
+            previous = slot
+            count += 1
+        }
+        if count != leases.count || nameOrder.count != count {
+            violations.append("\(count) of \(leases.count) names are in the name order")
+        }
+        return violations
+    }
+}

@@ -1,0 +1,43 @@
+package import LeaseModel
+internal import LeaseholdBase
+
+extension StateMachine {
+    mutating func recordTenure(of slot: UInt32, _ reason: EndReason, _ note: EndNote?) {
+        historyStore.evictTenures(
+            toAdd: slot, of: claimStore, perLease: settings.tenuresPerLease, total: settings.tenures)
+        guard settings.tenuresPerLease > 0, settings.tenures > 0 else { return }
+        let stamp = EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime)
+        historyStore.add(slot, of: claimStore, endedAt: stamp, reason, note)
+    }
+
+    /// The past tenures of a lease, most recent first.
+    package func history(ofLeaseNamed name: RawSpan) -> [TenureView] {
+        var tenures: [TenureView] = []
+        var next = historyStore.history(named: name).map { historyStore.histories[$0].newest } ?? noSlot
+        while next != noSlot {
+            let record = historyStore.tenures[next]
+            tenures.append(
+                TenureView(
+                    claimID: record.claimID, token: record.token, holder: Text.string(historyStore.holder(next)),
+                    logTimes: record.grantedAt..<record.endedAt, grantedAt: record.grantedAtWallTime,
+                    endedAt: record.endedAtWallTime,
+                    reason: record.reason, note: EndNote.stored(historyStore.note(next)),
+                    principal: Text.string(historyStore.principal(next))))
+            next = record.older
+        }
+        return tenures
+    }
+
+    /// The maximum size of a lease's encoded past tenures.
+    /// - Complexity: O(past tenures of the lease).
+    package func historyByteCount(ofLeaseNamed name: RawSpan) -> Int {
+        history(ofLeaseNamed: name).count * (64 + Limits.holderBytes + Limits.principalBytes + Limits.storedNoteBytes)
+    }
+
+    /// Appends the past tenures of a lease: count 4, then each tenure, most recent first.
+    package func encodeHistory(ofLeaseNamed name: RawSpan, into bytes: inout [UInt8]) {
+        let tenures = history(ofLeaseNamed: name)
+        bytes.append(uint32: UInt32(clamping: tenures.count))
+        for tenure in tenures { tenure.encode(into: &bytes) }
+    }
+}

@@ -108,14 +108,14 @@ struct SnapshotTests {
         }
         let never: UInt64 = .max
         #expect(reason(1) { $0.overwrite(uint64: never, at: 19) } == "retention floor is in the future")
-        #expect(reason(1) { $0.overwrite(uint64: 7, at: 67) } == "loaded state does not match the position record")
+        #expect(reason(1) { $0.overwrite(uint64: 7, at: 67) } == "loaded state does not match the position item")
         #expect(
             reason(2) { $0.overwrite(uint64: Settings.knownLevel + 1, at: 5) } == nil,
             "a newer level is not reported as corrupt")
         #expect(reason(2, at: 1) { $0.overwrite(uint64: 0, at: 5) } == "setting out of range")
         #expect(reason(3) { $0[8] = 7 } == "invalid lease name")
         #expect(reason(3, at: 1) { $0[8] = 1 + 0x20 } == "leases are out of order")
-        #expect(reason(3) { $0[7] = 200 } == "record is truncated")
+        #expect(reason(3) { $0[7] = 200 } == "item is truncated")
         #expect(reason(4) { $0 = SnapshotBytes.record(200, []) } == "lease without claims")
         #expect(reason(4) { $0 += $0 } == "lease has more holders than slots")
         #expect(reason(4) { $0.overwrite(uint64: 0, at: 3) } == "invalid claim ID")
@@ -134,7 +134,7 @@ struct SnapshotTests {
         #expect(reason(10) { $0[11] = 7 } == "invalid quota")
         #expect(reason(10) { $0 += $0 } == "invalid quota")
         let lease = SnapshotBytes.record(3, [1, 0, 0, 0, 1, 65])
-        #expect(reason(7) { $0 = lease } == "record is in the wrong section")
+        #expect(reason(7) { $0 = lease } == "item is in the wrong section")
     }
 
     @Test func historyOfAnEmptyStateIsRefused() {

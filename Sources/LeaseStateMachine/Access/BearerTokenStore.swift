@@ -141,10 +141,10 @@ struct BearerTokenCapture: Sendable {
         while next < store.count {
             guard !chunks.hasReachedTurnLimit else { return false }
             bytes.removeAll(keepingCapacity: true)
-            let start = SnapshotFormat.beginRecord(.bearerToken, in: &bytes)
+            let start = SnapshotFormat.beginItem(.bearerToken, in: &bytes)
             store.entries[next].hash.encode(into: &bytes)
             store.entries[next].token.encode(into: &bytes)
-            SnapshotFormat.endRecord(start, in: &bytes)
+            SnapshotFormat.endItem(start, in: &bytes)
             unsafe chunks.add(bytes.span.bytes, to: .settings)
             next += 1
         }
@@ -159,6 +159,6 @@ extension SnapshotLoader {
         let token = try BearerToken(decoding: &body)
         guard token.isValid, token.id.rawValue <= machine.appliedIndex.rawValue,
             machine.bearerTokens.add(token, hash: hash)
-        else { throw SnapshotRecordError("invalid bearer token") }
+        else { throw SnapshotItemError("invalid bearer token") }
     }
 }

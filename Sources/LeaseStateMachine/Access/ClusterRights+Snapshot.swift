@@ -2,21 +2,21 @@ internal import LeaseModel
 internal import LeaseholdBase
 
 extension ClusterRights {
-    /// Appends the snapshot records of all rules and blocks.
-    func encodeRecords(into bytes: inout [UInt8]) {
+    /// Appends the snapshot items of all rules and blocks.
+    func encodeItems(into bytes: inout [UInt8]) {
         guard areRestricted else { return }
-        var start = SnapshotFormat.beginRecord(.rights, in: &bytes)
+        var start = SnapshotFormat.beginItem(.rights, in: &bytes)
         bytes.append(uint64: version)
-        SnapshotFormat.endRecord(start, in: &bytes)
+        SnapshotFormat.endItem(start, in: &bytes)
         for rule in rules {
-            start = SnapshotFormat.beginRecord(.rule, in: &bytes)
+            start = SnapshotFormat.beginItem(.rule, in: &bytes)
             rule.encode(into: &bytes)
-            SnapshotFormat.endRecord(start, in: &bytes)
+            SnapshotFormat.endItem(start, in: &bytes)
         }
         for principal in blocked {
-            start = SnapshotFormat.beginRecord(.block, in: &bytes)
+            start = SnapshotFormat.beginItem(.block, in: &bytes)
             bytes.append(contentsOf: principal.utf8)
-            SnapshotFormat.endRecord(start, in: &bytes)
+            SnapshotFormat.endItem(start, in: &bytes)
         }
     }
 }
@@ -24,7 +24,7 @@ extension ClusterRights {
 extension SnapshotLoader {
     @_lifetime(body: copy body)
     mutating func readRule(_ body: inout ByteReader) throws {
-        guard rules.list.count < Limits.rules else { throw SnapshotRecordError("too many rules") }
+        guard rules.list.count < Limits.rules else { throw SnapshotItemError("too many rules") }
         rules.list.append(try RightsRule(decoding: &body))
     }
 
@@ -33,6 +33,6 @@ extension SnapshotLoader {
         let principal = try body.slice(body.remaining)
         guard Principal.Kind(of: principal) != nil, !machine.rights.isBlocked(principal),
             machine.rights.setBlocked(principal, true)
-        else { throw SnapshotRecordError("invalid block") }
+        else { throw SnapshotItemError("invalid block") }
     }
 }

@@ -77,9 +77,9 @@ extension StateMachine {
             guard let instance = requestStore.instance(command.header.request.instance, of: principal),
                 let request = requestStore.request(command.header.request.sequence, of: instance)
             else { return nil }
-            let record = requestStore.requests[request]
-            guard record.kind == .acquired, record.contentHash == command.contentHash else { return nil }
-            return .acquired(claim: record.claimID, status(of: record.claimID))
+            let row = requestStore.requests[request]
+            guard row.kind == .acquired, row.contentHash == command.contentHash else { return nil }
+            return .acquired(claim: row.claimID, status(of: row.claimID))
         } catch { return nil }
     }
 }

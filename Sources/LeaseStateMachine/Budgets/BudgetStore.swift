@@ -2,7 +2,7 @@ internal import LeaseModel
 internal import LeaseholdBase
 
 /// The disruption budget of a claim.
-struct BudgetRecord: BitwiseCopyable, Sendable {
+struct BudgetRow: BitwiseCopyable, Sendable {
     var rule: PackedBudgetRule
     /// The claim's slot.
     var claim: UInt32
@@ -13,7 +13,7 @@ struct BudgetRecord: BitwiseCopyable, Sendable {
 }
 
 /// A service with disruption budgets. Its lease exists only while the service has members.
-struct ServiceRecord: BitwiseCopyable, Sendable {
+struct ServiceRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
     var firstBudget = noSlot
@@ -28,8 +28,8 @@ struct ServiceRecord: BitwiseCopyable, Sendable {
 
 /// The disruption budgets of all claims by service. Derived from the claims, and not stored in snapshots.
 struct BudgetStore: Sendable {
-    var budgets = SlotPool<BudgetRecord>()
-    var services = SlotPool<ServiceRecord>()
+    var budgets = SlotPool<BudgetRow>()
+    var services = SlotPool<ServiceRow>()
     /// Services that have changed in this entry. At its end, the first waiters that depend on them are checked again.
     private(set) var changedServices: [UInt32] = []
     private var texts = ByteArena()
@@ -85,7 +85,7 @@ struct BudgetStore: Sendable {
     mutating func add(_ rule: PackedBudgetRule, of name: RawSpan, claim: UInt32) -> UInt32 {
         let service = service(named: name) ?? addService(named: name)
         let slot = budgets.insert(
-            BudgetRecord(rule: rule, claim: claim, service: service, next: services[service].firstBudget))
+            BudgetRow(rule: rule, claim: claim, service: service, next: services[service].firstBudget))
         let next = services[service].firstBudget
         if next != noSlot { budgets[next].previous = slot }
         services[service].firstBudget = slot
@@ -115,7 +115,7 @@ struct BudgetStore: Sendable {
 
     private mutating func addService(named name: RawSpan) -> UInt32 {
         let slot = services.insert(
-            ServiceRecord(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
+            ServiceRow(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
         serviceByName.insert(slot, hash: hash(name))
         return slot
     }

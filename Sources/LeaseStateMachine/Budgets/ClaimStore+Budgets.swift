@@ -84,17 +84,17 @@ extension ClaimStore {
     /// Whether the budget of a waiting claim, if it has one, permits a grant.
     mutating func budgetAllowsGrant(to slot: UInt32) -> Bool {
         guard let budget = budget(ofClaim: slot) else { return true }
-        let record = budgetStore.budgets[budget]
-        let name = budgetStore.name(record.service).array
-        return unsafe record.rule.allowsDisruption(of: availability(ofServiceNamed: name.span.bytes))
+        let row = budgetStore.budgets[budget]
+        let name = budgetStore.name(row.service).array
+        return unsafe row.rule.allowsDisruption(of: availability(ofServiceNamed: name.span.bytes))
     }
 
     /// Like ``budgetAllowsGrant(to:)``, but counts again, and excludes a drain that transfers its permission.
     func recountedBudgetAllowsGrant(to slot: UInt32, excluding excluded: UInt32 = noSlot) -> Bool {
         guard let budget = budget(ofClaim: slot) else { return true }
-        let record = budgetStore.budgets[budget]
-        return record.rule.allowsDisruption(
-            of: countAvailability(ofServiceNamed: budgetStore.name(record.service), excluding: excluded))
+        let row = budgetStore.budgets[budget]
+        return row.rule.allowsDisruption(
+            of: countAvailability(ofServiceNamed: budgetStore.name(row.service), excluding: excluded))
     }
 
     // MARK: Leaving and returning members
@@ -150,9 +150,9 @@ extension ClaimStore {
     /// returned under another claim.
     mutating func clearDepartedMember(ofClaim slot: UInt32) {
         guard let budget = budget(ofClaim: slot) else { return }
-        let record = budgetStore.budgets[budget]
-        guard record.rule.member.rawValue > 0,
-            !isMember(record.rule.member, of: lease(named: budgetStore.name(record.service)))
+        let row = budgetStore.budgets[budget]
+        guard row.rule.member.rawValue > 0,
+            !isMember(row.rule.member, of: lease(named: budgetStore.name(row.service)))
         else { return }
         setMember(ofClaim: slot, to: ClaimID(0))
     }
@@ -173,18 +173,18 @@ extension ClaimStore {
         for slot in 0..<UInt32(claims.slotCount) where claims[slot].id.rawValue > 0 {
             guard let budget = budget(ofClaim: slot) else { continue }
             seen += 1
-            let record = budgetStore.budgets[budget]
-            let name = budgetStore.name(record.service)
-            if record.claim != slot { violations.append("claim \(claims[slot].id) has the budget of another claim") }
-            guard budgetStore.service(named: name) == record.service else {
+            let row = budgetStore.budgets[budget]
+            let name = budgetStore.name(row.service)
+            if row.claim != slot { violations.append("claim \(claims[slot].id) has the budget of another claim") }
+            guard budgetStore.service(named: name) == row.service else {
                 violations.append("a service is not found by its name")
                 continue
             }
-            let availability = budgetStore.services[record.service].availability
+            let availability = budgetStore.services[row.service].availability
             if let availability, availability != countAvailability(ofServiceNamed: name) {
                 violations.append("the availability of a service is wrong")
             }
-            var (count, next) = (0, budgetStore.services[record.service].firstBudget)
+            var (count, next) = (0, budgetStore.services[row.service].firstBudget)
             while next != noSlot, count <= Limits.budgetsPerService {
                 count += 1
                 next = budgetStore.budgets[next].next

@@ -12,19 +12,19 @@ struct ClaimList: BitwiseCopyable, Sendable {
 }
 
 /// A lease. It exists as long as it has claims.
-struct LeaseRecord: BitwiseCopyable, Sendable {
+struct LeaseRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
     var capacity: UInt32
     var holders = ClaimList()
-    /// The ``QueueRecord``, if the lease ever had more than one claim at a time.
+    /// The ``QueueRow``, if the lease ever had more than one claim at a time.
     var queue = noSlot
     /// The number of the last snapshot for which the lease needs no further saving.
     var captureNumber: UInt32 = 0
 }
 
 /// The part of a lease that only contention requires. Most leases never need it, which saves memory.
-struct QueueRecord: BitwiseCopyable, Sendable {
+struct QueueRow: BitwiseCopyable, Sendable {
     /// The waiting claims. The first is granted first.
     var waiters = ClaimList()
     /// Claims that have ended and whose lock-delays keep their slots taken.
@@ -50,7 +50,7 @@ enum ClaimPhase {
 }
 
 /// A claim that waits or holds, or whose lock-delay is running.
-struct ClaimRecord: BitwiseCopyable, Sendable {
+struct ClaimRow: BitwiseCopyable, Sendable {
     /// Zero in a free slot.
     var id: ClaimID
     /// Zero while waiting.
@@ -91,7 +91,7 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     /// The encoded ``EndNote`` of the forced end.
     var noteLength: UInt16 = 0
     var noteSlot: UInt32 = 0
-    /// The ``BudgetRecord``, if the claim has a disruption budget.
+    /// The ``BudgetRow``, if the claim has a disruption budget.
     var budget = noSlot
     /// The period in which the work needs to succeed once, or zero.
     var oncePer = Nanoseconds.zero

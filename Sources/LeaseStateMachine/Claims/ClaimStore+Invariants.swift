@@ -21,7 +21,7 @@ extension ClaimStore {
             violations += queueViolations(ofLease: slot)
         }
         if leasesSeen != leases.count { violations.append("\(leasesSeen) of \(leases.count) leases are in use") }
-        if queuesSeen != queues.count { violations.append("\(queuesSeen) of \(queues.count) queue records are in use") }
+        if queuesSeen != queues.count { violations.append("\(queuesSeen) of \(queues.count) queue rows are in use") }
         if claimsSeen != claims.count { violations.append("\(claimsSeen) of \(claims.count) claims are in a list") }
         if leaseByName.count != leases.count { violations.append("\(leaseByName.count) leases are indexed by name") }
         if claimByID.count != claims.count - endedSeen {
@@ -59,40 +59,40 @@ extension ClaimStore {
         var previous = noSlot
         var next = list.first
         while next != noSlot, count <= list.count {
-            let record = claims[next]
+            let row = claims[next]
             count += 1
             sum &+= hashOfClaim(next) &+ hashOfValue(next) &+ hashOfDetails(next)
-            sum &+= Self.hash(of: record.id, deadline: record.deadline)
-            if record.lease != slot || record.phase != phase {
-                violations.append("claim \(record.id) is in the wrong list")
+            sum &+= Self.hash(of: row.id, deadline: row.deadline)
+            if row.lease != slot || row.phase != phase {
+                violations.append("claim \(row.id) is in the wrong list")
             }
-            if record.previous != previous { violations.append("claim \(record.id) has a wrong neighbor") }
+            if row.previous != previous { violations.append("claim \(row.id) has a wrong neighbor") }
             let isDelayed = phase == .lockDelayed
-            if !isDelayed, previous != noSlot, claims[previous].id >= record.id {
+            if !isDelayed, previous != noSlot, claims[previous].id >= row.id {
                 violations.append("claims out of order")
             }
-            if claim(record.id) != (isDelayed ? nil : next)
-                || lockDelayedClaim(record.id, ofLease: slot) != (isDelayed ? next : nil)
+            if claim(row.id) != (isDelayed ? nil : next)
+                || lockDelayedClaim(row.id, ofLease: slot) != (isDelayed ? next : nil)
             {
-                violations.append("claim \(record.id) is not found by its ID")
+                violations.append("claim \(row.id) is not found by its ID")
             }
             if phase != .lockDelayed,
-                claim(of: record.request, inLease: slot, principal: principal(ofClaim: next)) == nil
+                claim(of: row.request, inLease: slot, principal: principal(ofClaim: next)) == nil
             {
-                violations.append("claim \(record.id) is not found by its request")
+                violations.append("claim \(row.id) is not found by its request")
             }
             if let entry = dueHeap.entry(of: next) {
-                if entry.key > dueTime(of: next).rawValue || entry.tie != Self.tieBreaker(of: record.id) {
-                    violations.append("claim \(record.id) would be due too late or in the wrong order")
+                if entry.key > dueTime(of: next).rawValue || entry.tie != Self.tieBreaker(of: row.id) {
+                    violations.append("claim \(row.id) would be due too late or in the wrong order")
                 }
             } else {
-                violations.append("claim \(record.id) has no due time")
+                violations.append("claim \(row.id) has no due time")
             }
             if hasNothingDue(onLease: slot, at: dueTime(of: next)) {
                 violations.append("lease \(slot) would be checked too late")
             }
             previous = next
-            next = record.next
+            next = row.next
         }
         if count != list.count || list.last != previous {
             violations.append("lease \(slot) has a broken list of claims")

@@ -24,7 +24,7 @@ struct ClaimCapture: Sendable {
     /// The old deadlines, as a sparse set over the claim slots (Briggs and Torczon), which needs no clearing. A slot is
     /// in the set if the item at its claim's `savedDeadlineIndex` names the slot.
     fileprivate var savedDeadlines = ChunkedTable<SavedDeadline>()
-    fileprivate var savedLeases = SavedRecords()
+    fileprivate var savedLeases = SavedItems()
     /// The saved leases in name order.
     fileprivate var order = OrderedIndex()
     /// The name of the last lease written.
@@ -54,13 +54,13 @@ extension ClaimStore {
     }
 
     /// Saves the deadline of a claim that is about to be renewed.
-    mutating func saveDeadlineForSnapshot(of slot: UInt32, _ claim: ClaimRecord) {
+    mutating func saveDeadlineForSnapshot(of slot: UInt32, _ claim: ClaimRow) {
         guard claim.id.rawValue <= capture.index.rawValue, !hasSavedDeadline(slot, claim) else { return }
         claims[slot].savedDeadlineIndex = UInt32(truncatingIfNeeded: capture.savedDeadlines.count)
         capture.savedDeadlines.append(ClaimCapture.SavedDeadline(slot: slot, deadline: claim.deadline))
     }
 
-    private func hasSavedDeadline(_ slot: UInt32, _ claim: ClaimRecord) -> Bool {
+    private func hasSavedDeadline(_ slot: UInt32, _ claim: ClaimRow) -> Bool {
         Int(claim.savedDeadlineIndex) < capture.savedDeadlines.count
             && capture.savedDeadlines[Int(claim.savedDeadlineIndex)].slot == slot
     }
@@ -80,8 +80,7 @@ extension ClaimStore {
         swap(&scratch, &capture.scratch)
     }
 
-    private static func insertName(of number: UInt32, in saved: borrowing SavedRecords, into order: inout OrderedIndex)
-    {
+    private static func insertName(of number: UInt32, in saved: borrowing SavedItems, into order: inout OrderedIndex) {
         let name = saved.name(number)
         let path = order.path(to: name)
         let difference = path.slot.flatMap { CriticalBit(between: name, and: saved.name($0)) }
@@ -90,11 +89,11 @@ extension ClaimStore {
 
     /// Appends a lease as it was when the snapshot began.
     private func encode(_ lease: UInt32, into bytes: inout [UInt8]) {
-        let start = SnapshotFormat.beginRecord(.lease, in: &bytes)
+        let start = SnapshotFormat.beginItem(.lease, in: &bytes)
         bytes.append(uint32: leases[lease].capacity)
         bytes.append(leases[lease].nameLength)
         bytes.append(bytes: name(ofLease: lease))
-        SnapshotFormat.endRecord(start, in: &bytes)
+        SnapshotFormat.endItem(start, in: &bytes)
         // Claims of all phases are merged in the order of their IDs.
         var holder = leases[lease].holders.first
         var waiter = self[.waiting, lease].first
@@ -123,7 +122,7 @@ extension ClaimStore {
     /// Appends a claim, and returns the next one in its list.
     private func encode(claim slot: UInt32, into bytes: inout [UInt8]) -> UInt32 {
         let claim = claims[slot]
-        let start = SnapshotFormat.beginRecord(.claim, in: &bytes)
+        let start = SnapshotFormat.beginItem(.claim, in: &bytes)
         bytes.append(uint64: claim.id.rawValue)
         bytes.append(uint64: claim.token.rawValue)
         let deadline =
@@ -159,7 +158,7 @@ extension ClaimStore {
         }
         bytes.append(bytes: texts.bytes(claim.textSlot, length: Int(claim.holderLength) + Int(claim.principalLength)))
         bytes.append(bytes: value(ofClaim: slot))
-        SnapshotFormat.endRecord(start, in: &bytes)
+        SnapshotFormat.endItem(start, in: &bytes)
         return claim.next
     }
 
@@ -177,7 +176,7 @@ extension ClaimStore {
         var next = nextLease(&cursor, &chunks, &lastName)
         while !chunks.hasReachedTurnLimit {
             if let saved = capture.order.first, next.map({ isSavedLease(saved, before: $0) }) ?? true {
-                chunks.add(capture.savedLeases.records(saved), to: .leases)
+                chunks.add(capture.savedLeases.items(saved), to: .leases)
                 Self.remove(saved, in: capture.savedLeases, from: &capture.order, to: &lastName)
                 capture.savedLeases.remove(saved)
             } else if let lease = next {
@@ -196,7 +195,7 @@ extension ClaimStore {
 
     /// Removes a lease that is being written from the saved ones, and remembers its name as the last one written.
     private static func remove(
-        _ number: UInt32, in saved: borrowing SavedRecords, from order: inout OrderedIndex, to lastName: inout [UInt8]
+        _ number: UInt32, in saved: borrowing SavedItems, from order: inout OrderedIndex, to lastName: inout [UInt8]
     ) {
         copy(saved.name(number), to: &lastName)
         order.remove(number, key: saved.name(number))
@@ -219,7 +218,7 @@ extension ClaimStore {
     ) -> UInt32? {
         while let lease = nameOrder.next(&cursor) {
             guard leases[lease].captureNumber == capture.number else { return lease }
-            chunks.countSkippedRecord()
+            chunks.countSkippedItem()
             guard !chunks.hasReachedTurnLimit else {
                 Self.copy(name(ofLease: lease), to: &lastName)
                 return nil
@@ -240,33 +239,33 @@ extension SnapshotLoader {
         let capacity = try body.uint32()
         let name = try body.slice(Int(try body.byte()))
         guard capacity > 0 else { throw ByteDecodingError.unsupported }
-        guard name.leaseNameError == nil else { throw SnapshotRecordError("invalid lease name") }
+        guard name.leaseNameError == nil else { throw SnapshotItemError("invalid lease name") }
         let isNext = unsafe CriticalBit(between: lastName.span.bytes, and: name)?.isSet(in: name)
-        guard isNext == true else { throw SnapshotRecordError("leases are out of order") }
+        guard isNext == true else { throw SnapshotItemError("leases are out of order") }
         lastClaim = ClaimID(0)
         lastName.removeAll(keepingCapacity: true)
         lastName.append(bytes: name)
         lease = machine.claimStore.addLease(named: name, capacity: capacity, hash: machine.claimStore.hash(name))
     }
 
-    mutating func finishLease() throws(SnapshotRecordError) {
+    mutating func finishLease() throws(SnapshotItemError) {
         guard lease != noSlot else { return }
         guard machine.claimStore.claimCount(ofLease: lease) > 0 else {
-            throw SnapshotRecordError("lease without claims")
+            throw SnapshotItemError("lease without claims")
         }
         machine.claimStore.updatePendingGrant(ofLease: lease)
     }
 
     @_lifetime(body: copy body)
     mutating func readClaim(_ body: inout ByteReader) throws {
-        guard lease != noSlot else { throw SnapshotRecordError("claim without a lease") }
+        guard lease != noSlot else { throw SnapshotItemError("claim without a lease") }
         let id = ClaimID(try body.uint64())
         let token = FencingToken(try body.uint64())
         let deadline = LogTime(try body.uint64())
         let ttl = Nanoseconds(Int64(clamping: try body.uint64()))
         let request = RequestID(
             instance: ClientInstance(try body.uint64()), sequence: RequestSequence(try body.uint64()))
-        var claim = ClaimRecord(id: id, token: token, deadline: deadline, ttl: ttl, request: request)
+        var claim = ClaimRow(id: id, token: token, deadline: deadline, ttl: ttl, request: request)
         claim.grantedAt = LogTime(try body.uint64())
         claim.grantedAtWallTime = WallTime(try body.uint64())
         let holderBytes = Int(try body.byte())
@@ -281,29 +280,29 @@ extension SnapshotLoader {
         let principal = try body.slice(principalBytes)
         let value = try body.slice(valueBytes)
         guard !hasDetails || !details.isEmpty || budget != nil else {
-            throw SnapshotRecordError("claim with empty details")
+            throw SnapshotItemError("claim with empty details")
         }
         if let budget {
             guard budget.isValid, service.leaseNameError == nil,
                 !service.hasSameBytes(as: machine.claimStore.name(ofLease: lease)),
                 machine.claimStore.budgetStore.count(ofService: service) < Limits.budgetsPerService
-            else { throw SnapshotRecordError("invalid disruption budget") }
+            else { throw SnapshotItemError("invalid disruption budget") }
         }
         guard claim.phase == .waiting || machine.claimStore.hasFreeSlot(lease) else {
-            throw SnapshotRecordError("lease has more holders than slots")
+            throw SnapshotItemError("lease has more holders than slots")
         }
         guard lastClaim < id, id.rawValue <= machine.appliedIndex.rawValue, machine.claimStore.claim(id) == nil,
             token.rawValue == 0 || token.rawValue >= id.rawValue, token.rawValue <= machine.appliedIndex.rawValue
-        else { throw SnapshotRecordError("invalid claim ID") }
+        else { throw SnapshotItemError("invalid claim ID") }
         // A forced end or a lock-delay may last longer than the claim's TTL.
         let isBoundedByTTL = claim.phase != .lockDelayed && details.forcedEndReason == 0
         guard claim.phase == .lockDelayed || Limits.ttl.contains(ttl),
             deadline <= machine.logTime + (isBoundedByTTL ? ttl : Limits.ttl.upperBound),
             claim.grantedAt <= machine.logTime
-        else { throw SnapshotRecordError("invalid deadline of a claim") }
+        else { throw SnapshotItemError("invalid deadline of a claim") }
         guard holderBytes > 0, holder.isPrintableText, principal.isPrintableText, valueBytes <= Limits.valueBytes,
             request.instance.rawValue > 0, request.sequence.rawValue > 0
-        else { throw SnapshotRecordError("claim exceeds a limit") }
+        else { throw SnapshotItemError("claim exceeds a limit") }
         lastClaim = id
         let slot = machine.claimStore.add(
             claim, to: lease, holder: holder, principal: principal, value: value, details: details)
@@ -321,7 +320,7 @@ extension SnapshotLoader {
         guard details.lockDelay <= Limits.ttl.upperBound, note.byteCount <= Limits.storedNoteBytes,
             details.forcedEndReason == 0
                 ? note.byteCount == 0 : [.revoked, .broken].contains(EndReason(rawValue: details.forcedEndReason))
-        else { throw SnapshotRecordError("invalid details of a claim") }
+        else { throw SnapshotItemError("invalid details of a claim") }
         details.noteSlot = machine.claimStore.texts.insert(note)
         details.noteLength = UInt16(truncatingIfNeeded: note.byteCount)
         return details
@@ -335,6 +334,6 @@ extension SnapshotLoader {
         if details.oncePer == .zero, details.requestedAt == .zero { return }
         guard Limits.oncePer.contains(details.oncePer), details.requestedAt <= machine.logTime,
             machine.claimStore.leases[lease].capacity == 1
-        else { throw SnapshotRecordError("invalid period of a claim") }
+        else { throw SnapshotItemError("invalid period of a claim") }
     }
 }

@@ -5,9 +5,9 @@ internal import LeaseholdBase
 ///
 /// A held lease with a name of 25 bytes and a label of 20 bytes takes about 270 bytes.
 struct ClaimStore: Sendable {
-    var leases = SlotPool<LeaseRecord>()
-    var queues = SlotPool<QueueRecord>()
-    var claims = SlotPool<ClaimRecord>()
+    var leases = SlotPool<LeaseRow>()
+    var queues = SlotPool<QueueRow>()
+    var claims = SlotPool<ClaimRow>()
     var details = SlotPool<ClaimDetails>()
     var texts = ByteArena()
     /// The values. Their owners are the slots of their claims.
@@ -157,9 +157,9 @@ struct ClaimStore: Sendable {
 
     // MARK: Changes
 
-    /// Adds a claim to a lease. The store fills in the fields of the record that refer to texts and other records.
+    /// Adds a claim to a lease. The store fills in the fields of the row that refer to texts and other rows.
     mutating func add(
-        _ claim: ClaimRecord, to lease: UInt32, holder: RawSpan, principal: RawSpan, value: RawSpan,
+        _ claim: ClaimRow, to lease: UInt32, holder: RawSpan, principal: RawSpan, value: RawSpan,
         details: ClaimDetails = ClaimDetails()
     ) -> UInt32 {
         var claim = claim
@@ -238,7 +238,7 @@ struct ClaimStore: Sendable {
         digest &+= hashOfValue(slot)
     }
 
-    private mutating func removeValue(of claim: ClaimRecord) {
+    private mutating func removeValue(of claim: ClaimRow) {
         guard claim.valueLength > 0, let moved = values.remove(claim.valueSlot, length: Int(claim.valueLength)) else {
             return
         }
@@ -246,7 +246,7 @@ struct ClaimStore: Sendable {
     }
 
     /// Counts claims and the bytes of their values, in total and for the principal of a claim.
-    private mutating func recordUsage(of claim: ClaimRecord, count: Int, bytes: Int) {
+    private mutating func recordUsage(of claim: ClaimRow, count: Int, bytes: Int) {
         valueBytes = UInt64(Int(valueBytes) + bytes)
         let principal = Int(claim.holderLength)..<Int(claim.holderLength) + Int(claim.principalLength)
         principalUsage.add(count: count, bytes: bytes, for: principal, ofText: claim.textSlot, in: texts)
@@ -254,7 +254,7 @@ struct ClaimStore: Sendable {
 
     mutating func addLease(named name: RawSpan, capacity: UInt32, hash: UInt64) -> UInt32 {
         let slot = leases.insert(
-            LeaseRecord(
+            LeaseRow(
                 nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount),
                 capacity: capacity, captureNumber: capture.number))
         leaseByName.insert(slot, hash: hash)

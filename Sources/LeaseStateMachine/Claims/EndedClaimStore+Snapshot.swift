@@ -9,7 +9,7 @@ struct EndedClaimCapture: Sendable {
     fileprivate(set) var cursor = noSlot
     /// How many ended claims remain to be written, counted from the cursor.
     fileprivate var remaining = 0
-    fileprivate var saved = SavedRecords()
+    fileprivate var saved = SavedItems()
     /// How many of the saved ended claims have been written.
     fileprivate var writtenSavedCount: UInt32 = 0
 
@@ -28,28 +28,28 @@ extension EndedClaimStore {
     mutating func endCapture() { capture = EndedClaimCapture() }
 
     /// Saves the first ended claim, which is about to be removed and has not been written.
-    mutating func saveFirstForSnapshot(_ endedClaim: EndedClaimRecord) {
+    mutating func saveFirstForSnapshot(_ endedClaim: EndedClaimRow) {
         var bytes: [UInt8] = []
         encode(first, into: &bytes)
         _ = capture.saved.add(bytes)
         advance(past: endedClaim)
     }
 
-    private mutating func advance(past endedClaim: EndedClaimRecord) {
+    private mutating func advance(past endedClaim: EndedClaimRow) {
         capture.remaining -= 1
         capture.cursor = capture.remaining == 0 ? noSlot : endedClaim.next
     }
 
     private func encode(_ slot: UInt32, into bytes: inout [UInt8]) {
         let endedClaim = endedClaims[slot]
-        let start = SnapshotFormat.beginRecord(.endedClaim, in: &bytes)
+        let start = SnapshotFormat.beginItem(.endedClaim, in: &bytes)
         bytes.append(uint64: endedClaim.id.rawValue)
         bytes.append(uint64: endedClaim.endedAt.rawValue)
         bytes.append(uint32: endedClaim.nameTag)
         bytes.append(uint32: endedClaim.principalTag)
         bytes.append(endedClaim.reason.rawValue)
         if endedClaim.noteLength == 0 { bytes.append(uint16: 0) } else { bytes.append(bytes: note(slot)) }
-        SnapshotFormat.endRecord(start, in: &bytes)
+        SnapshotFormat.endItem(start, in: &bytes)
     }
 
     /// Writes ended claims until the limit of this turn is reached. Returns whether all are written.
@@ -57,7 +57,7 @@ extension EndedClaimStore {
         var scratch: [UInt8] = []
         while !chunks.hasReachedTurnLimit {
             if Int(capture.writtenSavedCount) < capture.saved.count {
-                chunks.add(capture.saved.records(capture.writtenSavedCount), to: .endedClaims)
+                chunks.add(capture.saved.items(capture.writtenSavedCount), to: .endedClaims)
                 capture.saved.remove(capture.writtenSavedCount)
                 capture.writtenSavedCount += 1
             } else if capture.cursor != noSlot {
@@ -87,11 +87,11 @@ extension SnapshotLoader {
         guard endedAt <= machine.logTime,
             previous == noSlot || machine.endedClaimStore.endedClaims[previous].endedAt <= endedAt
         else {
-            throw SnapshotRecordError("ended claims are out of order")
+            throw SnapshotItemError("ended claims are out of order")
         }
         guard id.rawValue > 0, id.rawValue <= machine.appliedIndex.rawValue, machine.claimStore.claim(id) == nil,
             machine.endedClaimStore.reason(of: id) == nil
-        else { throw SnapshotRecordError("invalid claim ID of an ended claim") }
+        else { throw SnapshotItemError("invalid claim ID of an ended claim") }
         machine.endedClaimStore.append(
             id, reason, note: note, at: endedAt, nameTag: nameTag, principalTag: principalTag)
     }

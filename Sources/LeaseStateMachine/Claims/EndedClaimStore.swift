@@ -2,7 +2,7 @@ internal import LeaseModel
 internal import LeaseholdBase
 
 /// A claim that has ended.
-struct EndedClaimRecord: BitwiseCopyable, Sendable {
+struct EndedClaimRow: BitwiseCopyable, Sendable {
     var id: ClaimID
     var endedAt: LogTime
     /// Hashes of the lease's name and the principal, to recognize requests for other claims.
@@ -17,7 +17,7 @@ struct EndedClaimRecord: BitwiseCopyable, Sendable {
 
 /// Recently ended claims with their reasons. The settings limit their number and age; the oldest are removed first.
 struct EndedClaimStore: Sendable {
-    var endedClaims = SlotPool<EndedClaimRecord>()
+    var endedClaims = SlotPool<EndedClaimRow>()
     var notes = ByteArena()
     var endedClaimByID = LookupTable(segmentBits: 10)
     var first: UInt32 = noSlot
@@ -98,7 +98,7 @@ struct EndedClaimStore: Sendable {
         var noteBytes: [UInt8] = []
         if note != nil { note.encode(into: &noteBytes) }
         let slot = endedClaims.insert(
-            EndedClaimRecord(
+            EndedClaimRow(
                 id: id, endedAt: time, nameTag: nameTag, principalTag: principalTag, next: noSlot,
                 noteSlot: unsafe notes.insert(noteBytes.span.bytes),
                 noteLength: UInt16(truncatingIfNeeded: noteBytes.count),

@@ -97,7 +97,7 @@ extension StateMachine {
         nameHash: UInt64
     ) -> UInt32 {
         let ttl = command.ttl
-        var claim = ClaimRecord(
+        var claim = ClaimRow(
             id: ClaimID(appliedIndex.rawValue), deadline: logTime + ttl, ttl: ttl, request: header.request)
         var details = ClaimDetails(lockDelay: command.lockDelay)
         longestHold.record(

@@ -72,19 +72,19 @@ extension StateMachine {
 
     /// Renews a claim that has not expired.
     private mutating func extend(_ slot: UInt32, into output: inout ApplyOutput) -> ClaimStatus {
-        let record = claimStore.claims[slot]
-        if isRestored(record.id) {
+        let row = claimStore.claims[slot]
+        if isRestored(row.id) {
             marks.hit(.renewalOfRestored)
             return .ended(.restored)
         }
-        if record.details == noSlot || !hasForcedEnd(slot) {
+        if row.details == noSlot || !hasForcedEnd(slot) {
             if hasLostRight(slot) { return renewWithoutRight(slot, into: &output) }
-            output.renewalMargins.append(record.deadline - logTime)
-            claimStore.extendDeadline(of: slot, to: logTime + record.ttl)
+            output.renewalMargins.append(row.deadline - logTime)
+            claimStore.extendDeadline(of: slot, to: logTime + row.ttl)
             // One entry may renew a session many times.
-            if recordStore.hasLockedKeys, record.deadline < logTime + record.ttl { extendKeys(ofSession: slot) }
+            if recordStore.hasLockedKeys, row.deadline < logTime + row.ttl { extendKeys(ofSession: slot) }
         }
-        return record.phase == .waiting ? .waiting(position: queuePosition(ofWaiter: slot)) : status(ofLive: slot)
+        return row.phase == .waiting ? .waiting(position: queuePosition(ofWaiter: slot)) : status(ofLive: slot)
     }
 
     /// Whether an administrator has ended the claim, so that it cannot be extended.
@@ -99,12 +99,12 @@ extension StateMachine {
 
     /// The state of a claim that has not expired.
     func status(ofLive slot: UInt32) -> ClaimStatus {
-        let record = claimStore.claims[slot]
-        if record.phase == .waiting { return .waiting(position: claimStore.queuePosition(ofWaiter: slot, at: logTime)) }
-        if record.details != noSlot, let reason = claimStore.forcedEndReason(ofClaim: slot) {
-            return .ending(reason, validFor: record.deadline - logTime, note: claimStore.note(ofClaim: slot))
+        let row = claimStore.claims[slot]
+        if row.phase == .waiting { return .waiting(position: claimStore.queuePosition(ofWaiter: slot, at: logTime)) }
+        if row.details != noSlot, let reason = claimStore.forcedEndReason(ofClaim: slot) {
+            return .ending(reason, validFor: row.deadline - logTime, note: claimStore.note(ofClaim: slot))
         }
-        return .holding(token: record.token, validFor: record.deadline - logTime)
+        return .holding(token: row.token, validFor: row.deadline - logTime)
     }
 
     mutating func release(_ claim: borrowing ClaimView, by principal: RawSpan, into output: inout ApplyOutput)
@@ -165,11 +165,11 @@ extension StateMachine {
         let principal = separatesRequestsByPrincipal ? sender : RawSpan()
         let instance = requestStore.instance(target.instance, of: principal)
         if let instance, let request = requestStore.request(target.sequence, of: instance) {
-            let record = requestStore.requests[request]
-            switch record.kind {
+            let row = requestStore.requests[request]
+            switch row.kind {
             case .cancelledInAdvance: return .cancelled(.remembered)
             case .answered: return .cancelled(.nothing)
-            case .acquired: return cancel(record.claimID, named: command.name, by: sender, into: &output)
+            case .acquired: return cancel(row.claimID, named: command.name, by: sender, into: &output)
             }
         }
         if let lease = claimStore.lease(named: command.name),
@@ -181,7 +181,7 @@ extension StateMachine {
         if let instance {
             let lowestUnanswered = requestStore.instances[instance].lowestUnanswered
             if target.sequence < lowestUnanswered { return .cancelled(.nothing) }
-            // No client is that far ahead, and such a record would hold back the removal of stored requests.
+            // No client is that far ahead, and such a row would hold back the removal of stored requests.
             if target.sequence - lowestUnanswered >= Limits.sequenceWindow { return .refused(.malformed) }
         }
         guard instance != nil || mayStoreRequests(of: principal) else {

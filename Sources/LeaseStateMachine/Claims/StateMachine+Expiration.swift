@@ -59,7 +59,7 @@ extension StateMachine {
             into: &output)
     }
 
-    /// Finishes an entry: records due expirations, grants free slots and removes outdated records. The settings limit
+    /// Finishes an entry: records due expirations, grants free slots and removes outdated rows. The settings limit
     /// how much one entry does, so that a burst of expirations does not delay other commands (trap 50).
     mutating func finishEntry(into output: inout ApplyOutput) {
         let limit = Int(clamping: settings.expirationsPerEntry)

@@ -61,12 +61,12 @@ extension StateMachine {
         var newest: FencingToken?
         var next = claimStore.lease(named: name).map { claimStore.leases[$0].holders.first } ?? noSlot
         while next != noSlot {
-            let record = claimStore.claims[next]
-            if record.deadline > logTime, !isRestored(record.id) {
-                if record.token == token { return .current(validFor: record.deadline - logTime) }
-                newest = max(newest ?? record.token, record.token)
+            let row = claimStore.claims[next]
+            if row.deadline > logTime, !isRestored(row.id) {
+                if row.token == token { return .current(validFor: row.deadline - logTime) }
+                newest = max(newest ?? row.token, row.token)
             }
-            next = record.next
+            next = row.next
         }
         return .notCurrent(newest: newest)
     }
@@ -169,8 +169,7 @@ extension StateMachine {
     }
 
     /// Calls the closure with each holder in a view, and returns the size of the encoded view.
-    private func visitHolders(ofLease lease: UInt32, after claim: ClaimID, _ body: (UInt32, ClaimRecord) -> Void) -> Int
-    {
+    private func visitHolders(ofLease lease: UInt32, after claim: ClaimID, _ body: (UInt32, ClaimRow) -> Void) -> Int {
         var next = claimStore.leases[lease].holders.first
         // The last claim of the previous page usually still exists.
         if let last = claimStore.claim(claim), claimStore.claims[last].lease == lease,
@@ -181,24 +180,24 @@ extension StateMachine {
         var remaining = Limits.holdersPerView
         var bytes = 26 + Int(claimStore.leases[lease].nameLength)
         while next != noSlot, remaining > 0, bytes < Limits.viewBytes {
-            let record = claimStore.claims[next]
-            if record.id > claim, record.deadline > logTime {
-                body(next, record)
+            let row = claimStore.claims[next]
+            if row.id > claim, row.deadline > logTime {
+                body(next, row)
                 remaining -= 1
-                bytes += 36 + Int(record.holderLength) + Int(record.valueLength)
+                bytes += 36 + Int(row.holderLength) + Int(row.valueLength)
             }
-            next = record.next
+            next = row.next
         }
         return bytes
     }
 
     private func view(ofLease lease: UInt32, after claim: ClaimID = ClaimID(0)) -> (view: LeaseView, bytes: Int) {
         var holders: [LeaseView.Holder] = []
-        let bytes = visitHolders(ofLease: lease, after: claim) { slot, record in
+        let bytes = visitHolders(ofLease: lease, after: claim) { slot, row in
             holders.append(
                 LeaseView.Holder(
-                    claimID: record.id, token: record.token, label: Text.string(claimStore.holder(ofClaim: slot)),
-                    value: claimStore.value(ofClaim: slot).array, ttl: record.ttl, remaining: record.deadline - logTime)
+                    claimID: row.id, token: row.token, label: Text.string(claimStore.holder(ofClaim: slot)),
+                    value: claimStore.value(ofClaim: slot).array, ttl: row.ttl, remaining: row.deadline - logTime)
             )
         }
         let view = LeaseView(
@@ -220,11 +219,11 @@ extension StateMachine {
         let countOffset = bytes.count
         bytes.append(uint32: 0)
         var count: UInt32 = 0
-        let viewBytes = visitHolders(ofLease: lease, after: claim) { slot, record in
-            bytes.append(uint64: record.id.rawValue)
-            bytes.append(uint64: record.token.rawValue)
-            bytes.append(uint64: UInt64(bitPattern: record.ttl.rawValue))
-            bytes.append(uint64: UInt64(bitPattern: (record.deadline - logTime).rawValue))
+        let viewBytes = visitHolders(ofLease: lease, after: claim) { slot, row in
+            bytes.append(uint64: row.id.rawValue)
+            bytes.append(uint64: row.token.rawValue)
+            bytes.append(uint64: UInt64(bitPattern: row.ttl.rawValue))
+            bytes.append(uint64: UInt64(bitPattern: (row.deadline - logTime).rawValue))
             bytes.append(shortBytes: claimStore.holder(ofClaim: slot))
             bytes.append(shortBytes: claimStore.value(ofClaim: slot))
             count += 1

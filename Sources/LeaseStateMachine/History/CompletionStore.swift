@@ -2,7 +2,7 @@ internal import LeaseModel
 internal import LeaseholdBase
 
 /// The last recorded success of the work under a lease.
-struct CompletionRecord: BitwiseCopyable, Sendable {
+struct CompletionRow: BitwiseCopyable, Sendable {
     var claimID: ClaimID
     var token: FencingToken
     /// When the acquire was applied. The period counts from here, so that neither a long run nor a failover to another
@@ -40,7 +40,7 @@ struct CompletionRecord: BitwiseCopyable, Sendable {
 /// The last success for each lease whose work is needed once per period. It outlives the lease, and is removed when it
 /// no longer satisfies any acquire. About 150 bytes per lease.
 struct CompletionStore: Sendable {
-    var completions = SlotPool<CompletionRecord>()
+    var completions = SlotPool<CompletionRow>()
     private var texts = ByteArena()
     private var completionByName = LookupTable(segmentBits: 4)
     /// Successes by expiration time.
@@ -87,10 +87,10 @@ struct CompletionStore: Sendable {
 
     /// The success as reported to clients.
     func view(_ slot: UInt32) -> Completion {
-        let record = completions[slot]
+        let row = completions[slot]
         return Completion(
-            claimID: record.claimID, token: record.token, holder: Text.string(holder(slot)),
-            startedAt: record.startedAt, endedAt: record.endedAt)
+            claimID: row.claimID, token: row.token, holder: Text.string(holder(slot)),
+            startedAt: row.startedAt, endedAt: row.endedAt)
     }
 
     // MARK: Changes
@@ -99,13 +99,13 @@ struct CompletionStore: Sendable {
     mutating func record(
         _ claim: UInt32, of claimStore: borrowing ClaimStore, for principal: RawSpan, at stamp: EntryStamp
     ) {
-        let record = claimStore.claims[claim]
+        let row = claimStore.claims[claim]
         let details = claimStore.details(ofClaim: claim)
-        let name = claimStore.name(ofLease: record.lease)
+        let name = claimStore.name(ofLease: row.lease)
         if let previous = completion(named: name) { remove(previous) }
-        var completion = CompletionRecord(
-            claimID: record.id, token: record.token, requestedAt: details.requestedAt, period: details.oncePer,
-            startedAt: record.grantedAtWallTime, endedAt: stamp.wallTime)
+        var completion = CompletionRow(
+            claimID: row.id, token: row.token, requestedAt: details.requestedAt, period: details.oncePer,
+            startedAt: row.grantedAtWallTime, endedAt: stamp.wallTime)
         #if PLANTED_BUGS
         if planted(.periodFromRelease) { completion.requestedAt = stamp.logTime }
         #endif
@@ -113,9 +113,9 @@ struct CompletionStore: Sendable {
         if completions.count > Limits.completions, let next = expirations.first { remove(next.slot) }
     }
 
-    /// Adds a success for a lease without one. The store fills in the fields of the record that refer to texts and
+    /// Adds a success for a lease without one. The store fills in the fields of the row that refer to texts and
     /// neighbors.
-    mutating func add(_ completion: CompletionRecord, named name: RawSpan, holder: RawSpan, principal: RawSpan) {
+    mutating func add(_ completion: CompletionRow, named name: RawSpan, holder: RawSpan, principal: RawSpan) {
         var completion = completion
         completion.nameSlot = texts.insert(name)
         completion.nameLength = UInt8(truncatingIfNeeded: name.byteCount)
@@ -181,16 +181,16 @@ struct CompletionStore: Sendable {
         var previous = noSlot
         var next = earliest
         while next != noSlot, count <= completions.count {
-            let record = completions[next]
+            let row = completions[next]
             count += 1
             sum &+= hashOfCompletion(next)
-            if record.earlier != previous { violations.append("completion \(record.claimID) has a wrong neighbor") }
-            if completion(named: name(next)) != next { violations.append("completion \(record.claimID) is not found") }
-            if expirations.entry(of: next)?.key != record.expiresAt.rawValue {
-                violations.append("completion \(record.claimID) expires at the wrong time")
+            if row.earlier != previous { violations.append("completion \(row.claimID) has a wrong neighbor") }
+            if completion(named: name(next)) != next { violations.append("completion \(row.claimID) is not found") }
+            if expirations.entry(of: next)?.key != row.expiresAt.rawValue {
+                violations.append("completion \(row.claimID) expires at the wrong time")
             }
             previous = next
-            next = record.later
+            next = row.later
         }
         if latest != previous || count != completions.count || expirations.count != count
             || completionByName.count != count

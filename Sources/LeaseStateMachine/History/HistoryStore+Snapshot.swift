@@ -38,7 +38,7 @@ struct HistoryCapture: Sendable {
 
     private func encode(tenure slot: UInt32, into bytes: inout [UInt8]) {
         let tenure = historyStore.tenures[slot]
-        let start = SnapshotFormat.beginRecord(.tenure, in: &bytes)
+        let start = SnapshotFormat.beginItem(.tenure, in: &bytes)
         for field in [
             tenure.claimID.rawValue, tenure.token.rawValue, tenure.grantedAt.rawValue, tenure.endedAt.rawValue,
             tenure.grantedAtWallTime.rawValue, tenure.endedAtWallTime.rawValue,
@@ -54,12 +54,12 @@ struct HistoryCapture: Sendable {
         bytes.append(bytes: historyStore.note(slot))
         bytes.append(tenure.principalLength)
         bytes.append(bytes: historyStore.principal(slot))
-        SnapshotFormat.endRecord(start, in: &bytes)
+        SnapshotFormat.endItem(start, in: &bytes)
     }
 
     private func encode(completion slot: UInt32, into bytes: inout [UInt8]) {
         let completion = completionStore.completions[slot]
-        let start = SnapshotFormat.beginRecord(.completion, in: &bytes)
+        let start = SnapshotFormat.beginItem(.completion, in: &bytes)
         for field in [
             completion.claimID.rawValue, completion.token.rawValue, completion.requestedAt.rawValue,
             UInt64(bitPattern: completion.period.rawValue), completion.startedAt.rawValue,
@@ -73,7 +73,7 @@ struct HistoryCapture: Sendable {
         bytes.append(bytes: completionStore.holder(slot))
         bytes.append(completion.principalLength)
         bytes.append(bytes: completionStore.principal(slot))
-        SnapshotFormat.endRecord(start, in: &bytes)
+        SnapshotFormat.endItem(start, in: &bytes)
     }
 }
 
@@ -91,13 +91,13 @@ extension SnapshotLoader {
         let note = try body.slice(noteBytes)
         let principal = try body.slice(Int(try body.byte()))
         guard canHaveIssued(token, to: claimID), grantedAt <= endedAt, endedAt <= machine.logTime else {
-            throw SnapshotRecordError("invalid claim or time of a tenure")
+            throw SnapshotItemError("invalid claim or time of a tenure")
         }
         guard name.leaseNameError == nil, holderBytes > 0, holder.isPrintableText,
             noteBytes <= Limits.storedNoteBytes, principal.isPrintableText
-        else { throw SnapshotRecordError("tenure exceeds a limit") }
+        else { throw SnapshotItemError("tenure exceeds a limit") }
         machine.historyStore.add(
-            TenureRecord(
+            TenureRow(
                 claimID: claimID, token: token, grantedAt: grantedAt, endedAt: endedAt,
                 grantedAtWallTime: grantedAtWallTime, endedAtWallTime: endedAtWallTime, history: noSlot, reason: reason),
             named: name, holder: holder, principal: principal, note: note)
@@ -115,12 +115,12 @@ extension SnapshotLoader {
         let principal = try body.slice(Int(try body.byte()))
         guard canHaveIssued(token, to: claimID), requestedAt <= machine.logTime, Limits.oncePer.contains(period),
             machine.completionStore.count < Limits.completions
-        else { throw SnapshotRecordError("invalid claim, period or time of a success") }
+        else { throw SnapshotItemError("invalid claim, period or time of a success") }
         guard name.leaseNameError == nil, machine.completionStore.completion(named: name) == nil,
             holderBytes > 0, holder.isPrintableText, principal.isPrintableText
-        else { throw SnapshotRecordError("success exceeds a limit") }
+        else { throw SnapshotItemError("success exceeds a limit") }
         machine.completionStore.add(
-            CompletionRecord(
+            CompletionRow(
                 claimID: claimID, token: token, requestedAt: requestedAt, period: period, startedAt: startedAt,
                 endedAt: endedAt), named: name, holder: holder, principal: principal)
     }

@@ -2,7 +2,7 @@ internal import LeaseModel
 internal import LeaseholdBase
 
 /// A past tenure.
-struct TenureRecord: BitwiseCopyable, Sendable {
+struct TenureRow: BitwiseCopyable, Sendable {
     var claimID: ClaimID
     var token: FencingToken
     var grantedAt: LogTime
@@ -27,7 +27,7 @@ struct TenureRecord: BitwiseCopyable, Sendable {
 }
 
 /// The past tenures of one lease. They outlive the lease.
-struct HistoryRecord: BitwiseCopyable, Sendable {
+struct HistoryRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
     var oldest = noSlot
@@ -38,8 +38,8 @@ struct HistoryRecord: BitwiseCopyable, Sendable {
 /// The last tenures of each lease. The settings limit their number per lease and in total; the oldest are removed
 /// first. About 150 bytes per tenure.
 struct HistoryStore: Sendable {
-    var tenures = SlotPool<TenureRecord>()
-    var histories = SlotPool<HistoryRecord>()
+    var tenures = SlotPool<TenureRow>()
+    var histories = SlotPool<HistoryRow>()
     var texts = ByteArena()
     var historyByName = LookupTable(segmentBits: 10)
     /// The first and last tenure in the order of recording, across all leases.
@@ -78,8 +78,8 @@ struct HistoryStore: Sendable {
 
     @_lifetime(borrow self)
     private func holderAndPrincipal(_ tenure: UInt32) -> RawSpan {
-        let record = tenures[tenure]
-        return texts.bytes(record.holderSlot, length: Int(record.holderLength) + Int(record.principalLength))
+        let row = tenures[tenure]
+        return texts.bytes(row.holderSlot, length: Int(row.holderLength) + Int(row.principalLength))
     }
 
     @_lifetime(borrow self)
@@ -108,21 +108,21 @@ struct HistoryStore: Sendable {
         _ claim: UInt32, of claimStore: borrowing ClaimStore, endedAt stamp: EntryStamp, _ reason: EndReason,
         _ note: EndNote?
     ) {
-        let record = claimStore.claims[claim]
+        let row = claimStore.claims[claim]
         var noteBytes: [UInt8] = []
         if note != nil { note.encode(into: &noteBytes) }
-        let tenure = TenureRecord(
-            claimID: record.id, token: record.token, grantedAt: record.grantedAt,
-            endedAt: min(record.deadline, stamp.logTime), grantedAtWallTime: record.grantedAtWallTime,
+        let tenure = TenureRow(
+            claimID: row.id, token: row.token, grantedAt: row.grantedAt,
+            endedAt: min(row.deadline, stamp.logTime), grantedAtWallTime: row.grantedAtWallTime,
             endedAtWallTime: stamp.wallTime, history: noSlot, reason: reason)
         unsafe add(
-            tenure, named: claimStore.name(ofLease: record.lease), holder: claimStore.holder(ofClaim: claim),
+            tenure, named: claimStore.name(ofLease: row.lease), holder: claimStore.holder(ofClaim: claim),
             principal: claimStore.principal(ofClaim: claim), note: noteBytes.span.bytes)
     }
 
-    /// Appends a tenure. The store fills in the fields of the record that refer to texts, the history and neighbors.
+    /// Appends a tenure. The store fills in the fields of the row that refer to texts, the history and neighbors.
     mutating func add(
-        _ tenure: TenureRecord, named name: RawSpan, holder: RawSpan, principal: RawSpan, note: RawSpan
+        _ tenure: TenureRow, named name: RawSpan, holder: RawSpan, principal: RawSpan, note: RawSpan
     ) {
         let history = history(named: name) ?? addHistory(named: name)
         var tenure = tenure
@@ -151,7 +151,7 @@ struct HistoryStore: Sendable {
 
     private mutating func addHistory(named name: RawSpan) -> UInt32 {
         let slot = histories.insert(
-            HistoryRecord(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
+            HistoryRow(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
         historyByName.insert(slot, hash: hash(name))
         return slot
     }

@@ -15,19 +15,19 @@ extension StateMachine {
         guard let slot = findLiveClaim(id, name: claim.name, principal: principal, into: &output) else {
             return answerForEndedClaim(claim, by: principal)
         }
-        let record = claimStore.claims[slot]
+        let row = claimStore.claims[slot]
         // A holder that has lost its right can release the lease, but must not keep others from working.
-        guard record.phase == .holding, claimStore.details(ofClaim: slot).oncePer > .zero, !isRestored(id),
+        guard row.phase == .holding, claimStore.details(ofClaim: slot).oncePer > .zero, !isRestored(id),
             !hasLostRight(slot)
         else {
             endClaimAndGrantWaiters(slot, .released, into: &output)
             return .released(claim: id, .released)
         }
         recordSuccess(of: slot, by: principal)
-        let completion = completionStore.completion(named: claimStore.name(ofLease: record.lease))
+        let completion = completionStore.completion(named: claimStore.name(ofLease: row.lease))
         endClaim(slot, .released, note: .succeeded, skippingLockDelay: true, into: &output)
-        if let completion { endSatisfiedWaiters(by: completion, ofLease: record.lease, into: &output) }
-        grantWaiters(ofLease: record.lease, into: &output)
+        if let completion { endSatisfiedWaiters(by: completion, ofLease: row.lease, into: &output) }
+        grantWaiters(ofLease: row.lease, into: &output)
         return .released(claim: id, .released)
     }
 
@@ -48,14 +48,14 @@ extension StateMachine {
     private mutating func endSatisfiedWaiters(
         by completion: UInt32, ofLease lease: UInt32, into output: inout ApplyOutput
     ) {
-        let record = completionStore.completions[completion]
+        let row = completionStore.completions[completion]
         // Without waiters, the lease may already have been removed. Its queue is then empty.
         var next = claimStore[.waiting, lease].first
         claimStore.work += Int(claimStore[.waiting, lease].count) * Work.visit
         while next != noSlot {
             let (waiter, details) = (next, claimStore.details(ofClaim: next))
             next = claimStore.claims[waiter].next
-            guard details.oncePer > .zero, record.satisfies(requestAt: details.requestedAt, oncePer: details.oncePer)
+            guard details.oncePer > .zero, row.satisfies(requestAt: details.requestedAt, oncePer: details.oncePer)
             else {
                 continue
             }

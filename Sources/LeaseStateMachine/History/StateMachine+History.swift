@@ -15,15 +15,15 @@ extension StateMachine {
         var tenures: [TenureView] = []
         var next = historyStore.history(named: name).map { historyStore.histories[$0].newest } ?? noSlot
         while next != noSlot {
-            let record = historyStore.tenures[next]
+            let row = historyStore.tenures[next]
             tenures.append(
                 TenureView(
-                    claimID: record.claimID, token: record.token, holder: Text.string(historyStore.holder(next)),
-                    logTimes: record.grantedAt..<record.endedAt, grantedAt: record.grantedAtWallTime,
-                    endedAt: record.endedAtWallTime,
-                    reason: record.reason, note: EndNote.stored(historyStore.note(next)),
+                    claimID: row.claimID, token: row.token, holder: Text.string(historyStore.holder(next)),
+                    logTimes: row.grantedAt..<row.endedAt, grantedAt: row.grantedAtWallTime,
+                    endedAt: row.endedAtWallTime,
+                    reason: row.reason, note: EndNote.stored(historyStore.note(next)),
                     principal: Text.string(historyStore.principal(next))))
-            next = record.older
+            next = row.older
         }
         return tenures
     }

@@ -20,9 +20,9 @@ extension ClaimStore {
         }
     }
 
-    /// The queue record of a lease, created if necessary.
+    /// The queue row of a lease, created if necessary.
     private mutating func queue(ofLease lease: UInt32) -> UInt32 {
-        if leases[lease].queue == noSlot { leases[lease].queue = queues.insert(QueueRecord()) }
+        if leases[lease].queue == noSlot { leases[lease].queue = queues.insert(QueueRow()) }
         return leases[lease].queue
     }
 
@@ -78,13 +78,13 @@ extension ClaimStore {
         list.count += 1
         self[claim.phase, claim.lease] = list
         if claim.phase == .lockDelayed { lockDelayedByID.insert(slot, hash: hash(claim.id.rawValue)) }
-        // A single holder needs no queue record.
+        // A single holder needs no queue row.
         if claim.phase == .holding { queues[queue(ofLease: claim.lease)].latestHolder = slot }
         markServicesChanged(byClaim: slot)
     }
 
     /// The claim after which a claim belongs in the list of its phase.
-    private mutating func predecessor(of claim: ClaimRecord, in list: ClaimList) -> UInt32 {
+    private mutating func predecessor(of claim: ClaimRow, in list: ClaimList) -> UInt32 {
         var predecessor = list.last
         guard predecessor != noSlot, claim.phase == .holding, claims[predecessor].id > claim.id else {
             return predecessor
@@ -165,7 +165,7 @@ extension ClaimStore {
         digest &+= hashOfClaim(slot)
     }
 
-    private mutating func updateClaim(_ slot: UInt32, _ body: (inout ClaimRecord) -> Void) {
+    private mutating func updateClaim(_ slot: UInt32, _ body: (inout ClaimRow) -> Void) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         unlink(slot)
         digest &-= hashOfClaim(slot) &+ Self.hash(of: claims[slot].id, deadline: claims[slot].deadline)

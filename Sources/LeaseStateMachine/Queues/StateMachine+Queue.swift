@@ -27,15 +27,15 @@ extension StateMachine {
         earliestDue = min(earliestDue, recordExpirations(in: claimStore[.waiting, lease], into: &output))
         var next = claimStore[.lockDelayed, lease].first
         while next != noSlot {
-            let record = claimStore.claims[next]
-            if record.deadline <= logTime {
+            let row = claimStore.claims[next]
+            if row.deadline <= logTime {
                 marks.hit(.lockDelayOver)
                 entryState.expirationsOnAccess += 1
                 claimStore.remove(next)
             } else {
-                earliestDue = min(earliestDue, record.deadline)
+                earliestDue = min(earliestDue, row.deadline)
             }
-            next = record.next
+            next = row.next
         }
         claimStore.setEarliestDue(ofLease: lease, to: earliestDue)
         return true

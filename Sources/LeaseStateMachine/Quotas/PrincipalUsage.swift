@@ -1,10 +1,10 @@
 internal import LeaseholdBase
 
-/// How many records of a store belong to each principal, and their size. Derived from the state, and not part of it.
+/// How many rows of a store belong to each principal, and their size. Derived from the state, and not part of it.
 ///
-/// A principal is stored only while it has records.
+/// A principal is stored only while it has rows.
 struct PrincipalUsage: Sendable {
-    /// The records of one principal.
+    /// The rows of one principal.
     struct Usage: BitwiseCopyable, Equatable, Sendable {
         var count = 0
         var bytes = 0
@@ -19,7 +19,7 @@ struct PrincipalUsage: Sendable {
     private var entries = SlotPool<Entry>()
     private var names = ByteArena()
     private var entryByName = LookupTable(segmentBits: 4)
-    /// Needs no lookup, because without TLS all records are anonymous.
+    /// Needs no lookup, because without TLS all rows are anonymous.
     private var anonymous = Usage()
     private let hash: SeededHash
 

@@ -115,17 +115,17 @@ struct QuotaStore: Sendable {
         return true
     }
 
-    /// Appends the snapshot records of all quotas.
+    /// Appends the snapshot items of all quotas.
     func encode(into bytes: inout [UInt8]) {
         for quota in quotas {
-            let start = SnapshotFormat.beginRecord(.quota, in: &bytes)
+            let start = SnapshotFormat.beginItem(.quota, in: &bytes)
             bytes.append(uint64: quota.maxClaims)
             bytes.append(quota.countedThrough == nil ? 0 : 1)
             for text in [quota.countedThrough ?? [], quota.bytes] {
                 bytes.append(UInt8(truncatingIfNeeded: text.count))
                 bytes.append(contentsOf: text)
             }
-            SnapshotFormat.endRecord(start, in: &bytes)
+            SnapshotFormat.endItem(start, in: &bytes)
         }
     }
 
@@ -156,7 +156,7 @@ extension SnapshotLoader {
                 prefix: prefix, maxClaims: limit, records: RecordStore(hash: machine.claimStore.hash)),
             isCounting <= 1,
             isCounting == 1 || previous.byteCount == 0
-        else { throw SnapshotRecordError("invalid quota") }
+        else { throw SnapshotItemError("invalid quota") }
         let index = machine.quotaStore.quotas.count - 1
         machine.quotaStore.quotas[index].countedThrough = isCounting == 1 ? previous.array : nil
     }

@@ -17,13 +17,13 @@ struct RecordCapture: Sendable {
             isDone = !chunks.hasReachedTurnLimit
             guard isDone else { return false }
             bytes.removeAll(keepingCapacity: true)
-            let start = SnapshotFormat.beginRecord(.storedRecord, in: &bytes)
+            let start = SnapshotFormat.beginItem(.storedRecord, in: &bytes)
             entry.record.encode(into: &bytes)
             bytes.append(uint64: entry.expiresAt.rawValue)
             bytes.append(uint64: entry.session.rawValue)
             bytes.append(entry.deletesWithSession ? 1 : 0)
             unsafe bytes.append(shortBytes: entry.owner.span.bytes)
-            SnapshotFormat.endRecord(start, in: &bytes)
+            SnapshotFormat.endItem(start, in: &bytes)
             unsafe chunks.add(bytes.span.bytes, to: .tenures)
             after = entry.key
             return true
@@ -46,18 +46,18 @@ extension SnapshotLoader {
         let key = entry.key
         let name = unsafe key.span.bytes
         guard name.leaseNameError == nil, lastRecordName.precedes(name) else {
-            throw SnapshotRecordError("records are out of order")
+            throw SnapshotItemError("records are out of order")
         }
         guard record.byteCount == record.content.count, record.byteCount <= Limits.recordBytes,
             record.holder.utf8.count <= Limits.holderBytes, owner.byteCount <= Limits.principalBytes,
             machine.recordStore.count < Limits.records,
             machine.recordStore.keys(ofSession: entry.session).count < Limits.keysPerSession
-        else { throw SnapshotRecordError("record exceeds a limit") }
+        else { throw SnapshotItemError("record exceeds a limit") }
         guard 0 < record.createdIndex, record.createdIndex <= record.version,
             record.version <= machine.appliedIndex.rawValue,
             record.ttl == .zero ? entry.expiresAt == .never : Limits.recordTTL.contains(record.ttl),
             record.ttl == .zero || entry.session.rawValue == 0, machine.hasValidSession(entry)
-        else { throw SnapshotRecordError("invalid record of a lease") }
+        else { throw SnapshotItemError("invalid record of a lease") }
         lastRecordName = key
         machine.recordStore.store(entry)
         machine.quotaStore.countRecord(named: name, by: 1)

@@ -16,7 +16,7 @@ struct RequestCapture: Sendable {
     fileprivate var lastContactNumber: UInt64 = 0
     /// The next instance to write from the store.
     var cursor = noSlot
-    fileprivate var savedInstances = SavedRecords()
+    fileprivate var savedInstances = SavedItems()
     /// The saved instances by contact number.
     fileprivate var order = SlotHeap()
     fileprivate var scratch: [UInt8] = []
@@ -55,22 +55,22 @@ extension RequestStore {
     }
 
     private func encode(_ instance: UInt32, into bytes: inout [UInt8]) {
-        let record = instances[instance]
-        let start = SnapshotFormat.beginRecord(.instance, in: &bytes)
-        bytes.append(uint64: record.instance.rawValue)
-        bytes.append(uint64: record.lowestUnanswered.rawValue)
-        bytes.append(uint64: record.lastContact.rawValue)
+        let row = instances[instance]
+        let start = SnapshotFormat.beginItem(.instance, in: &bytes)
+        bytes.append(uint64: row.instance.rawValue)
+        bytes.append(uint64: row.lowestUnanswered.rawValue)
+        bytes.append(uint64: row.lastContact.rawValue)
         let principal = principal(of: instance)
         bytes.append(UInt8(truncatingIfNeeded: principal.byteCount))
         bytes.append(bytes: principal)
-        SnapshotFormat.endRecord(start, in: &bytes)
-        guard record.requestCount > 1 else {
-            if record.requestCount == 1 { encode(request: record.firstRequest, into: &bytes) }
+        SnapshotFormat.endItem(start, in: &bytes)
+        guard row.requestCount > 1 else {
+            if row.requestCount == 1 { encode(request: row.firstRequest, into: &bytes) }
             return
         }
         var slots: [UInt32] = []
-        slots.reserveCapacity(Int(record.requestCount))
-        var next = record.firstRequest
+        slots.reserveCapacity(Int(row.requestCount))
+        var next = row.firstRequest
         while next != noSlot {
             slots.append(next)
             next = requests[next].next
@@ -81,14 +81,14 @@ extension RequestStore {
 
     private func encode(request slot: UInt32, into bytes: inout [UInt8]) {
         let request = requests[slot]
-        let start = SnapshotFormat.beginRecord(.request, in: &bytes)
+        let start = SnapshotFormat.beginItem(.request, in: &bytes)
         bytes.append(uint64: request.sequence.rawValue)
         bytes.append(uint64: request.contentHash)
         bytes.append(uint64: request.claimID.rawValue)
         bytes.append(request.kind.rawValue)
         bytes.append(uint16: request.textLength)
         bytes.append(bytes: answer(slot))
-        SnapshotFormat.endRecord(start, in: &bytes)
+        SnapshotFormat.endItem(start, in: &bytes)
     }
 
     /// Writes instances until the limit of this turn is reached. Returns whether all are written.
@@ -101,7 +101,7 @@ extension RequestStore {
             }
             let nextNumber = capture.cursor == noSlot ? UInt64.max : instances[capture.cursor].contactNumber
             if let saved = capture.order.first, saved.key < nextNumber {
-                chunks.add(capture.savedInstances.records(saved.slot), to: .instances)
+                chunks.add(capture.savedInstances.items(saved.slot), to: .instances)
                 capture.savedInstances.remove(saved.slot)
                 capture.order.remove(saved.slot)
             } else if nextNumber <= capture.lastContactNumber {
@@ -132,10 +132,10 @@ extension SnapshotLoader {
         let mostRecent = machine.requestStore.mostRecent
         guard number.rawValue > 0, machine.requestStore.instance(number, of: principal) == nil,
             principal.isPrintableText
-        else { throw SnapshotRecordError("invalid client instance") }
+        else { throw SnapshotItemError("invalid client instance") }
         guard lastContact <= machine.logTime,
             mostRecent == noSlot || machine.requestStore.instances[mostRecent].lastContact <= lastContact
-        else { throw SnapshotRecordError("instances are out of order") }
+        else { throw SnapshotItemError("instances are out of order") }
         instance = machine.requestStore.addInstance(number, of: principal, at: lastContact)
         machine.requestStore.recordContact(with: instance, at: lastContact, lowestUnanswered: lowestUnanswered)
         lastSequence = RequestSequence(0)
@@ -146,30 +146,30 @@ extension SnapshotLoader {
         let sequence = RequestSequence(try body.uint64())
         let contentHash = try body.uint64()
         let claim = ClaimID(try body.uint64())
-        let kind = RequestRecord.Kind(rawValue: try body.byte())
+        let kind = RequestRow.Kind(rawValue: try body.byte())
         let answer = try body.slice(Int(try body.uint16()))
-        guard instance != noSlot else { throw SnapshotRecordError("request without a client instance") }
+        guard instance != noSlot else { throw SnapshotItemError("request without a client instance") }
         let owner = machine.requestStore.instances[instance]
         guard sequence > lastSequence, sequence >= owner.lowestUnanswered else {
-            throw SnapshotRecordError("requests are out of order")
+            throw SnapshotItemError("requests are out of order")
         }
         guard UInt64(owner.requestCount) < SettingKey.requestsPerInstance.range.upperBound + Limits.operatorReserve
         else {
-            throw SnapshotRecordError("instance has more requests than any setting allows")
+            throw SnapshotItemError("instance has more requests than any setting allows")
         }
         guard let kind else { throw ByteDecodingError.unsupported }
         switch kind {
         case .acquired:
             guard answer.byteCount == 0, claim.rawValue > 0 else {
-                throw SnapshotRecordError("acquire without a claim")
+                throw SnapshotItemError("acquire without a claim")
             }
         case .cancelledInAdvance:
             guard answer.byteCount == 0, claim.rawValue == 0, contentHash == 0 else {
-                throw SnapshotRecordError("cancelled request with an outcome")
+                throw SnapshotItemError("cancelled request with an outcome")
             }
         case .answered:
             guard claim.rawValue == 0, answer.byteCount <= ByteArena.maximumLength else {
-                throw SnapshotRecordError("invalid outcome of a request")
+                throw SnapshotItemError("invalid outcome of a request")
             }
             var reader = ByteReader(answer)
             _ = try Outcome(decoding: &reader, statuses: &statuses)

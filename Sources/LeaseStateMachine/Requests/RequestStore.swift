@@ -2,7 +2,7 @@ internal import LeaseModel
 internal import LeaseholdBase
 
 /// A client instance. Two principals may use the same number.
-struct InstanceRecord: BitwiseCopyable, Sendable {
+struct InstanceRow: BitwiseCopyable, Sendable {
     var instance: ClientInstance
     /// The lowest unanswered request that the client has reported. Lower requests are no longer stored, and are
     /// refused.
@@ -23,7 +23,7 @@ struct InstanceRecord: BitwiseCopyable, Sendable {
 }
 
 /// A principal with client instances.
-struct RequestOwner: BitwiseCopyable, Sendable {
+struct PrincipalRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
     var instanceCount: UInt64 = 0
@@ -33,7 +33,7 @@ struct RequestOwner: BitwiseCopyable, Sendable {
 }
 
 /// A request with a stored outcome.
-struct RequestRecord: BitwiseCopyable, Sendable {
+struct RequestRow: BitwiseCopyable, Sendable {
     var sequence: RequestSequence
     /// A hash of everything that all attempts of the request have in common.
     var contentHash: UInt64
@@ -60,14 +60,14 @@ struct RequestRecord: BitwiseCopyable, Sendable {
 /// The stored outcomes that make requests take effect exactly once (Ongaro's thesis, section 6.3). For each client
 /// instance: its lowest unanswered request, and the outcomes of this and later requests.
 struct RequestStore: Sendable {
-    var instances = SlotPool<InstanceRecord>()
-    var requests = SlotPool<RequestRecord>()
+    var instances = SlotPool<InstanceRow>()
+    var requests = SlotPool<RequestRow>()
     var texts = ByteArena()
     /// The ``Work`` of removing requests in the current entry.
     var work = 0
     var instanceByNumber = LookupTable(segmentBits: 10)
     var requestByID = LookupTable(segmentBits: 10)
-    private var principals = SlotPool<RequestOwner>()
+    private var principals = SlotPool<PrincipalRow>()
     private var principalByName = LookupTable(segmentBits: 4)
     /// How many instances are requests with a key.
     private(set) var keyedCount: UInt64 = 0
@@ -158,7 +158,7 @@ struct RequestStore: Sendable {
             principals[owner].instanceCount += 1
         }
         let slot = instances.insert(
-            InstanceRecord(
+            InstanceRow(
                 instance: instance, lowestUnanswered: RequestSequence(0), lastContact: time, earlier: noSlot,
                 later: noSlot, firstRequest: noSlot, requestCount: 0, captureNumber: capture.number,
                 principal: owner))
@@ -170,7 +170,7 @@ struct RequestStore: Sendable {
 
     private mutating func addPrincipal(_ name: RawSpan) -> UInt32 {
         let slot = principals.insert(
-            RequestOwner(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
+            PrincipalRow(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
         principalByName.insert(slot, hash: hash(name))
         return slot
     }
@@ -284,14 +284,14 @@ struct RequestStore: Sendable {
 
     /// Stores the outcome of a new request.
     mutating func add(
-        _ sequence: RequestSequence, of owner: UInt32, kind: RequestRecord.Kind, contentHash: UInt64,
+        _ sequence: RequestSequence, of owner: UInt32, kind: RequestRow.Kind, contentHash: UInt64,
         claimID: ClaimID = ClaimID(0), answer: RawSpan = RawSpan()
     ) {
         if capture.isActive { saveInstanceForSnapshot(owner) }
         let first = instances[owner].firstRequest
         let textSlot = texts.insert(answer)
         let slot = requests.insert(
-            RequestRecord(
+            RequestRow(
                 sequence: sequence, contentHash: contentHash, claimID: claimID, owner: owner, previous: noSlot,
                 next: first,
                 textSlot: textSlot, textLength: UInt16(truncatingIfNeeded: answer.byteCount), kind: kind))
@@ -353,19 +353,19 @@ struct RequestStore: Sendable {
         var previous = noSlot
         var next = leastRecent
         while next != noSlot, count <= instances.count {
-            let record = instances[next]
+            let row = instances[next]
             count += 1
             sum &+= hashOfInstance(next)
-            if instance(record.instance, of: principal(of: next)) != next {
-                violations.append("instance \(record.instance) is not found")
+            if instance(row.instance, of: principal(of: next)) != next {
+                violations.append("instance \(row.instance) is not found")
             }
-            if record.earlier != previous { violations.append("instance \(record.instance) has a wrong neighbor") }
-            if previous != noSlot, instances[previous].lastContact > record.lastContact {
+            if row.earlier != previous { violations.append("instance \(row.instance) has a wrong neighbor") }
+            if previous != noSlot, instances[previous].lastContact > row.lastContact {
                 violations.append("instances are out of order")
             }
             sum &+= visitRequests(of: next, &requestsSeen, &violations)
             previous = next
-            next = record.later
+            next = row.later
         }
         if mostRecent != previous { violations.append("the most recent instance is not the end of the list") }
         violations += ownerViolations()
@@ -403,20 +403,20 @@ struct RequestStore: Sendable {
         var previous = noSlot
         var next = instances[owner].firstRequest
         while next != noSlot, count <= instances[owner].requestCount {
-            let record = requests[next]
+            let row = requests[next]
             count += 1
             seen += 1
             sum &+= hashOfRequest(next)
-            let id = RequestID(instance: instances[owner].instance, sequence: record.sequence)
-            if record.owner != owner || record.previous != previous {
+            let id = RequestID(instance: instances[owner].instance, sequence: row.sequence)
+            if row.owner != owner || row.previous != previous {
                 violations.append("request \(id) is in the wrong place of a list")
             }
-            if record.sequence < instances[owner].lowestUnanswered {
+            if row.sequence < instances[owner].lowestUnanswered {
                 violations.append("request \(id) is below the lowest unanswered one")
             }
-            if request(record.sequence, of: owner) != next { violations.append("request \(id) is not found") }
+            if request(row.sequence, of: owner) != next { violations.append("request \(id) is not found") }
             previous = next
-            next = record.next
+            next = row.next
         }
         if count != instances[owner].requestCount {
             violations.append("instance \(owner) has a broken list of requests")

@@ -54,15 +54,15 @@ extension StateMachine {
         if instance == nil {
             let hasRoom =
                 isKeyed ? hasRoomForKeyedRequest(of: principal) : hasRoomForInstance(of: principal, reserve: reserve)
-            guard hasRoom else { return acceptWithoutRecord(command) }
+            guard hasRoom else { return acceptWithoutStoring(command) }
         }
         let owner = instance ?? requestStore.addInstance(id.instance, of: principal, at: logTime)
         requestStore.recordContact(with: owner, at: logTime, lowestUnanswered: command.header.lowestUnanswered)
-        return hasRoomForRequest(of: owner, reserve: reserve) ? .new(owner: owner) : acceptWithoutRecord(command)
+        return hasRoomForRequest(of: owner, reserve: reserve) ? .new(owner: owner) : acceptWithoutStoring(command)
     }
 
     /// Decides about a new command whose outcome cannot be stored.
-    private mutating func acceptWithoutRecord(_ command: borrowing CommandView) -> DeduplicationResult {
+    private mutating func acceptWithoutStoring(_ command: borrowing CommandView) -> DeduplicationResult {
         guard command.traits.deduplication == .ifRoom else { return .answered(refuseOverloaded()) }
         marks.hit(.doneWithoutRecord)
         return .new(owner: nil)

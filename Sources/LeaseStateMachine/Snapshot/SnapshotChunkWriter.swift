@@ -1,19 +1,19 @@
 internal import LeaseholdBase
 
-/// Combines records into chunks. Where a chunk ends depends only on its records, so that snapshots are identical on all
+/// Combines items into chunks. Where a chunk ends depends only on its items, so that snapshots are identical on all
 /// nodes.
 struct SnapshotChunkWriter: Sendable {
-    /// A chunk ends with the record that brings its payload to at least this size.
+    /// A chunk ends with the item that brings its payload to at least this size.
     private let chunkBytes: Int
     private var payload: [UInt8] = []
     private var section = SnapshotSection.position
     private var number: UInt32 = 0
-    /// The contents of the end record: the total size of all payloads, and a checksum of their checksums.
+    /// The contents of the end item: the total size of all payloads, and a checksum of their checksums.
     private var payloadBytes: UInt64 = 0
     private var checksum: UInt32 = 0
     /// Finished chunks that have not been taken yet.
     private(set) var closedChunks: [UInt8] = []
-    /// The size of the records added since ``beginTurn(atMost:)``, and its limit.
+    /// The size of the items added since ``beginTurn(atMost:)``, and its limit.
     private var turnBytes = 0
     private var turnLimit = 0
 
@@ -27,34 +27,34 @@ struct SnapshotChunkWriter: Sendable {
         self.turnLimit = limit
     }
 
-    /// Counts a skipped record towards the limit of the turn.
-    mutating func countSkippedRecord() { turnBytes += 16 }
+    /// Counts a skipped item towards the limit of the turn.
+    mutating func countSkippedItem() { turnBytes += 16 }
 
-    /// Adds whole records to a section: the current one or a later one.
-    mutating func add(_ records: RawSpan, to section: SnapshotSection) {
+    /// Adds whole items to a section: the current one or a later one.
+    mutating func add(_ items: RawSpan, to section: SnapshotSection) {
         if section != self.section {
             closeChunk()
             self.section = section
         }
-        turnBytes += records.byteCount
-        if payload.count + records.byteCount < chunkBytes { return payload.append(bytes: records) }
+        turnBytes += items.byteCount
+        if payload.count + items.byteCount < chunkBytes { return payload.append(bytes: items) }
         var offset = 0
-        while offset < records.byteCount {
-            let length = Int(records[offset]) | Int(records[offset + 1]) << 8
-            payload.append(bytes: records.extracting(offset..<offset + length))
+        while offset < items.byteCount {
+            let length = Int(items[offset]) | Int(items[offset + 1]) << 8
+            payload.append(bytes: items.extracting(offset..<offset + length))
             offset += length
             if payload.count >= chunkBytes { closeChunk() }
         }
     }
 
-    /// Finishes the last section and adds the end record.
+    /// Finishes the last section and adds the end item.
     mutating func finish() {
         closeChunk()
         section = .end
-        let start = SnapshotFormat.beginRecord(.end, in: &payload)
+        let start = SnapshotFormat.beginItem(.end, in: &payload)
         payload.append(uint64: payloadBytes)
         payload.append(uint32: checksum)
-        SnapshotFormat.endRecord(start, in: &payload)
+        SnapshotFormat.endItem(start, in: &payload)
         closeChunk()
     }
 

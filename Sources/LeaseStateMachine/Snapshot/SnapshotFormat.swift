@@ -13,7 +13,7 @@ internal import LeaseholdBase
 ///
 /// The first checksum covers bytes 4 to 20, so the length is never trusted without a checksum of its own (trap 44).
 /// Chunks are numbered from 0. Sections come in the order of ``SnapshotSection`` and may span chunks. An unknown
-/// section is an error unless its flags mark it as optional. The payload is a sequence of records, and no record spans
+/// section is an error unless its flags mark it as optional. The payload is a sequence of items, and no item spans
 /// chunks:
 ///
 ///     0        2      3
@@ -53,33 +53,33 @@ internal import LeaseholdBase
 ///                tenures, in the order of recording
 ///     record     ``StoredRecord``, expiration 8, session 8, whether it is deleted with the session 1, creator with a
 ///                two-byte length; after the completions, in the byte order of names
-///     end        total size of all payloads before this record 8, checksum of their checksums 4
+///     end        total size of all payloads before this item 8, checksum of their checksums 4
 enum SnapshotFormat {
     /// The format version that this build reads and writes. No released version wrote an earlier one.
     static let format: UInt8 = 4
     /// The size of a chunk's header.
     static let chunkHeaderBytes = 20
-    /// The size of a record's header.
-    static let recordHeaderBytes = 3
-    /// A chunk ends with the record that brings its payload to at least this size.
+    /// The size of an item's header.
+    static let itemHeaderBytes = 3
+    /// A chunk ends with the item that brings its payload to at least this size.
     static let chunkBytes = 64 << 10
-    /// The maximum size of a payload: its last record begins before ``chunkBytes``.
+    /// The maximum size of a payload: its last item begins before ``chunkBytes``.
     static let payloadBytesMax = chunkBytes + Int(UInt16.max)
     /// The flag of a section that may be skipped if it is unknown.
     static let optionalFlag: UInt16 = 1
 
-    /// Begins a record. Append the body next. Returns the start of the record for ``endRecord(_:in:)``.
-    static func beginRecord(_ kind: SnapshotRecordKind, in bytes: inout [UInt8]) -> Int {
+    /// Begins an item. Append the body next. Returns the start of the item for ``endItem(_:in:)``.
+    static func beginItem(_ kind: SnapshotItemKind, in bytes: inout [UInt8]) -> Int {
         let start = bytes.count
         bytes.append(uint16: 0)
         bytes.append(kind.rawValue)
         return start
     }
 
-    /// Ends a record by writing its length.
-    static func endRecord(_ start: Int, in bytes: inout [UInt8]) {
+    /// Ends an item by writing its length.
+    static func endItem(_ start: Int, in bytes: inout [UInt8]) {
         let length = bytes.count - start
-        precondition(length <= Int(UInt16.max), "records must fit into their length field")
+        precondition(length <= Int(UInt16.max), "items must fit into their length field")
         bytes[start] = UInt8(truncatingIfNeeded: length)
         bytes[start + 1] = UInt8(truncatingIfNeeded: length >> 8)
     }
@@ -109,8 +109,8 @@ enum SnapshotSection: UInt8, CaseIterable, CustomStringConvertible {
     }
 }
 
-/// The kind of a record. The numbers are part of the format and never reused.
-enum SnapshotRecordKind: UInt8 {
+/// The kind of an item. The numbers are part of the format and never reused.
+enum SnapshotItemKind: UInt8 {
     case position = 1
     case setting = 2
     case lease = 3

@@ -1,7 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// What the position record states about the rest of the snapshot.
+/// What the position item states about the rest of the snapshot.
 struct SnapshotManifest: Sendable {
     var position: SnapshotPosition
     var digest: UInt128
@@ -16,10 +16,10 @@ struct SnapshotManifest: Sendable {
     }
 }
 
-/// Reads records, and checks each against the limits and the records before it.
+/// Reads items, and checks each against the limits and the items before it.
 extension SnapshotLoader {
     @_lifetime(body: copy body)
-    mutating func read(_ kind: SnapshotRecordKind, in section: SnapshotSection, _ body: inout ByteReader) throws {
+    mutating func read(_ kind: SnapshotItemKind, in section: SnapshotSection, _ body: inout ByteReader) throws {
         switch (kind, section) {
         case (.position, .position): try readPosition(&body)
         case (.setting, .settings): try readSetting(&body)
@@ -36,13 +36,13 @@ extension SnapshotLoader {
         case (.rule, .settings): try readRule(&body)
         case (.block, .settings): try readBlock(&body)
         case (.bearerToken, .settings): try readBearerToken(&body)
-        default: throw SnapshotRecordError("record is in the wrong section")
+        default: throw SnapshotItemError("item is in the wrong section")
         }
     }
 
     @_lifetime(body: copy body)
     private mutating func readPosition(_ body: inout ByteReader) throws {
-        guard manifest == nil else { throw SnapshotRecordError("second position record") }
+        guard manifest == nil else { throw SnapshotItemError("second position item") }
         machine.appliedIndex = LogIndex(try body.uint64())
         machine.logTime = LogTime(try body.uint64())
         machine.retentionFloor = LogTime(try body.uint64())
@@ -55,11 +55,11 @@ extension SnapshotLoader {
         for _ in 0..<6 { counts.append(Int(clamping: try body.uint64())) }
         machine.longestHold = try readLongestHold(&body)
         guard machine.retentionFloor <= machine.logTime else {
-            throw SnapshotRecordError("retention floor is in the future")
+            throw SnapshotItemError("retention floor is in the future")
         }
         guard machine.restoredThrough.rawValue <= machine.appliedIndex.rawValue,
             machine.quarantineUntil <= machine.logTime + Limits.ttl.upperBound
-        else { throw SnapshotRecordError("invalid restore") }
+        else { throw SnapshotItemError("invalid restore") }
         manifest = SnapshotManifest(
             position: SnapshotPosition(
                 index: machine.appliedIndex, logTime: machine.logTime, wallTime: machine.wallTime),
@@ -72,7 +72,7 @@ extension SnapshotLoader {
             current: Nanoseconds(Int64(clamping: try body.uint64())),
             previous: Nanoseconds(Int64(clamping: try body.uint64())), since: LogTime(try body.uint64()))
         guard longestHold.since <= machine.logTime, longestHold.longest <= Limits.ttl.upperBound * 2 else {
-            throw SnapshotRecordError("invalid longest hold time")
+            throw SnapshotItemError("invalid longest hold time")
         }
         return longestHold
     }
@@ -81,7 +81,7 @@ extension SnapshotLoader {
     private mutating func readSetting(_ body: inout ByteReader) throws {
         let number = try body.uint16()
         let value = try body.uint64()
-        guard number > lastSetting else { throw SnapshotRecordError("settings are out of order") }
+        guard number > lastSetting else { throw SnapshotItemError("settings are out of order") }
         lastSetting = number
         guard let key = SettingKey(rawValue: number) else { throw ByteDecodingError.unsupported }
         if key == .level, value > machine.knownLevel {

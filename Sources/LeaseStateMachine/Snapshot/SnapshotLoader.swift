@@ -10,9 +10,9 @@ internal import LeaseholdBase
 /// Memory: the state machine and one chunk.
 package struct SnapshotLoader: Sendable {
     var machine: StateMachine
-    /// The contents of the position record, once it has been read.
+    /// The contents of the position item, once it has been read.
     var manifest: SnapshotManifest?
-    /// The current lease and client instance, and the last keys, to check the order of records.
+    /// The current lease and client instance, and the last keys, to check the order of items.
     var lease = noSlot
     var instance = noSlot
     var lastName: [UInt8] = []
@@ -64,7 +64,7 @@ package struct SnapshotLoader: Sendable {
             throw .corrupt(section: "\(section)", offset: offset, reason: "the snapshot is truncated")
         }
         guard manifest.matches(machine) else {
-            throw .corrupt(section: "end", offset: offset, reason: "loaded state does not match the position record")
+            throw .corrupt(section: "end", offset: offset, reason: "loaded state does not match the position item")
         }
         machine.marks.hit(.snapshotLoaded)
         #if PLANTED_BUGS
@@ -109,7 +109,7 @@ package struct SnapshotLoader: Sendable {
 
     /// Reads and validates the header of the next chunk.
     private func header(_ bytes: RawSpan) throws(SnapshotError) -> SnapshotChunkHeader {
-        guard !isComplete else { throw corrupt("bytes after the end record") }
+        guard !isComplete else { throw corrupt("bytes after the end item") }
         guard let header = SnapshotChunkHeader.read(bytes) else { throw corrupt("chunk header is damaged") }
         let format = FormatVersion(found: header.format, oldest: SnapshotFormat.format, newest: SnapshotFormat.format)
         guard format.isReadable else {
@@ -147,9 +147,9 @@ package struct SnapshotLoader: Sendable {
             do {
                 let length = Int(try reader.uint16())
                 let kind = try reader.byte()
-                guard length >= SnapshotFormat.recordHeaderBytes else { throw ByteDecodingError.invalid }
-                var body = ByteReader(try reader.slice(length - SnapshotFormat.recordHeaderBytes))
-                guard let knownKind = SnapshotRecordKind(rawValue: kind) else {
+                guard length >= SnapshotFormat.itemHeaderBytes else { throw ByteDecodingError.invalid }
+                var body = ByteReader(try reader.slice(length - SnapshotFormat.itemHeaderBytes))
+                guard let knownKind = SnapshotItemKind(rawValue: kind) else {
                     if kind >= 128 { continue }
                     throw ByteDecodingError.unsupported
                 }
@@ -160,18 +160,18 @@ package struct SnapshotLoader: Sendable {
                     try read(knownKind, in: section, &body)
                 }
             } catch {
-                let recordOffset = offset + SnapshotFormat.chunkHeaderBytes + start
+                let itemOffset = offset + SnapshotFormat.chunkHeaderBytes + start
                 if let unsupported = error as? UnsupportedCommandError {
-                    throw .unsupported(section: "\(section)", offset: recordOffset, reason: "it \(unsupported)")
+                    throw .unsupported(section: "\(section)", offset: itemOffset, reason: "it \(unsupported)")
                 }
                 switch error as? ByteDecodingError {
                 case .unsupported:
-                    throw .unsupported(section: "\(section)", offset: recordOffset, reason: "unknown record")
+                    throw .unsupported(section: "\(section)", offset: itemOffset, reason: "unknown item")
                 case .truncated:
-                    throw .corrupt(section: "\(section)", offset: recordOffset, reason: "record is truncated")
+                    throw .corrupt(section: "\(section)", offset: itemOffset, reason: "item is truncated")
                 default:
-                    let reason = (error as? SnapshotRecordError)?.reason ?? "invalid record"
-                    throw .corrupt(section: "\(section)", offset: recordOffset, reason: reason)
+                    let reason = (error as? SnapshotItemError)?.reason ?? "invalid item"
+                    throw .corrupt(section: "\(section)", offset: itemOffset, reason: reason)
                 }
             }
         }
@@ -180,21 +180,21 @@ package struct SnapshotLoader: Sendable {
     @_lifetime(body: copy body)
     private mutating func readEnd(_ body: inout ByteReader) throws {
         guard section == .end, try body.uint64() == payloadBytes, try body.uint32() == checksum else {
-            throw SnapshotRecordError("end record does not match the chunks")
+            throw SnapshotItemError("end item does not match the chunks")
         }
         isComplete = true
     }
 
     /// Checks the end of a section.
     private mutating func finishSection() throws(SnapshotError) {
-        do throws(SnapshotRecordError) {
+        do throws(SnapshotItemError) {
             try finishLease()
             // The members of a service may follow the waiters that depend on it.
             if section == .leases { _ = machine.updatePendingGrants() }
             if section == .settings, !machine.rights.setRules(rules.list, version: rules.version) {
-                throw SnapshotRecordError("invalid rules")
+                throw SnapshotItemError("invalid rules")
             }
-            if section == .settings, !machine.settings.areValid { throw SnapshotRecordError("setting out of range") }
+            if section == .settings, !machine.settings.areValid { throw SnapshotItemError("setting out of range") }
         } catch {
             throw corrupt(error.reason)
         }
@@ -205,8 +205,8 @@ package struct SnapshotLoader: Sendable {
     }
 }
 
-/// Why a record is invalid.
-struct SnapshotRecordError: Error {
+/// Why an item is invalid.
+struct SnapshotItemError: Error {
     let reason: String
     init(_ reason: String) { self.reason = reason }
 }

@@ -89,7 +89,7 @@ extension StateMachine {
     private func writePosition(into chunks: inout SnapshotChunkWriter) {
         var bytes: [UInt8] = []
         chunks.beginTurn(atMost: .max)
-        let start = SnapshotFormat.beginRecord(.position, in: &bytes)
+        let start = SnapshotFormat.beginItem(.position, in: &bytes)
         for field in [appliedIndex.rawValue, logTime.rawValue, retentionFloor.rawValue, wallTime.rawValue] {
             bytes.append(uint64: field)
         }
@@ -103,17 +103,17 @@ extension StateMachine {
         bytes.append(uint64: UInt64(bitPattern: longestHold.current.rawValue))
         bytes.append(uint64: UInt64(bitPattern: longestHold.previous.rawValue))
         bytes.append(uint64: longestHold.since.rawValue)
-        SnapshotFormat.endRecord(start, in: &bytes)
+        SnapshotFormat.endItem(start, in: &bytes)
         unsafe chunks.add(bytes.span.bytes, to: .position)
         bytes.removeAll(keepingCapacity: true)
         for key in SettingKey.allCases {
-            let start = SnapshotFormat.beginRecord(.setting, in: &bytes)
+            let start = SnapshotFormat.beginItem(.setting, in: &bytes)
             bytes.append(uint16: key.rawValue)
             bytes.append(uint64: settings[key])
-            SnapshotFormat.endRecord(start, in: &bytes)
+            SnapshotFormat.endItem(start, in: &bytes)
         }
         quotaStore.encode(into: &bytes)
-        rights.encodeRecords(into: &bytes)
+        rights.encodeItems(into: &bytes)
         unsafe chunks.add(bytes.span.bytes, to: .settings)
     }
 }

@@ -154,11 +154,11 @@ struct SnapshotTests {
                 record += [9, 9]
                 record[0] += 2
             }
-            #expect(more == nil, "additional fields in a record of kind \(kind)")
+            #expect(more == nil, "additional fields in an item of kind \(kind)")
             let optional = error(changing: kind) { $0 += SnapshotBytes.record(200, [1]) }
-            #expect(optional == nil, "an optional record after one of kind \(kind)")
+            #expect(optional == nil, "an optional item after one of kind \(kind)")
             guard case .unsupported = error(changing: kind, { $0 += SnapshotBytes.record(100, [1]) }) else {
-                Issue.record("an unknown required record was skipped")
+                Issue.record("an unknown required item was skipped")
                 continue
             }
         }

@@ -62,7 +62,7 @@ extension StateMachine {
     }
 
     /// Whether the owner of a claim has lost the right to hold its lease.
-    func hasLostRight(_ slot: UInt32) -> Bool {
+    func hasLostRight(_ slot: ClaimSlot) -> Bool {
         guard rights.areRestricted else { return false }
         let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
         return !rights.allows(claimStore.principal(ofClaim: slot), .hold, name)
@@ -75,7 +75,7 @@ extension StateMachine {
 
     /// Answers the renewal of a claim whose owner has lost its right. A holder keeps the lease until its deadline, so
     /// that the next holder is not granted early. A waiter leaves the queue.
-    mutating func renewWithoutRight(_ slot: UInt32, into output: inout ApplyOutput) -> ClaimStatus {
+    mutating func renewWithoutRight(_ slot: ClaimSlot, into output: inout ApplyOutput) -> ClaimStatus {
         marks.hit(.renewalWithoutRight)
         let note = Self.lostRightNote
         guard claimStore.claims[slot].phase == .holding else {
@@ -86,7 +86,7 @@ extension StateMachine {
     }
 
     /// Ends a waiter instead of granting it the lease.
-    mutating func endWaiterWithoutRight(_ slot: UInt32, into output: inout ApplyOutput) {
+    mutating func endWaiterWithoutRight(_ slot: ClaimSlot, into output: inout ApplyOutput) {
         entryState.waitersRevoked += 1
         marks.hit(.waiterWithoutRight)
         endClaim(slot, .revoked, note: Self.lostRightNote, into: &output)
@@ -94,7 +94,7 @@ extension StateMachine {
 
     /// Whether the owner of a waiting claim has lost the right to hold the lease.
     /// - Complexity: O(1) if there have never been rules or blocks.
-    func mayNotBeGranted(_ slot: UInt32) -> Bool {
+    func mayNotBeGranted(_ slot: ClaimSlot) -> Bool {
         #if PLANTED_BUGS
         if planted(.waiterWithoutRightGranted) { return false }
         #endif

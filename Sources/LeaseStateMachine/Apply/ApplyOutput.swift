@@ -85,7 +85,7 @@ package struct ApplyOutput: Sendable {
 
     /// Appends an event with the lease's name and the claim's label. Grants and updates include the value.
     mutating func appendEvent(
-        _ kind: EventKind, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote? = nil
+        _ kind: EventKind, _ slot: ClaimSlot, of claimStore: borrowing ClaimStore, note: EndNote? = nil
     ) { events.append(makeEvent(kind, slot, of: claimStore, note: note)) }
 
     /// Appends an event with a record.
@@ -104,11 +104,11 @@ package struct ApplyOutput: Sendable {
     /// Records that an administrator has ended a claim that keeps its lease for some more time. Watchers learn of the
     /// actual end.
     mutating func recordScheduledEnd(
-        _ reason: EndReason, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote
+        _ reason: EndReason, _ slot: ClaimSlot, of claimStore: borrowing ClaimStore, note: EndNote
     ) { scheduledEnd = makeEvent(.ended(reason), slot, of: claimStore, note: note) }
 
     private mutating func makeEvent(
-        _ kind: EventKind, _ slot: UInt32, of claimStore: borrowing ClaimStore, note: EndNote?
+        _ kind: EventKind, _ slot: ClaimSlot, of claimStore: borrowing ClaimStore, note: EndNote?
     ) -> AppliedEvent {
         let claim = claimStore.claims[slot]
         let start = texts.count

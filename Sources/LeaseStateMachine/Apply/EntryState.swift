@@ -6,12 +6,12 @@ struct EntryState: Sendable {
     /// expirations.
     var isAnythingDue = false
     /// Leases with a free slot that this entry could not grant, because it had already granted the lease.
-    var deferredGrants: [UInt32] = []
+    var deferredGrants: [LeaseSlot] = []
     /// Leases on which a disruption budget check recorded expirations. Their waiters are granted at the end of the
     /// entry.
-    var freedLeases: [UInt32] = []
+    var freedLeases: [LeaseSlot] = []
     /// The last waiter whose queue position this entry has counted up to the maximum, with its lease.
-    var lastCountedWaiter: (lease: UInt32, last: ClaimID)?
+    var lastCountedWaiter: (lease: LeaseSlot, last: ClaimID)?
     /// How many queue positions this entry has counted.
     var queuePositionsCounted = 0
     /// How many due expirations this entry has recorded.

@@ -41,21 +41,21 @@ extension StateMachine {
         guard term > plantedBugState.term else { return }
         plantedBugState.term = term
         guard planted(.leaderRestartsTTLs) else { return }
-        for slot in 0..<UInt32(claimStore.claims.slotCount) where claimStore.claims[slot].id != ClaimID(0) {
+        for slot in claimStore.claims.allSlots where claimStore.claims[slot].id != ClaimID(0) {
             claimStore.extendDeadline(of: slot, to: logTime + claimStore.claims[slot].ttl)
         }
     }
 
     /// Expires the first holder of a lease up to one pulse early.
-    mutating func expireEarly(onLease lease: UInt32, into output: inout ApplyOutput) {
+    mutating func expireEarly(onLease lease: LeaseSlot, into output: inout ApplyOutput) {
         let first = claimStore.leases[lease].holders.first
-        guard first != noSlot, claimStore.claims[first].deadline <= logTime + settings.pulse else { return }
+        guard first != .none, claimStore.claims[first].deadline <= logTime + settings.pulse else { return }
         endClaim(first, .expired, into: &output)
     }
 
     /// Removes all waiting claims.
     mutating func removeWaiters() {
-        for slot in 0..<UInt32(claimStore.claims.slotCount)
+        for slot in claimStore.claims.allSlots
         where claimStore.claims[slot].id != ClaimID(0) && claimStore.claims[slot].phase == .waiting {
             claimStore.remove(slot)
         }
@@ -86,12 +86,12 @@ extension StateMachine {
 
 extension ClaimStore {
     /// Whether a planted bug keeps an expired claim in the queue.
-    func keepsExpiredWaiter(_ slot: UInt32) -> Bool {
+    func keepsExpiredWaiter(_ slot: ClaimSlot) -> Bool {
         (planted(.deadWaiterGranted) || planted(.waiterNeverEnds)) && claims[slot].phase == .waiting
     }
 
     /// Replaces the token of a claim.
-    mutating func setToken(_ slot: UInt32, to token: FencingToken) {
+    mutating func setToken(_ slot: ClaimSlot, to token: FencingToken) {
         digest &-= hashOfClaim(slot)
         claims[slot].token = token
         digest &+= hashOfClaim(slot)

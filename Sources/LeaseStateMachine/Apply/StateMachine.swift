@@ -212,7 +212,7 @@ package struct StateMachine: Sendable {
         _ command: borrowing CommandView, into output: inout ApplyOutput
     ) throws(UnsupportedCommandError) -> Outcome {
         if case .renew(let renewals) = command.operation { return renew(renewals, into: &output) }
-        let owner: UInt32?
+        let owner: InstanceSlot?
         switch deduplicate(command, into: &output) {
         case .answered(let outcome): return outcome
         case .new(let slot): owner = slot
@@ -259,7 +259,7 @@ package struct StateMachine: Sendable {
         }
     }
 
-    private mutating func recordOutcome(_ outcome: Outcome, of command: borrowing CommandView, owner: UInt32) {
+    private mutating func recordOutcome(_ outcome: Outcome, of command: borrowing CommandView, owner: InstanceSlot) {
         #if PLANTED_BUGS
         if planted(.retryAppliedTwice) { return }
         #endif

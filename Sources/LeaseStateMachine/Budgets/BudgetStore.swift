@@ -5,18 +5,18 @@ internal import LeaseholdBase
 struct BudgetRow: BitwiseCopyable, Sendable {
     var rule: PackedBudgetRule
     /// The claim's slot.
-    var claim: UInt32
-    var service: UInt32
+    var claim: ClaimSlot
+    var service: ServiceSlot
     /// The neighbors in the service's list of budgets.
-    var previous = noSlot
-    var next = noSlot
+    var previous = BudgetSlot.none
+    var next = BudgetSlot.none
 }
 
 /// A service with disruption budgets. Its lease exists only while the service has members.
 struct ServiceRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
-    var firstBudget = noSlot
+    var firstBudget = BudgetSlot.none
     var budgetCount: UInt32 = 0
     /// The last count, or nil if something has changed since.
     var availability: ServiceAvailability?
@@ -28,12 +28,12 @@ struct ServiceRow: BitwiseCopyable, Sendable {
 
 /// The disruption budgets of all claims by service. Derived from the claims, and not stored in snapshots.
 struct BudgetStore: Sendable {
-    var budgets = SlotPool<BudgetRow>()
-    var services = SlotPool<ServiceRow>()
+    var budgets = Table<BudgetRow>()
+    var services = Table<ServiceRow>()
     /// Services that have changed in this entry. At its end, the first waiters that depend on them are checked again.
-    private(set) var changedServices: [UInt32] = []
+    private(set) var changedServices: [ServiceSlot] = []
     private var texts = ByteArena()
-    private var serviceByName = LookupTable(segmentBits: 4)
+    private var serviceByName = HashIndex<ServiceRow>(segmentBits: 4)
     private let hash: SeededHash
 
     init(hash: SeededHash) { self.hash = hash }
@@ -41,7 +41,7 @@ struct BudgetStore: Sendable {
     /// The number of services with budgets.
     var serviceCount: Int { services.count }
 
-    func service(named name: RawSpan) -> UInt32? {
+    func service(named name: RawSpan) -> ServiceSlot? {
         guard services.count > 0 else { return nil }
         var probe = serviceByName.probe(hash(name))
         while let slot = serviceByName.next(&probe) {
@@ -54,12 +54,12 @@ struct BudgetStore: Sendable {
     func count(ofService name: RawSpan) -> Int { service(named: name).map { Int(services[$0].budgetCount) } ?? 0 }
 
     @_lifetime(borrow self)
-    func name(_ service: UInt32) -> RawSpan {
+    func name(_ service: ServiceSlot) -> RawSpan {
         texts.bytes(services[service].nameSlot, length: Int(services[service].nameLength))
     }
 
     /// Records that the members or drains of a service have changed.
-    mutating func markChanged(_ service: UInt32) {
+    mutating func markChanged(_ service: ServiceSlot) {
         services[service].availability = nil
         guard !services[service].isChanged else { return }
         services[service].isChanged = true
@@ -69,40 +69,40 @@ struct BudgetStore: Sendable {
     /// Records that every service may have changed.
     mutating func markAllChanged() {
         // This includes free slots, which have no budgets.
-        for service in 0..<UInt32(services.slotCount) { markChanged(service) }
+        for service in services.allSlots { markChanged(service) }
     }
 
     /// Whether any service has changed since it was last checked.
     var hasChangedServices: Bool { !changedServices.isEmpty }
 
     /// Removes and returns a changed service, or nil if there is none.
-    mutating func popChangedService() -> UInt32? {
+    mutating func popChangedService() -> ServiceSlot? {
         guard let service = changedServices.popLast() else { return nil }
         services[service].isChanged = false
         return service
     }
 
-    mutating func add(_ rule: PackedBudgetRule, of name: RawSpan, claim: UInt32) -> UInt32 {
+    mutating func add(_ rule: PackedBudgetRule, of name: RawSpan, claim: ClaimSlot) -> BudgetSlot {
         let service = service(named: name) ?? addService(named: name)
         let slot = budgets.insert(
             BudgetRow(rule: rule, claim: claim, service: service, next: services[service].firstBudget))
         let next = services[service].firstBudget
-        if next != noSlot { budgets[next].previous = slot }
+        if next != .none { budgets[next].previous = slot }
         services[service].firstBudget = slot
         services[service].budgetCount += 1
         markChanged(service)
         return slot
     }
 
-    mutating func remove(_ slot: UInt32) {
+    mutating func remove(_ slot: BudgetSlot) {
         let budget = budgets[slot]
         let service = budget.service
-        if budget.previous == noSlot {
+        if budget.previous == .none {
             services[service].firstBudget = budget.next
         } else {
             budgets[budget.previous].next = budget.next
         }
-        if budget.next != noSlot { budgets[budget.next].previous = budget.previous }
+        if budget.next != .none { budgets[budget.next].previous = budget.previous }
         budgets.remove(slot)
         services[service].budgetCount -= 1
         markChanged(service)
@@ -113,7 +113,7 @@ struct BudgetStore: Sendable {
         services.remove(service)
     }
 
-    private mutating func addService(named name: RawSpan) -> UInt32 {
+    private mutating func addService(named name: RawSpan) -> ServiceSlot {
         let slot = services.insert(
             ServiceRow(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
         serviceByName.insert(slot, hash: hash(name))

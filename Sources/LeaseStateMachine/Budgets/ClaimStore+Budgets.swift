@@ -4,21 +4,21 @@ internal import LeaseholdBase
 /// Disruption budgets. A *drain* is a claim that was granted under one.
 extension ClaimStore {
     /// The budget of a claim, if it has one.
-    func budget(ofClaim slot: UInt32) -> UInt32? {
-        guard claims[slot].details != noSlot else { return nil }
+    func budget(ofClaim slot: ClaimSlot) -> BudgetSlot? {
+        guard claims[slot].details != .none else { return nil }
         let budget = details[claims[slot].details].budget
-        return budget == noSlot ? nil : budget
+        return budget == .none ? nil : budget
     }
 
     /// Sets the budget of a new claim.
-    mutating func setBudget(of slot: UInt32, _ rule: PackedBudgetRule, service: RawSpan) {
+    mutating func setBudget(of slot: ClaimSlot, _ rule: PackedBudgetRule, service: RawSpan) {
         let budget = budgetStore.add(rule, of: service, claim: slot)
         updateDetails(of: slot) { $0.budget = budget }
     }
 
     /// Records that a claim was added, granted or removed. This affects budgets of its lease, and other budgets of the
     /// service that the claim depends on.
-    mutating func markServicesChanged(byClaim slot: UInt32) {
+    mutating func markServicesChanged(byClaim slot: ClaimSlot) {
         guard budgetStore.serviceCount > 0 else { return }
         if let service = budgetStore.service(named: name(ofLease: claims[slot].lease)) {
             budgetStore.markChanged(service)
@@ -27,7 +27,7 @@ extension ClaimStore {
     }
 
     /// Counts the work of one pass over the budgets of a service.
-    mutating func chargeForBudgets(ofService service: UInt32, each cost: Int = Work.reorder) {
+    mutating func chargeForBudgets(ofService service: ServiceSlot, each cost: Int = Work.reorder) {
         work += Int(budgetStore.services[service].budgetCount) * cost
     }
 
@@ -47,14 +47,14 @@ extension ClaimStore {
 
     /// Counts the availability of a service. Excludes one drain if it is about to transfer its permission.
     /// - Complexity: O(budgets of the service), up to ``Limits/budgetsPerService``.
-    func countAvailability(ofServiceNamed name: RawSpan, excluding excluded: UInt32 = noSlot) -> ServiceAvailability {
+    func countAvailability(ofServiceNamed name: RawSpan, excluding excluded: ClaimSlot = .none) -> ServiceAvailability {
         var availability = ServiceAvailability()
         let lease = lease(named: name)
         // Only used for lookups. Iterating over a set would have a different order on each node.
         var departedMembers: Set<ClaimID> = []
         var drainedLockDelays: UInt64 = 0
-        var next = budgetStore.service(named: name).map { budgetStore.services[$0].firstBudget } ?? noSlot
-        while next != noSlot {
+        var next = budgetStore.service(named: name).map { budgetStore.services[$0].firstBudget } ?? .none
+        while next != .none {
             let budget = budgetStore.budgets[next]
             next = budget.next
             guard budget.claim != excluded, claims[budget.claim].phase != .waiting else { continue }
@@ -70,19 +70,19 @@ extension ClaimStore {
         let members = self[.holding, lease]
         availability.memberCount = UInt64(members.count)
         // The first member has the lowest ID.
-        availability.isCertain = members.first == noSlot || claims[members.first].id > restoredThrough
+        availability.isCertain = members.first == .none || claims[members.first].id > restoredThrough
         availability.unreplacedCount = UInt64(self[.lockDelayed, lease].count) - drainedLockDelays
         return availability
     }
 
     /// Whether a claim is a current holder of the lease.
-    func isMember(_ id: ClaimID, of lease: UInt32?) -> Bool {
+    func isMember(_ id: ClaimID, of lease: LeaseSlot?) -> Bool {
         guard let lease, let slot = claim(id) else { return false }
         return claims[slot].lease == lease && claims[slot].phase == .holding
     }
 
     /// Whether the budget of a waiting claim, if it has one, permits a grant.
-    mutating func budgetAllowsGrant(to slot: UInt32) -> Bool {
+    mutating func budgetAllowsGrant(to slot: ClaimSlot) -> Bool {
         guard let budget = budget(ofClaim: slot) else { return true }
         let row = budgetStore.budgets[budget]
         let name = budgetStore.name(row.service).array
@@ -90,7 +90,7 @@ extension ClaimStore {
     }
 
     /// Like ``budgetAllowsGrant(to:)``, but counts again, and excludes a drain that transfers its permission.
-    func recountedBudgetAllowsGrant(to slot: UInt32, excluding excluded: UInt32 = noSlot) -> Bool {
+    func recountedBudgetAllowsGrant(to slot: ClaimSlot, excluding excluded: ClaimSlot = .none) -> Bool {
         guard let budget = budget(ofClaim: slot) else { return true }
         let row = budgetStore.budgets[budget]
         return row.rule.allowsDisruption(
@@ -105,14 +105,14 @@ extension ClaimStore {
     ///
     /// On a lease with unlimited capacity, a lock-delay blocks nobody. It only records that a member is missing.
     /// - Complexity: O(budgets of the service), plus ``popFirstUnreplacedMember(ofLease:)``.
-    mutating func replaceMissingMember(with slot: UInt32) {
+    mutating func replaceMissingMember(with slot: ClaimSlot) {
         let lease = claims[slot].lease
         let service = budgetStore.service(named: name(ofLease: lease))
         if let service { chargeForBudgets(ofService: service, each: 2 * Work.visit) }
         let missing = service.flatMap { oldestDrainedMember(ofService: $0, lease: lease) }
         if let missing { retargetBudgets(from: missing, to: claims[slot].id, ofLease: lease) }
         guard leases[lease].capacity == Limits.unlimited else { return }
-        let replaced: UInt32? =
+        let replaced: ClaimSlot? =
             if let missing {
                 lockDelayedClaim(missing, ofLease: lease).flatMap { budget(ofClaim: $0) == nil ? $0 : nil }
             } else {
@@ -122,10 +122,10 @@ extension ClaimStore {
     }
 
     /// The missing member named by the oldest drain that names one.
-    private func oldestDrainedMember(ofService service: UInt32, lease: UInt32) -> ClaimID? {
+    private func oldestDrainedMember(ofService service: ServiceSlot, lease: LeaseSlot) -> ClaimID? {
         var first: (drain: ClaimID, member: ClaimID)?
         var next = budgetStore.services[service].firstBudget
-        while next != noSlot {
+        while next != .none {
             let budget = budgetStore.budgets[next]
             next = budget.next
             let (drain, member) = (claims[budget.claim], budget.rule.member)
@@ -136,10 +136,10 @@ extension ClaimStore {
     }
 
     /// Changes all budgets that name a member to name its replacement.
-    private mutating func retargetBudgets(from member: ClaimID, to other: ClaimID, ofLease lease: UInt32) {
+    private mutating func retargetBudgets(from member: ClaimID, to other: ClaimID, ofLease lease: LeaseSlot) {
         guard let service = budgetStore.service(named: name(ofLease: lease)) else { return }
         var next = budgetStore.services[service].firstBudget
-        while next != noSlot {
+        while next != .none {
             let budget = budgetStore.budgets[next]
             next = budget.next
             if budget.rule.member == member { setMember(ofClaim: budget.claim, to: other) }
@@ -148,7 +148,7 @@ extension ClaimStore {
 
     /// Removes the named member from the budget of a new drain if that member left during the wait. It may have
     /// returned under another claim.
-    mutating func clearDepartedMember(ofClaim slot: UInt32) {
+    mutating func clearDepartedMember(ofClaim slot: ClaimSlot) {
         guard let budget = budget(ofClaim: slot) else { return }
         let row = budgetStore.budgets[budget]
         guard row.rule.member.rawValue > 0,
@@ -157,7 +157,7 @@ extension ClaimStore {
         setMember(ofClaim: slot, to: ClaimID(0))
     }
 
-    private mutating func setMember(ofClaim slot: UInt32, to member: ClaimID) {
+    private mutating func setMember(ofClaim slot: ClaimSlot, to member: ClaimID) {
         guard let budget = budget(ofClaim: slot) else { return }
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         digest &-= hashOfDetails(slot)
@@ -170,7 +170,7 @@ extension ClaimStore {
     func budgetViolations() -> [String] {
         var violations: [String] = []
         var seen = 0
-        for slot in 0..<UInt32(claims.slotCount) where claims[slot].id.rawValue > 0 {
+        for slot in claims.allSlots where claims[slot].id.rawValue > 0 {
             guard let budget = budget(ofClaim: slot) else { continue }
             seen += 1
             let row = budgetStore.budgets[budget]
@@ -185,7 +185,7 @@ extension ClaimStore {
                 violations.append("the availability of a service is wrong")
             }
             var (count, next) = (0, budgetStore.services[row.service].firstBudget)
-            while next != noSlot, count <= Limits.budgetsPerService {
+            while next != .none, count <= Limits.budgetsPerService {
                 count += 1
                 next = budgetStore.budgets[next].next
             }

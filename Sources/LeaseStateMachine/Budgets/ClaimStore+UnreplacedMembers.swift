@@ -5,7 +5,7 @@ struct UnreplacedMember: BitwiseCopyable, Sendable {
     /// The deadline at which it ended.
     var endedAt: LogTime
     var id: ClaimID
-    var slot: UInt32
+    var slot: ClaimSlot
 
     func precedes(_ other: UnreplacedMember) -> Bool { (endedAt, id) < (other.endedAt, other.id) }
 }
@@ -20,7 +20,7 @@ extension ClaimStore {
     /// Returns the missing member that the next new member replaces: the one that failed first. The caller removes its
     /// claim.
     /// - Complexity: O(1) amortized over as many new members as there are missing ones.
-    mutating func popFirstUnreplacedMember(ofLease lease: UInt32) -> UInt32? {
+    mutating func popFirstUnreplacedMember(ofLease lease: LeaseSlot) -> ClaimSlot? {
         while true {
             while let next = replacementOrder[lease]?.popLast() {
                 // The member may have been replaced under a drain, or its lock-delay may have ended.
@@ -39,9 +39,9 @@ extension ClaimStore {
 
     /// Whether a new member would replace a missing one.
     /// - Complexity: O(claims with a budget among the lock-delays of the lease).
-    func hasUnreplacedMembers(ofLease lease: UInt32) -> Bool {
+    func hasUnreplacedMembers(ofLease lease: LeaseSlot) -> Bool {
         var next = self[.lockDelayed, lease].first
-        while next != noSlot {
+        while next != .none {
             if budget(ofClaim: next) == nil { return true }
             next = claims[next].next
         }
@@ -49,7 +49,7 @@ extension ClaimStore {
     }
 
     /// Discards the sorted order if a newly failed member does not belong at its end.
-    mutating func recordUnreplacedMember(_ slot: UInt32) {
+    mutating func recordUnreplacedMember(_ slot: ClaimSlot) {
         let lease = claims[slot].lease
         guard let last = replacementOrder[lease]?.first, unreplacedMember(slot).precedes(last) else { return }
         replacementOrder[lease] = nil
@@ -57,17 +57,17 @@ extension ClaimStore {
 
     /// The claims of a lease that are in their lock-delay, in no particular order. Those with a disruption budget are
     /// drains and cannot be replaced.
-    func lockDelays(ofLease lease: UInt32) -> [UnreplacedMember] {
+    func lockDelays(ofLease lease: LeaseSlot) -> [UnreplacedMember] {
         var members: [UnreplacedMember] = []
         var next = self[.lockDelayed, lease].first
-        while next != noSlot {
+        while next != .none {
             members.append(unreplacedMember(next))
             next = claims[next].next
         }
         return members
     }
 
-    private func unreplacedMember(_ slot: UInt32) -> UnreplacedMember {
+    private func unreplacedMember(_ slot: ClaimSlot) -> UnreplacedMember {
         let claim = claims[slot]
         return UnreplacedMember(endedAt: claim.deadline - details(ofClaim: slot).lockDelay, id: claim.id, slot: slot)
     }

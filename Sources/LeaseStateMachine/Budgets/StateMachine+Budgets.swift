@@ -5,7 +5,7 @@ internal import LeaseholdBase
 extension StateMachine {
     /// Whether the disruption budget of a waiting claim, if it has one, permits a grant. First records the due
     /// expirations of the service.
-    mutating func budgetAllowsGrant(to slot: UInt32, into output: inout ApplyOutput) -> Bool {
+    mutating func budgetAllowsGrant(to slot: ClaimSlot, into output: inout ApplyOutput) -> Bool {
         guard let budget = claimStore.budget(ofClaim: slot) else { return true }
         let service = claimStore.budgetStore.name(claimStore.budgetStore.budgets[budget].service).array
         unsafe recordExpirations(ofServiceNamed: service.span.bytes, into: &output)
@@ -14,15 +14,16 @@ extension StateMachine {
 
     /// Whether the first waiter has a disruption budget. If so, expirations recorded on other leases may have made room
     /// for it.
-    func firstWaiterHasBudget(ofLease lease: UInt32) -> Bool {
+    func firstWaiterHasBudget(ofLease lease: LeaseSlot) -> Bool {
         let first = claimStore[.waiting, lease].first
-        return first != noSlot && claimStore.budget(ofClaim: first) != nil
+        return first != .none && claimStore.budget(ofClaim: first) != nil
     }
 
     /// Returns the error if the disruption budget of a waiter does not permit a transfer to it, or nil. The budget no
     /// longer counts the current holder.
     mutating func budgetError(
-        transferringFrom holder: UInt32, to successor: UInt32, by principal: RawSpan, into output: inout ApplyOutput
+        transferringFrom holder: ClaimSlot, to successor: ClaimSlot, by principal: RawSpan,
+        into output: inout ApplyOutput
     ) -> LeaseError? {
         guard let budget = claimStore.budget(ofClaim: successor) else { return nil }
         let service = claimStore.budgetStore.name(claimStore.budgetStore.budgets[budget].service).array
@@ -71,7 +72,7 @@ extension StateMachine {
         while let service = claimStore.budgetStore.popChangedService() {
             claimStore.chargeForBudgets(ofService: service)
             var next = claimStore.budgetStore.services[service].firstBudget
-            while next != noSlot {
+            while next != .none {
                 let budget = claimStore.budgetStore.budgets[next]
                 next = budget.next
                 let lease = claimStore.claims[budget.claim].lease
@@ -93,12 +94,12 @@ extension StateMachine {
     }
 
     /// Returns the error for an acquire that a disruption budget blocks: the budget of the first waiter, or its own.
-    mutating func budgetError(for command: borrowing AcquireView, by principal: RawSpan, queuedOn lease: UInt32?)
+    mutating func budgetError(for command: borrowing AcquireView, by principal: RawSpan, queuedOn lease: LeaseSlot?)
         -> LeaseError
     {
         marks.hit(.refusedByBudget)
-        let first = lease.map { claimStore[.waiting, $0].first } ?? noSlot
-        guard first != noSlot, let budget = claimStore.budget(ofClaim: first) else {
+        let first = lease.map { claimStore[.waiting, $0].first } ?? .none
+        guard first != .none, let budget = claimStore.budget(ofClaim: first) else {
             return budgetExceededError(forService: command.service, readBy: principal)
         }
         let service = claimStore.budgetStore.name(claimStore.budgetStore.budgets[budget].service).array
@@ -119,10 +120,10 @@ extension StateMachine {
 
 extension ClaimStore {
     /// The drains of a service that have expired and are not yet recorded as ended, in the order of their IDs.
-    fileprivate func expiredDrains(ofServiceNamed name: RawSpan, at time: LogTime) -> [(id: ClaimID, slot: UInt32)] {
-        var expired: [(id: ClaimID, slot: UInt32)] = []
-        var next = budgetStore.service(named: name).map { budgetStore.services[$0].firstBudget } ?? noSlot
-        while next != noSlot {
+    fileprivate func expiredDrains(ofServiceNamed name: RawSpan, at time: LogTime) -> [(id: ClaimID, slot: ClaimSlot)] {
+        var expired: [(id: ClaimID, slot: ClaimSlot)] = []
+        var next = budgetStore.service(named: name).map { budgetStore.services[$0].firstBudget } ?? .none
+        while next != .none {
             let budget = budgetStore.budgets[next]
             next = budget.next
             let claim = claims[budget.claim]

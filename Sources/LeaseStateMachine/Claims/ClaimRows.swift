@@ -1,13 +1,10 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// The absence of a slot.
-let noSlot: UInt32 = .max
-
 /// A doubly linked list of a lease's claims in one phase, in the order of their IDs.
 struct ClaimList: BitwiseCopyable, Sendable {
-    var first = noSlot
-    var last = noSlot
+    var first = ClaimSlot.none
+    var last = ClaimSlot.none
     var count: UInt32 = 0
 }
 
@@ -18,7 +15,7 @@ struct LeaseRow: BitwiseCopyable, Sendable {
     var capacity: UInt32
     var holders = ClaimList()
     /// The ``QueueRow``, if the lease ever had more than one claim at a time.
-    var queue = noSlot
+    var queue = QueueSlot.none
     /// The number of the last snapshot for which the lease needs no further saving.
     var captureNumber: UInt32 = 0
 }
@@ -30,7 +27,7 @@ struct QueueRow: BitwiseCopyable, Sendable {
     /// Claims that have ended and whose lock-delays keep their slots taken.
     var lockDelayed = ClaimList()
     /// The holder that was inserted last, or a neighbor of it. The next insertion usually belongs after it.
-    var latestHolder = noSlot
+    var latestHolder = ClaimSlot.none
     /// The last entry that granted the lease to a waiter. A second grant in the same entry would have the same token.
     var lastGrant = LogIndex.zero
     /// A lower bound for the next due time of the lease. Avoids scanning all its claims.
@@ -60,9 +57,9 @@ struct ClaimRow: BitwiseCopyable, Sendable {
     /// Zero during a lock-delay.
     var ttl: Nanoseconds
     var request: RequestID
-    var lease = noSlot
-    var previous = noSlot
-    var next = noSlot
+    var lease = LeaseSlot.none
+    var previous = ClaimSlot.none
+    var next = ClaimSlot.none
     /// The index of the saved deadline, if a snapshot has saved it. Otherwise any number.
     var savedDeadlineIndex: UInt32 = 0
     /// The holder's label, followed by the principal.
@@ -72,7 +69,7 @@ struct ClaimRow: BitwiseCopyable, Sendable {
     var holderLength: UInt8 = 0
     var principalLength: UInt8 = 0
     /// The ``ClaimDetails``, if the claim has any.
-    var details = noSlot
+    var details = Slot<ClaimDetails>.none
     /// When the claim became a holder, in log time and wall-clock time.
     var grantedAt = LogTime.zero
     var grantedAtWallTime = WallTime.zero
@@ -92,13 +89,13 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     var noteLength: UInt16 = 0
     var noteSlot: UInt32 = 0
     /// The ``BudgetRow``, if the claim has a disruption budget.
-    var budget = noSlot
+    var budget = BudgetSlot.none
     /// The period in which the work needs to succeed once, or zero.
     var oncePer = Nanoseconds.zero
     /// When the acquire was applied. Set only with a period.
     var requestedAt = LogTime.zero
 
     var isEmpty: Bool {
-        lockDelay == .zero && waitDeadline == .never && forcedEndReason == 0 && budget == noSlot && oncePer == .zero
+        lockDelay == .zero && waitDeadline == .never && forcedEndReason == 0 && budget == .none && oncePer == .zero
     }
 }

@@ -13,7 +13,7 @@ extension ClaimStore {
 
     /// When an entry must process a claim: at its deadline, at the end of its wait or lock-delay, or immediately (zero)
     /// if it is the first waiter and a slot is free.
-    func dueTime(of slot: UInt32) -> LogTime {
+    func dueTime(of slot: ClaimSlot) -> LogTime {
         guard claims[slot].phase == .waiting else { return claims[slot].deadline }
         let claim = claims[slot]
         let queue = queues[leases[claim.lease].queue]
@@ -21,19 +21,19 @@ extension ClaimStore {
         #if PLANTED_BUGS
         if keepsExpiredWaiter(slot) { return .never }
         #endif
-        return claim.details == noSlot ? claim.deadline : min(claim.deadline, details[claim.details].waitDeadline)
+        return claim.details == .none ? claim.deadline : min(claim.deadline, details[claim.details].waitDeadline)
     }
 
     /// Whether a waiting or holding claim has reached its deadline or the end of its wait.
-    func isExpired(_ slot: UInt32, at time: LogTime) -> Bool {
+    func isExpired(_ slot: ClaimSlot, at time: LogTime) -> Bool {
         if claims[slot].deadline <= time { return true }
-        guard claims[slot].phase == .waiting, claims[slot].details != noSlot else { return false }
+        guard claims[slot].phase == .waiting, claims[slot].details != .none else { return false }
         return details[claims[slot].details].waitDeadline <= time
     }
 
     /// The claim with the earliest due time, if that is not after `time`. Corrects keys that renewals have left
     /// outdated.
-    mutating func firstDue(at time: LogTime) -> UInt32? {
+    mutating func firstDue(at time: LogTime) -> ClaimSlot? {
         while let first = dueHeap.first, first.key <= time.rawValue {
             let key = dueTime(of: first.slot).rawValue
             if key == first.key { return first.slot }
@@ -56,28 +56,28 @@ extension ClaimStore {
     // MARK: One lease
 
     /// Whether no claim of the lease can be due yet. May return false although nothing is due.
-    func hasNothingDue(onLease lease: UInt32, at time: LogTime) -> Bool {
-        guard leases[lease].queue == noSlot else { return queues[leases[lease].queue].earliestDue > time }
-        return leases[lease].holders.first == noSlot || claims[leases[lease].holders.first].deadline > time
+    func hasNothingDue(onLease lease: LeaseSlot, at time: LogTime) -> Bool {
+        guard leases[lease].queue == .none else { return queues[leases[lease].queue].earliestDue > time }
+        return leases[lease].holders.first == .none || claims[leases[lease].holders.first].deadline > time
     }
 
     /// Records that a claim of the lease is due at this time.
-    mutating func recordDueTime(_ time: LogTime, onLease lease: UInt32) {
+    mutating func recordDueTime(_ time: LogTime, onLease lease: LeaseSlot) {
         let queue = leases[lease].queue
-        if queue != noSlot { queues[queue].earliestDue = min(queues[queue].earliestDue, time) }
+        if queue != .none { queues[queue].earliestDue = min(queues[queue].earliestDue, time) }
     }
 
     /// Sets the next due time of a lease after all due expirations have been recorded.
-    mutating func setEarliestDue(ofLease lease: UInt32, to time: LogTime) {
+    mutating func setEarliestDue(ofLease lease: LeaseSlot, to time: LogTime) {
         let queue = leases[lease].queue
-        if queue != noSlot { queues[queue].earliestDue = time }
+        if queue != .none { queues[queue].earliestDue = time }
     }
 
     /// Schedules the first waiter for the next entry if a slot is free and its disruption budget permits a grant.
     /// Otherwise removes it from the schedule.
-    mutating func updatePendingGrant(ofLease lease: UInt32) {
+    mutating func updatePendingGrant(ofLease lease: LeaseSlot) {
         let queue = leases[lease].queue
-        guard queue != noSlot, queues[queue].waiters.count > 0 else { return }
+        guard queue != .none, queues[queue].waiters.count > 0 else { return }
         let first = queues[queue].waiters.first
         if hasFreeSlot(lease), budgetAllowsGrant(to: first) {
             queues[queue].hasPendingGrant = true

@@ -10,7 +10,7 @@ extension ClaimStore {
         return hash.value
     }
 
-    func hashOfClaim(_ slot: UInt32) -> UInt128 {
+    func hashOfClaim(_ slot: ClaimSlot) -> UInt128 {
         var hash = StateHash(.claim)
         hash.add(claims[slot].id.rawValue)
         hash.add(claims[slot].token.rawValue)
@@ -24,7 +24,7 @@ extension ClaimStore {
         return hash.value
     }
 
-    func hashOfValue(_ slot: UInt32) -> UInt128 {
+    func hashOfValue(_ slot: ClaimSlot) -> UInt128 {
         guard claims[slot].valueLength > 0 else { return 0 }
         var hash = StateHash(.value)
         hash.add(claims[slot].id.rawValue)
@@ -32,8 +32,8 @@ extension ClaimStore {
         return hash.value
     }
 
-    func hashOfDetails(_ slot: UInt32) -> UInt128 {
-        guard claims[slot].details != noSlot else { return 0 }
+    func hashOfDetails(_ slot: ClaimSlot) -> UInt128 {
+        guard claims[slot].details != .none else { return 0 }
         let details = details[claims[slot].details]
         var hash = StateHash(.claimDetails)
         hash.add(claims[slot].id.rawValue)
@@ -41,7 +41,7 @@ extension ClaimStore {
         hash.add(details.waitDeadline.rawValue)
         hash.add(UInt64(details.forcedEndReason))
         hash.add(texts.bytes(details.noteSlot, length: Int(details.noteLength)))
-        if details.budget != noSlot {
+        if details.budget != .none {
             let budget = budgetStore.budgets[details.budget]
             hash.add(UInt64(budget.rule.kind.rawValue) << 32 | UInt64(budget.rule.amount))
             hash.add(budget.rule.member.rawValue)
@@ -52,7 +52,7 @@ extension ClaimStore {
         return hash.value
     }
 
-    func hashOfLease(_ slot: UInt32) -> UInt128 {
+    func hashOfLease(_ slot: LeaseSlot) -> UInt128 {
         var hash = StateHash(.lease)
         hash.add(UInt64(leases[slot].capacity))
         hash.add(name(ofLease: slot))

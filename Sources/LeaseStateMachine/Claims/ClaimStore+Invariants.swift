@@ -7,14 +7,14 @@ extension ClaimStore {
         var sum: UInt128 = 0
         var (claimsSeen, leasesSeen, endedSeen, queuesSeen) = (0, 0, 0, 0)
         var isFree = [Bool](repeating: false, count: leases.slotCount)
-        for slot in leases.freeSlots { isFree[Int(slot)] = true }
-        for slot in 0..<UInt32(leases.slotCount) where !isFree[Int(slot)] {
+        for slot in leases.freeSlots { isFree[slot.index] = true }
+        for slot in leases.allSlots where !isFree[slot.index] {
             leasesSeen += 1
             sum &+= hashOfLease(slot)
             if lease(named: name(ofLease: slot)) != slot { violations.append("lease \(slot) is not found by its name") }
             claimsSeen += claimCount(ofLease: slot)
             endedSeen += Int(self[.lockDelayed, slot].count)
-            if leases[slot].queue != noSlot { queuesSeen += 1 }
+            if leases[slot].queue != .none { queuesSeen += 1 }
             for phase in [ClaimPhase.holding, .waiting, .lockDelayed] {
                 sum &+= visit(phase, ofLease: slot, &violations)
             }
@@ -44,7 +44,7 @@ extension ClaimStore {
     private func countViolations() -> [String] {
         var sum: UInt64 = 0
         var waiters = 0
-        for slot in 0..<UInt32(claims.slotCount) where claims[slot].id.rawValue > 0 {
+        for slot in claims.allSlots where claims[slot].id.rawValue > 0 {
             sum += UInt64(claims[slot].valueLength)
             if claims[slot].phase == .waiting { waiters += 1 }
         }
@@ -52,13 +52,13 @@ extension ClaimStore {
         return sum == valueBytes ? [] : ["the values have \(sum) bytes instead of \(valueBytes)"]
     }
 
-    private func visit(_ phase: ClaimPhase, ofLease slot: UInt32, _ violations: inout [String]) -> UInt128 {
+    private func visit(_ phase: ClaimPhase, ofLease slot: LeaseSlot, _ violations: inout [String]) -> UInt128 {
         let list = self[phase, slot]
         var sum: UInt128 = 0
         var count: UInt32 = 0
-        var previous = noSlot
+        var previous = ClaimSlot.none
         var next = list.first
-        while next != noSlot, count <= list.count {
+        while next != .none, count <= list.count {
             let row = claims[next]
             count += 1
             sum &+= hashOfClaim(next) &+ hashOfValue(next) &+ hashOfDetails(next)
@@ -68,7 +68,7 @@ extension ClaimStore {
             }
             if row.previous != previous { violations.append("claim \(row.id) has a wrong neighbor") }
             let isDelayed = phase == .lockDelayed
-            if !isDelayed, previous != noSlot, claims[previous].id >= row.id {
+            if !isDelayed, previous != .none, claims[previous].id >= row.id {
                 violations.append("claims out of order")
             }
             if claim(row.id) != (isDelayed ? nil : next)
@@ -107,7 +107,7 @@ extension ClaimStore {
             CriticalBit(between: start, and: name(ofLease: $0))
         }
         var cursor = nameOrder.cursor(from: start, strictly: false, difference: difference)
-        var previous: UInt32?
+        var previous: LeaseSlot?
         var count = 0
         while let slot = nameOrder.next(&cursor) {
             if let previous {

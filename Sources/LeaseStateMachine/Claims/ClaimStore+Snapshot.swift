@@ -11,7 +11,7 @@ internal import LeaseholdBase
 /// claim. Each is saved at most once.
 struct ClaimCapture: Sendable {
     struct SavedDeadline: BitwiseCopyable, Sendable {
-        var slot: UInt32
+        var slot: ClaimSlot
         var deadline: LogTime
     }
 
@@ -54,19 +54,19 @@ extension ClaimStore {
     }
 
     /// Saves the deadline of a claim that is about to be renewed.
-    mutating func saveDeadlineForSnapshot(of slot: UInt32, _ claim: ClaimRow) {
+    mutating func saveDeadlineForSnapshot(of slot: ClaimSlot, _ claim: ClaimRow) {
         guard claim.id.rawValue <= capture.index.rawValue, !hasSavedDeadline(slot, claim) else { return }
         claims[slot].savedDeadlineIndex = UInt32(truncatingIfNeeded: capture.savedDeadlines.count)
         capture.savedDeadlines.append(ClaimCapture.SavedDeadline(slot: slot, deadline: claim.deadline))
     }
 
-    private func hasSavedDeadline(_ slot: UInt32, _ claim: ClaimRow) -> Bool {
+    private func hasSavedDeadline(_ slot: ClaimSlot, _ claim: ClaimRow) -> Bool {
         Int(claim.savedDeadlineIndex) < capture.savedDeadlines.count
             && capture.savedDeadlines[Int(claim.savedDeadlineIndex)].slot == slot
     }
 
     /// Saves a lease before one of its claims ends or changes.
-    mutating func saveLeaseForSnapshot(_ lease: UInt32) {
+    mutating func saveLeaseForSnapshot(_ lease: LeaseSlot) {
         guard leases[lease].captureNumber != capture.number else { return }
         leases[lease].captureNumber = capture.number
         var scratch: [UInt8] = []
@@ -88,7 +88,7 @@ extension ClaimStore {
     }
 
     /// Appends a lease as it was when the snapshot began.
-    private func encode(_ lease: UInt32, into bytes: inout [UInt8]) {
+    private func encode(_ lease: LeaseSlot, into bytes: inout [UInt8]) {
         let start = SnapshotFormat.beginItem(.lease, in: &bytes)
         bytes.append(uint32: leases[lease].capacity)
         bytes.append(leases[lease].nameLength)
@@ -100,8 +100,8 @@ extension ClaimStore {
         var lockDelayed = lockDelays(ofLease: lease)
         lockDelayed.sort { $0.id > $1.id }
         while true {
-            let next = claimWithLowerID(holder, claimWithLowerID(waiter, lockDelayed.last?.slot ?? noSlot))
-            guard next != noSlot, claims[next].id.rawValue <= capture.index.rawValue else { return }
+            let next = claimWithLowerID(holder, claimWithLowerID(waiter, lockDelayed.last?.slot ?? .none))
+            guard next != .none, claims[next].id.rawValue <= capture.index.rawValue else { return }
             let following = encode(claim: next, into: &bytes)
             if next == holder {
                 holder = following
@@ -114,13 +114,13 @@ extension ClaimStore {
     }
 
     /// The claim with the lower ID, or the only one.
-    private func claimWithLowerID(_ left: UInt32, _ right: UInt32) -> UInt32 {
-        if left == noSlot || right == noSlot { return left == noSlot ? right : left }
+    private func claimWithLowerID(_ left: ClaimSlot, _ right: ClaimSlot) -> ClaimSlot {
+        if left == .none || right == .none { return left == .none ? right : left }
         return claims[left].id < claims[right].id ? left : right
     }
 
     /// Appends a claim, and returns the next one in its list.
-    private func encode(claim slot: UInt32, into bytes: inout [UInt8]) -> UInt32 {
+    private func encode(claim slot: ClaimSlot, into bytes: inout [UInt8]) -> ClaimSlot {
         let claim = claims[slot]
         let start = SnapshotFormat.beginItem(.claim, in: &bytes)
         bytes.append(uint64: claim.id.rawValue)
@@ -137,8 +137,8 @@ extension ClaimStore {
         bytes.append(claim.holderLength)
         bytes.append(claim.principalLength)
         bytes.append(uint16: claim.valueLength)
-        bytes.append(claim.details == noSlot ? 0 : 1)
-        if claim.details != noSlot {
+        bytes.append(claim.details == .none ? 0 : 1)
+        if claim.details != .none {
             let details = details[claim.details]
             bytes.append(uint64: UInt64(bitPattern: details.lockDelay.rawValue))
             bytes.append(uint64: details.waitDeadline.rawValue)
@@ -147,7 +147,7 @@ extension ClaimStore {
             bytes.append(details.forcedEndReason)
             bytes.append(uint16: details.noteLength)
             bytes.append(bytes: texts.bytes(details.noteSlot, length: Int(details.noteLength)))
-            if details.budget == noSlot {
+            if details.budget == .none {
                 bytes.append(0)
             } else {
                 let budget = budgetStore.budgets[details.budget]
@@ -215,7 +215,7 @@ extension ClaimStore {
     /// many.
     private func nextLease(
         _ cursor: inout OrderedIndex.Cursor, _ chunks: inout SnapshotChunkWriter, _ lastName: inout [UInt8]
-    ) -> UInt32? {
+    ) -> LeaseSlot? {
         while let lease = nameOrder.next(&cursor) {
             guard leases[lease].captureNumber == capture.number else { return lease }
             chunks.countSkippedItem()
@@ -227,7 +227,7 @@ extension ClaimStore {
         return nil
     }
 
-    private func isSavedLease(_ saved: UInt32, before lease: UInt32) -> Bool {
+    private func isSavedLease(_ saved: UInt32, before lease: LeaseSlot) -> Bool {
         !name(ofLease: lease).precedes(capture.savedLeases.name(saved))
     }
 }
@@ -249,7 +249,7 @@ extension SnapshotLoader {
     }
 
     mutating func finishLease() throws(SnapshotItemError) {
-        guard lease != noSlot else { return }
+        guard lease != .none else { return }
         guard machine.claimStore.claimCount(ofLease: lease) > 0 else {
             throw SnapshotItemError("lease without claims")
         }
@@ -258,7 +258,7 @@ extension SnapshotLoader {
 
     @_lifetime(body: copy body)
     mutating func readClaim(_ body: inout ByteReader) throws {
-        guard lease != noSlot else { throw SnapshotItemError("claim without a lease") }
+        guard lease != .none else { throw SnapshotItemError("claim without a lease") }
         let id = ClaimID(try body.uint64())
         let token = FencingToken(try body.uint64())
         let deadline = LogTime(try body.uint64())

@@ -5,28 +5,28 @@ internal import LeaseholdBase
 ///
 /// A held lease with a name of 25 bytes and a label of 20 bytes takes about 270 bytes.
 struct ClaimStore: Sendable {
-    var leases = SlotPool<LeaseRow>()
-    var queues = SlotPool<QueueRow>()
-    var claims = SlotPool<ClaimRow>()
-    var details = SlotPool<ClaimDetails>()
+    var leases = Table<LeaseRow>()
+    var queues = Table<QueueRow>()
+    var claims = Table<ClaimRow>()
+    var details = Table<ClaimDetails>()
     var texts = ByteArena()
     /// The values. Their owners are the slots of their claims.
     private(set) var values = CompactArena()
-    var leaseByName = LookupTable()
+    var leaseByName = HashIndex<LeaseRow>()
     /// Waiting and holding claims, without those in their lock-delay.
-    var claimByID = LookupTable()
+    var claimByID = HashIndex<ClaimRow>()
     /// The claims in their lock-delay.
-    var lockDelayedByID = LookupTable(segmentBits: 8)
+    var lockDelayedByID = HashIndex<ClaimRow>(segmentBits: 8)
     /// Waiting and holding claims by request ID.
-    private(set) var claimByRequest = LookupTable()
+    private(set) var claimByRequest = HashIndex<ClaimRow>()
     /// Leases in the byte order of their names.
-    var nameOrder = OrderedIndex()
+    var nameOrder = NameIndex<LeaseRow>()
     /// Claims by (due time, claim ID). Renewals do not update the key, so it may be too early, but never too late.
     /// Correct its key before you use the first claim.
-    var dueHeap = SlotHeap()
+    var dueHeap = TimeIndex<ClaimRow>()
     /// The sorted missing members by lease, the next one to be replaced last; see
     /// ``popFirstUnreplacedMember(ofLease:)``.
-    var replacementOrder: [UInt32: [UnreplacedMember]] = [:]
+    var replacementOrder: [LeaseSlot: [UnreplacedMember]] = [:]
     /// The total size of all values.
     private(set) var valueBytes: UInt64 = 0
     /// The number of waiting claims.
@@ -53,10 +53,10 @@ struct ClaimStore: Sendable {
 
     // MARK: Lookups
 
-    func lease(named name: RawSpan) -> UInt32? { lease(named: name, hash: hash(name)) }
+    func lease(named name: RawSpan) -> LeaseSlot? { lease(named: name, hash: hash(name)) }
 
     /// Finds a lease by its name, with a precomputed hash.
-    func lease(named name: RawSpan, hash: UInt64) -> UInt32? {
+    func lease(named name: RawSpan, hash: UInt64) -> LeaseSlot? {
         var probe = leaseByName.probe(hash)
         while let slot = leaseByName.next(&probe) {
             if self.name(ofLease: slot).hasSameBytes(as: name) { return slot }
@@ -64,7 +64,7 @@ struct ClaimStore: Sendable {
         return nil
     }
 
-    func claim(_ id: ClaimID) -> UInt32? {
+    func claim(_ id: ClaimID) -> ClaimSlot? {
         var probe = claimByID.probe(hash(id.rawValue))
         while let slot = claimByID.next(&probe) {
             if claims[slot].id == id { return slot }
@@ -73,7 +73,7 @@ struct ClaimStore: Sendable {
     }
 
     /// Finds a claim of a lease that is in its lock-delay.
-    func lockDelayedClaim(_ id: ClaimID, ofLease lease: UInt32) -> UInt32? {
+    func lockDelayedClaim(_ id: ClaimID, ofLease lease: LeaseSlot) -> ClaimSlot? {
         var probe = lockDelayedByID.probe(hash(id.rawValue))
         while let slot = lockDelayedByID.next(&probe) {
             if claims[slot].id == id { return claims[slot].lease == lease ? slot : nil }
@@ -84,7 +84,7 @@ struct ClaimStore: Sendable {
     /// Finds the live claim that a request made on a lease. Returns the oldest one if a client has reused the sequence
     /// number after the request was removed.
     func claim(
-        of request: RequestID, inLease lease: UInt32, principal: RawSpan, ofAnyPrincipal: Bool = false
+        of request: RequestID, inLease lease: LeaseSlot, principal: RawSpan, ofAnyPrincipal: Bool = false
     ) -> ClaimID? {
         var oldest: ClaimID?
         var probe = claimByRequest.probe(hash(request.instance.rawValue, request.sequence.rawValue))
@@ -98,42 +98,42 @@ struct ClaimStore: Sendable {
         return oldest
     }
 
-    /// The first slot with a matching hash, or ``noSlot``. Does not access the claim.
-    func candidateSlot(of id: ClaimID) -> UInt32 {
+    /// The first slot with a matching hash, or ``Slot/none``. Does not access the claim.
+    func candidateSlot(of id: ClaimID) -> ClaimSlot {
         var probe = claimByID.probe(hash(id.rawValue))
-        return claimByID.next(&probe) ?? noSlot
+        return claimByID.next(&probe) ?? .none
     }
 
     /// Whether the slot contains this claim and the claim waits or holds.
-    func isActive(_ id: ClaimID, atSlot candidate: UInt32) -> Bool {
-        candidate != noSlot && id.rawValue > 0 && claims[candidate].id == id && claims[candidate].ttl > .zero
+    func isActive(_ id: ClaimID, atSlot candidate: ClaimSlot) -> Bool {
+        candidate != .none && id.rawValue > 0 && claims[candidate].id == id && claims[candidate].ttl > .zero
     }
 
     @_lifetime(borrow self)
-    func name(ofLease slot: UInt32) -> RawSpan {
+    func name(ofLease slot: LeaseSlot) -> RawSpan {
         texts.bytes(leases[slot].nameSlot, length: Int(leases[slot].nameLength))
     }
 
     @_lifetime(borrow self)
-    func holder(ofClaim slot: UInt32) -> RawSpan {
+    func holder(ofClaim slot: ClaimSlot) -> RawSpan {
         let length = Int(claims[slot].holderLength) + Int(claims[slot].principalLength)
         return texts.bytes(claims[slot].textSlot, length: length).extracting(0..<Int(claims[slot].holderLength))
     }
 
     @_lifetime(borrow self)
-    func principal(ofClaim slot: UInt32) -> RawSpan {
+    func principal(ofClaim slot: ClaimSlot) -> RawSpan {
         if claims[slot].principalLength == 0 { return RawSpan() }
         let length = Int(claims[slot].holderLength) + Int(claims[slot].principalLength)
         return texts.bytes(claims[slot].textSlot, length: length).extracting(Int(claims[slot].holderLength)..<length)
     }
 
     @_lifetime(borrow self)
-    func value(ofClaim slot: UInt32) -> RawSpan {
+    func value(ofClaim slot: ClaimSlot) -> RawSpan {
         values.bytes(claims[slot].valueSlot, length: Int(claims[slot].valueLength))
     }
 
     /// Whether a claim belongs to the principal and to the named lease. An empty name matches any lease.
-    func matches(_ slot: UInt32, name: RawSpan, principal: RawSpan) -> Bool {
+    func matches(_ slot: ClaimSlot, name: RawSpan, principal: RawSpan) -> Bool {
         let claim = claims[slot]
         if Int(claim.principalLength) != principal.byteCount { return false }
         if principal.byteCount > 0, !self.principal(ofClaim: slot).hasSameBytes(as: principal) { return false }
@@ -141,7 +141,7 @@ struct ClaimStore: Sendable {
     }
 
     /// Whether a claim belongs to the named lease. An empty name matches any lease.
-    func belongs(_ slot: UInt32, toLeaseNamed name: RawSpan) -> Bool {
+    func belongs(_ slot: ClaimSlot, toLeaseNamed name: RawSpan) -> Bool {
         name.byteCount == 0 || self.name(ofLease: claims[slot].lease).hasSameBytes(as: name)
     }
 
@@ -159,9 +159,9 @@ struct ClaimStore: Sendable {
 
     /// Adds a claim to a lease. The store fills in the fields of the row that refer to texts and other rows.
     mutating func add(
-        _ claim: ClaimRow, to lease: UInt32, holder: RawSpan, principal: RawSpan, value: RawSpan,
+        _ claim: ClaimRow, to lease: LeaseSlot, holder: RawSpan, principal: RawSpan, value: RawSpan,
         details: ClaimDetails = ClaimDetails()
-    ) -> UInt32 {
+    ) -> ClaimSlot {
         var claim = claim
         if principal.byteCount == 0 {
             claim.textSlot = texts.insert(holder)
@@ -177,7 +177,7 @@ struct ClaimStore: Sendable {
         claim.principalLength = UInt8(truncatingIfNeeded: principal.byteCount)
         if !details.isEmpty { claim.details = self.details.insert(details) }
         let slot = claims.insert(claim)
-        if value.byteCount > 0 { claims[slot].valueSlot = values.insert(value, owner: slot) }
+        if value.byteCount > 0 { claims[slot].valueSlot = values.insert(value, owner: slot.rawValue) }
         link(slot)
         if claim.phase != .lockDelayed {
             claimByID.insert(slot, hash: hash(claim.id.rawValue))
@@ -194,7 +194,7 @@ struct ClaimStore: Sendable {
     }
 
     /// Removes a claim, and the lease with its last claim.
-    mutating func remove(_ slot: UInt32) {
+    mutating func remove(_ slot: ClaimSlot) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         let claim = claims[slot]
         digest &-= hashOfClaim(slot) &+ hashOfValue(slot) &+ hashOfDetails(slot)
@@ -212,14 +212,14 @@ struct ClaimStore: Sendable {
     }
 
     /// Removes a claim that is about to end from the lookup tables.
-    mutating func removeFromIndexes(_ slot: UInt32) {
+    mutating func removeFromIndexes(_ slot: ClaimSlot) {
         let claim = claims[slot]
         claimByID.remove(slot, hash: hash(claim.id.rawValue))
         claimByRequest.remove(slot, hash: hash(claim.request.instance.rawValue, claim.request.sequence.rawValue))
     }
 
     /// Extends the deadline of a claim. An earlier deadline has no effect.
-    mutating func extendDeadline(of slot: UInt32, to deadline: LogTime) {
+    mutating func extendDeadline(of slot: ClaimSlot, to deadline: LogTime) {
         let claim = claims[slot]
         guard deadline > claim.deadline else { return }
         if capture.isActive { saveDeadlineForSnapshot(of: slot, claim) }
@@ -228,12 +228,12 @@ struct ClaimStore: Sendable {
         claims[slot].deadline = deadline
     }
 
-    mutating func setValue(_ slot: UInt32, to value: RawSpan) {
+    mutating func setValue(_ slot: ClaimSlot, to value: RawSpan) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         digest &-= hashOfValue(slot)
         removeValue(of: claims[slot])
         recordUsage(of: claims[slot], count: 0, bytes: value.byteCount - Int(claims[slot].valueLength))
-        claims[slot].valueSlot = values.insert(value, owner: slot)
+        claims[slot].valueSlot = values.insert(value, owner: slot.rawValue)
         claims[slot].valueLength = UInt16(truncatingIfNeeded: value.byteCount)
         digest &+= hashOfValue(slot)
     }
@@ -242,7 +242,7 @@ struct ClaimStore: Sendable {
         guard claim.valueLength > 0, let moved = values.remove(claim.valueSlot, length: Int(claim.valueLength)) else {
             return
         }
-        claims[moved].valueSlot = claim.valueSlot
+        claims[ClaimSlot(moved)].valueSlot = claim.valueSlot
     }
 
     /// Counts claims and the bytes of their values, in total and for the principal of a claim.
@@ -252,36 +252,36 @@ struct ClaimStore: Sendable {
         principalUsage.add(count: count, bytes: bytes, for: principal, ofText: claim.textSlot, in: texts)
     }
 
-    mutating func addLease(named name: RawSpan, capacity: UInt32, hash: UInt64) -> UInt32 {
+    mutating func addLease(named name: RawSpan, capacity: UInt32, hash: UInt64) -> LeaseSlot {
         let slot = leases.insert(
             LeaseRow(
                 nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount),
                 capacity: capacity, captureNumber: capture.number))
         leaseByName.insert(slot, hash: hash)
         let path = nameOrder.path(to: name)
-        let difference = path.slot.flatMap { CriticalBit(between: name, and: self.name(ofLease: $0)) }
+        let difference = path.slot.flatMap { CriticalBit(between: name, and: self.name(ofLease: LeaseSlot($0))) }
         nameOrder.insert(slot, key: name, difference: difference, at: path)
         digest &+= hashOfLease(slot)
         return slot
     }
 
-    private mutating func removeLease(_ slot: UInt32) {
+    private mutating func removeLease(_ slot: LeaseSlot) {
         digest &-= hashOfLease(slot)
         leaseByName.remove(slot, hash: hash(name(ofLease: slot)))
         let lease = leases[slot]
         Self.remove(slot, named: lease.nameSlot, length: Int(lease.nameLength), in: texts, from: &nameOrder)
         texts.remove(lease.nameSlot, length: Int(lease.nameLength))
-        if lease.queue != noSlot { queues.remove(lease.queue) }
+        if lease.queue != .none { queues.remove(lease.queue) }
         if !replacementOrder.isEmpty { replacementOrder[slot] = nil }
         // Callers that still use the slot must find a lease without claims.
-        leases[slot].queue = noSlot
+        leases[slot].queue = .none
         leases.remove(slot)
     }
 
     /// A static function, because it reads one property of the store while it changes another.
     private static func remove(
-        _ slot: UInt32, named nameSlot: UInt32, length: Int, in texts: borrowing ByteArena,
-        from order: inout OrderedIndex
+        _ slot: LeaseSlot, named nameSlot: UInt32, length: Int, in texts: borrowing ByteArena,
+        from order: inout NameIndex<LeaseRow>
     ) {
         order.remove(slot, key: texts.bytes(nameSlot, length: length))
     }

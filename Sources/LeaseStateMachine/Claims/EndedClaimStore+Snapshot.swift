@@ -6,7 +6,7 @@ internal import LeaseholdBase
 /// Memory: 40 bytes for each ended claim removed before it is written.
 struct EndedClaimCapture: Sendable {
     /// The next ended claim to write from the store. All claims before it have been written or saved.
-    fileprivate(set) var cursor = noSlot
+    fileprivate(set) var cursor = EndedClaimSlot.none
     /// How many ended claims remain to be written, counted from the cursor.
     fileprivate var remaining = 0
     fileprivate var saved = SavedItems()
@@ -37,10 +37,10 @@ extension EndedClaimStore {
 
     private mutating func advance(past endedClaim: EndedClaimRow) {
         capture.remaining -= 1
-        capture.cursor = capture.remaining == 0 ? noSlot : endedClaim.next
+        capture.cursor = capture.remaining == 0 ? .none : endedClaim.next
     }
 
-    private func encode(_ slot: UInt32, into bytes: inout [UInt8]) {
+    private func encode(_ slot: EndedClaimSlot, into bytes: inout [UInt8]) {
         let endedClaim = endedClaims[slot]
         let start = SnapshotFormat.beginItem(.endedClaim, in: &bytes)
         bytes.append(uint64: endedClaim.id.rawValue)
@@ -60,7 +60,7 @@ extension EndedClaimStore {
                 chunks.add(capture.saved.items(capture.writtenSavedCount), to: .endedClaims)
                 capture.saved.remove(capture.writtenSavedCount)
                 capture.writtenSavedCount += 1
-            } else if capture.cursor != noSlot {
+            } else if capture.cursor != .none {
                 let endedClaim = endedClaims[capture.cursor]
                 scratch.removeAll(keepingCapacity: true)
                 encode(capture.cursor, into: &scratch)
@@ -85,7 +85,7 @@ extension SnapshotLoader {
         let note = try EndNote?(decoding: &body)
         let previous = machine.endedClaimStore.last
         guard endedAt <= machine.logTime,
-            previous == noSlot || machine.endedClaimStore.endedClaims[previous].endedAt <= endedAt
+            previous == .none || machine.endedClaimStore.endedClaims[previous].endedAt <= endedAt
         else {
             throw SnapshotItemError("ended claims are out of order")
         }

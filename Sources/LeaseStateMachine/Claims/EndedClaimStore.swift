@@ -8,7 +8,7 @@ struct EndedClaimRow: BitwiseCopyable, Sendable {
     /// Hashes of the lease's name and the principal, to recognize requests for other claims.
     var nameTag: UInt32
     var principalTag: UInt32
-    var next: UInt32
+    var next: EndedClaimSlot
     /// The encoded ``EndNote``.
     var noteSlot: UInt32
     var noteLength: UInt16
@@ -17,11 +17,11 @@ struct EndedClaimRow: BitwiseCopyable, Sendable {
 
 /// Recently ended claims with their reasons. The settings limit their number and age; the oldest are removed first.
 struct EndedClaimStore: Sendable {
-    var endedClaims = SlotPool<EndedClaimRow>()
+    var endedClaims = Table<EndedClaimRow>()
     var notes = ByteArena()
-    var endedClaimByID = LookupTable(segmentBits: 10)
-    var first: UInt32 = noSlot
-    var last: UInt32 = noSlot
+    var endedClaimByID = HashIndex<EndedClaimRow>(segmentBits: 10)
+    var first = EndedClaimSlot.none
+    var last = EndedClaimSlot.none
     /// The sum of the hashes of the contents.
     var digest: UInt128 = 0
     /// The state of the snapshot in progress.
@@ -50,7 +50,7 @@ struct EndedClaimStore: Sendable {
         slot(of: id, name: name, principal: principal).map { status($0) }
     }
 
-    private func slot(of id: ClaimID, name: RawSpan, principal: RawSpan) -> UInt32? {
+    private func slot(of id: ClaimID, name: RawSpan, principal: RawSpan) -> EndedClaimSlot? {
         guard let slot = slot(of: id) else { return nil }
         let endedClaim = endedClaims[slot]
         guard name.byteCount == 0 || endedClaim.nameTag == Self.tag(name),
@@ -59,7 +59,7 @@ struct EndedClaimStore: Sendable {
         return slot
     }
 
-    private func status(_ slot: UInt32) -> ClaimStatus {
+    private func status(_ slot: EndedClaimSlot) -> ClaimStatus {
         .ended(endedClaims[slot].reason, note: EndNote.stored(note(slot)))
     }
 
@@ -70,11 +70,11 @@ struct EndedClaimStore: Sendable {
 
     /// The encoded note of an ended claim.
     @_lifetime(borrow self)
-    func note(_ slot: UInt32) -> RawSpan {
+    func note(_ slot: EndedClaimSlot) -> RawSpan {
         notes.bytes(endedClaims[slot].noteSlot, length: Int(endedClaims[slot].noteLength))
     }
 
-    private func slot(of id: ClaimID) -> UInt32? {
+    private func slot(of id: ClaimID) -> EndedClaimSlot? {
         var probe = endedClaimByID.probe(hash(id.rawValue))
         while let slot = endedClaimByID.next(&probe) {
             if endedClaims[slot].id == id { return slot }
@@ -99,11 +99,11 @@ struct EndedClaimStore: Sendable {
         if note != nil { note.encode(into: &noteBytes) }
         let slot = endedClaims.insert(
             EndedClaimRow(
-                id: id, endedAt: time, nameTag: nameTag, principalTag: principalTag, next: noSlot,
+                id: id, endedAt: time, nameTag: nameTag, principalTag: principalTag, next: .none,
                 noteSlot: unsafe notes.insert(noteBytes.span.bytes),
                 noteLength: UInt16(truncatingIfNeeded: noteBytes.count),
                 reason: reason))
-        if last == noSlot { first = slot } else { endedClaims[last].next = slot }
+        if last == .none { first = slot } else { endedClaims[last].next = slot }
         last = slot
         endedClaimByID.insert(slot, hash: hash(id.rawValue))
         digest &+= hashOfEndedClaim(slot)
@@ -112,26 +112,26 @@ struct EndedClaimStore: Sendable {
     /// Removes up to `count` claims that ended before `time`. Returns whether there were any.
     mutating func removeEndedClaims(before time: LogTime, atMost count: Int) -> Bool {
         for removedCount in 0..<count {
-            guard first != noSlot, endedClaims[first].endedAt < time else { return removedCount > 0 }
+            guard first != .none, endedClaims[first].endedAt < time else { return removedCount > 0 }
             removeFirst()
         }
         return count > 0
     }
 
     private mutating func removeFirst() {
-        guard first != noSlot else { return }
+        guard first != .none else { return }
         let slot = first
         let endedClaim = endedClaims[slot]
         if capture.cursor == slot { saveFirstForSnapshot(endedClaim) }
         first = endedClaim.next
-        if first == noSlot { last = noSlot }
+        if first == .none { last = .none }
         digest &-= hashOfEndedClaim(slot)
         notes.remove(endedClaim.noteSlot, length: Int(endedClaim.noteLength))
         endedClaimByID.remove(slot, hash: hash(endedClaim.id.rawValue))
         endedClaims.remove(slot)
     }
 
-    func hashOfEndedClaim(_ slot: UInt32) -> UInt128 {
+    func hashOfEndedClaim(_ slot: EndedClaimSlot) -> UInt128 {
         let endedClaim = endedClaims[slot]
         var hash = StateHash(.endedClaim)
         hash.add(endedClaim.id.rawValue)
@@ -154,7 +154,7 @@ struct EndedClaimStore: Sendable {
         var count = 0
         var time = LogTime.zero
         var next = first
-        while next != noSlot, count <= endedClaims.count {
+        while next != .none, count <= endedClaims.count {
             let endedClaim = endedClaims[next]
             count += 1
             sum &+= hashOfEndedClaim(next)
@@ -162,7 +162,7 @@ struct EndedClaimStore: Sendable {
             if reason(of: endedClaim.id) != endedClaim.reason {
                 violations.append("ended claim \(endedClaim.id) is not found")
             }
-            if endedClaim.next == noSlot, last != next {
+            if endedClaim.next == .none, last != next {
                 violations.append("the last ended claim is not the end of the list")
             }
             time = endedClaim.endedAt

@@ -63,7 +63,7 @@ extension StateMachine {
         case budget
     }
 
-    private mutating func waitReason(for command: borrowing AcquireView, on lease: UInt32?) -> WaitReason? {
+    private mutating func waitReason(for command: borrowing AcquireView, on lease: LeaseSlot?) -> WaitReason? {
         if let lease {
             guard claimStore.hasFreeSlot(lease) else { return .held }
             if claimStore[.waiting, lease].count > 0 { return hasGrantedWaiter(ofLease: lease) ? .held : .budget }
@@ -74,7 +74,7 @@ extension StateMachine {
     }
 
     private mutating func refuseWaiting(
-        _ reason: WaitReason, _ command: borrowing AcquireView, by principal: RawSpan, on lease: UInt32?
+        _ reason: WaitReason, _ command: borrowing AcquireView, by principal: RawSpan, on lease: LeaseSlot?
     ) -> Outcome {
         switch reason {
         case .budget: return .refused(budgetError(for: command, by: principal, queuedOn: lease))
@@ -87,15 +87,16 @@ extension StateMachine {
     }
 
     /// Whether this entry has granted the lease to a waiter.
-    func hasGrantedWaiter(ofLease lease: UInt32) -> Bool {
+    func hasGrantedWaiter(ofLease lease: LeaseSlot) -> Bool {
         let queue = claimStore.leases[lease].queue
-        return queue != noSlot && claimStore.queues[queue].lastGrant == appliedIndex
+        return queue != .none && claimStore.queues[queue].lastGrant == appliedIndex
     }
 
     private mutating func addClaim(
-        for command: borrowing AcquireView, _ header: borrowing RequestHeaderView, to lease: UInt32?, isGranted: Bool,
+        for command: borrowing AcquireView, _ header: borrowing RequestHeaderView, to lease: LeaseSlot?,
+        isGranted: Bool,
         nameHash: UInt64
-    ) -> UInt32 {
+    ) -> ClaimSlot {
         let ttl = command.ttl
         var claim = ClaimRow(
             id: ClaimID(appliedIndex.rawValue), deadline: logTime + ttl, ttl: ttl, request: header.request)
@@ -130,9 +131,9 @@ extension StateMachine {
     /// The holder that has held the lease longest. Without any holder: the most recent claim whose lock-delay is still
     /// running.
     /// - Complexity: O(1) with a holder, otherwise O(lock-delays of the lease).
-    mutating func currentHolder(ofLease lease: UInt32) -> LeaseError.CurrentHolder {
+    mutating func currentHolder(ofLease lease: LeaseSlot) -> LeaseError.CurrentHolder {
         let holder = claimStore.leases[lease].holders.first
-        let slot = holder == noSlot ? claimStore.newestLockDelayed(ofLease: lease) : holder
+        let slot = holder == .none ? claimStore.newestLockDelayed(ofLease: lease) : holder
         let claim = claimStore.claims[slot]
         return LeaseError.CurrentHolder(
             name: Text.string(claimStore.name(ofLease: lease)), holder: Text.string(claimStore.holder(ofClaim: slot)),

@@ -15,13 +15,13 @@ extension StateMachine {
                 // the processor wait for several cache misses at once.
                 let groupCount = min(remaining, 16)
                 var ids = InlineArray<16, ClaimID>(repeating: ClaimID(0))
-                var slots = InlineArray<16, UInt32>(repeating: noSlot)
+                var slots = InlineArray<16, ClaimSlot>(repeating: .none)
                 for position in 0..<groupCount {
                     ids[position] = try RenewalView(&lookahead).claimID
                     slots[position] = claimStore.candidateSlot(of: ids[position])
                 }
                 for position in 0..<groupCount where !claimStore.isActive(ids[position], atSlot: slots[position]) {
-                    slots[position] = noSlot
+                    slots[position] = .none
                 }
                 for position in 0..<groupCount {
                     output.statuses.append(renew(try RenewalView(&reader), at: slots[position], into: &output))
@@ -38,7 +38,7 @@ extension StateMachine {
     /// Extends a live claim by its TTL, whether it waits or holds. Never revives an expired claim (trap 48). A
     /// claim that an administrator has ended keeps its deadline.
     private mutating func renew(
-        _ item: borrowing RenewalView, at candidate: UInt32, into output: inout ApplyOutput
+        _ item: borrowing RenewalView, at candidate: ClaimSlot, into output: inout ApplyOutput
     ) -> ClaimStatus {
         let found = claimStore.isActive(item.claimID, atSlot: candidate) ? candidate : claimStore.claim(item.claimID)
         #if PLANTED_BUGS
@@ -65,19 +65,19 @@ extension StateMachine {
 
     /// Whether a renewal may record the expirations of its lease. One entry renews claims of thousands of leases, and
     /// each can have thousands of expired claims. Recording them all would stall every node (trap 50).
-    private mutating func reserveExpirationWork(forRenewalOf slot: UInt32) -> Bool {
+    private mutating func reserveExpirationWork(forRenewalOf slot: ClaimSlot) -> Bool {
         entryState.claimsOfRenewedLeases += UInt64(claimStore.claimCount(ofLease: claimStore.claims[slot].lease))
         return entryState.claimsOfRenewedLeases <= settings.expirationsPerEntry && !hasReachedExpirationLimit
     }
 
     /// Renews a claim that has not expired.
-    private mutating func extend(_ slot: UInt32, into output: inout ApplyOutput) -> ClaimStatus {
+    private mutating func extend(_ slot: ClaimSlot, into output: inout ApplyOutput) -> ClaimStatus {
         let row = claimStore.claims[slot]
         if isRestored(row.id) {
             marks.hit(.renewalOfRestored)
             return .ended(.restored)
         }
-        if row.details == noSlot || !hasForcedEnd(slot) {
+        if row.details == .none || !hasForcedEnd(slot) {
             if hasLostRight(slot) { return renewWithoutRight(slot, into: &output) }
             output.renewalMargins.append(row.deadline - logTime)
             claimStore.extendDeadline(of: slot, to: logTime + row.ttl)
@@ -88,7 +88,7 @@ extension StateMachine {
     }
 
     /// Whether an administrator has ended the claim, so that it cannot be extended.
-    private mutating func hasForcedEnd(_ slot: UInt32) -> Bool {
+    private mutating func hasForcedEnd(_ slot: ClaimSlot) -> Bool {
         guard claimStore.forcedEndReason(ofClaim: slot) != nil else { return false }
         #if PLANTED_BUGS
         if planted(.brokenRenewed) { return false }
@@ -98,10 +98,10 @@ extension StateMachine {
     }
 
     /// The state of a claim that has not expired.
-    func status(ofLive slot: UInt32) -> ClaimStatus {
+    func status(ofLive slot: ClaimSlot) -> ClaimStatus {
         let row = claimStore.claims[slot]
         if row.phase == .waiting { return .waiting(position: claimStore.queuePosition(ofWaiter: slot, at: logTime)) }
-        if row.details != noSlot, let reason = claimStore.forcedEndReason(ofClaim: slot) {
+        if row.details != .none, let reason = claimStore.forcedEndReason(ofClaim: slot) {
             return .ending(reason, validFor: row.deadline - logTime, note: claimStore.note(ofClaim: slot))
         }
         return .holding(token: row.token, validFor: row.deadline - logTime)
@@ -112,7 +112,7 @@ extension StateMachine {
     {
         #if PLANTED_BUGS
         if planted(.releaseByName), let lease = claimStore.lease(named: claim.name),
-            claimStore.leases[lease].holders.first != noSlot
+            claimStore.leases[lease].holders.first != .none
         {
             endClaim(claimStore.leases[lease].holders.first, .released, into: &output)
             return .released(claim: claim.id, .released)
@@ -217,7 +217,7 @@ extension StateMachine {
 
     /// Ends a claim as the result of a command, and grants its slot to the next waiter.
     mutating func endClaimAndGrantWaiters(
-        _ slot: UInt32, _ reason: EndReason, note: EndNote? = nil, into output: inout ApplyOutput
+        _ slot: ClaimSlot, _ reason: EndReason, note: EndNote? = nil, into output: inout ApplyOutput
     ) {
         let lease = claimStore.claims[slot].lease
         endClaim(slot, reason, note: note, skippingLockDelay: true, into: &output)
@@ -228,20 +228,20 @@ extension StateMachine {
     /// due expirations of its lease, which may include this claim.
     mutating func findLiveClaim(
         _ id: ClaimID, name: RawSpan, principal: RawSpan, into output: inout ApplyOutput
-    ) -> UInt32? {
+    ) -> ClaimSlot? {
         findLiveClaim(id, at: claimStore.claim(id), name: name, principal: principal, into: &output)
     }
 
     private mutating func findLiveClaim(
-        _ id: ClaimID, at found: UInt32?, name: RawSpan, principal: RawSpan, into output: inout ApplyOutput
-    ) -> UInt32? {
+        _ id: ClaimID, at found: ClaimSlot?, name: RawSpan, principal: RawSpan, into output: inout ApplyOutput
+    ) -> ClaimSlot? {
         guard let slot = findLiveClaim(id, at: found, into: &output) else { return nil }
         return claimStore.matches(slot, name: name, principal: principal) ? slot : nil
     }
 
     /// Returns the slot of a live claim, or nil. First records the due expirations of its lease, which may include this
     /// claim.
-    mutating func findLiveClaim(_ id: ClaimID, at found: UInt32?, into output: inout ApplyOutput) -> UInt32? {
+    mutating func findLiveClaim(_ id: ClaimID, at found: ClaimSlot?, into output: inout ApplyOutput) -> ClaimSlot? {
         // Usually nothing is due, and the lease need not be loaded into the cache.
         guard let slot = found, entryState.isAnythingDue else { return found }
         recordExpirationsAndGrant(onLease: claimStore.claims[slot].lease, into: &output)

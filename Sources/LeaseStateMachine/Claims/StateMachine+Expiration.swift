@@ -7,7 +7,7 @@ extension StateMachine {
     /// Ends a waiting or holding claim, and stores why it ended. After an involuntary end, a holder's slot stays taken
     /// until its lock-delay has passed, counted from its deadline or from its end, whichever is earlier.
     mutating func endClaim(
-        _ slot: UInt32, _ reason: EndReason, note: EndNote? = nil, skippingLockDelay: Bool = false,
+        _ slot: ClaimSlot, _ reason: EndReason, note: EndNote? = nil, skippingLockDelay: Bool = false,
         into output: inout ApplyOutput
     ) {
         let claim = claimStore.claims[slot]
@@ -35,7 +35,7 @@ extension StateMachine {
         claimStore.remove(slot)
     }
 
-    private mutating func recordEndedClaim(_ slot: UInt32, _ reason: EndReason, _ note: EndNote?) {
+    private mutating func recordEndedClaim(_ slot: ClaimSlot, _ reason: EndReason, _ note: EndNote?) {
         let claim = claimStore.claims[slot]
         endedClaimStore.add(
             claim.id, reason, note: note, at: logTime,
@@ -45,7 +45,7 @@ extension StateMachine {
 
     /// Ends an expired claim, with the administrator's reason if there is one. A waiter that only reached the end of
     /// its wait is cancelled.
-    mutating func endExpiredClaim(_ slot: UInt32, into output: inout ApplyOutput) {
+    mutating func endExpiredClaim(_ slot: ClaimSlot, into output: inout ApplyOutput) {
         #if PLANTED_BUGS
         if claimStore.keepsExpiredWaiter(slot) { return }
         #endif

@@ -59,8 +59,8 @@ extension StateMachine {
     /// - Complexity: O(holders).
     package func validity(of token: FencingToken, ofLeaseNamed name: RawSpan) -> TokenValidity {
         var newest: FencingToken?
-        var next = claimStore.lease(named: name).map { claimStore.leases[$0].holders.first } ?? noSlot
-        while next != noSlot {
+        var next = claimStore.lease(named: name).map { claimStore.leases[$0].holders.first } ?? .none
+        while next != .none {
             let row = claimStore.claims[next]
             if row.deadline > logTime, !isRestored(row.id) {
                 if row.token == token { return .current(validFor: row.deadline - logTime) }
@@ -121,7 +121,7 @@ extension StateMachine {
     /// Calls the closure with each lease of a page. The closure returns the size of the lease's encoding. Returns
     /// whether more leases follow.
     private func visitLeases(
-        prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int, _ body: (UInt32) -> Int
+        prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int, _ body: (LeaseSlot) -> Int
     ) -> (hasMore: Bool, examinedClaims: Int) {
         guard var cursor = claimStore.nameCursor(prefix: prefix, after: after) else { return (false, 0) }
         var (visited, bytes, examined) = (0, 0, 0)
@@ -140,15 +140,15 @@ extension StateMachine {
     }
 
     /// Whether readers can see the lease: it has a live claim, or a slot that a lock-delay keeps taken.
-    private func isVisible(_ lease: UInt32) -> Bool {
+    private func isVisible(_ lease: LeaseSlot) -> Bool {
         if claimStore.hasNothingDue(onLease: lease, at: logTime) { return true }
         var next = claimStore[.lockDelayed, lease].first
-        while next != noSlot {
+        while next != .none {
             if claimStore.claims[next].deadline > logTime { return true }
             next = claimStore.claims[next].next
         }
         next = claimStore.leases[lease].holders.first
-        while next != noSlot {
+        while next != .none {
             if claimStore.claims[next].deadline + claimStore.details(ofClaim: next).lockDelay > logTime { return true }
             next = claimStore.claims[next].next
         }
@@ -156,12 +156,12 @@ extension StateMachine {
     }
 
     /// The number of claims in a phase that have not expired.
-    private func liveCount(_ phase: ClaimPhase, ofLease lease: UInt32) -> UInt32 {
+    private func liveCount(_ phase: ClaimPhase, ofLease lease: LeaseSlot) -> UInt32 {
         let list = claimStore[phase, lease]
         if claimStore.hasNothingDue(onLease: lease, at: logTime) { return list.count }
         var count: UInt32 = 0
         var next = list.first
-        while next != noSlot {
+        while next != .none {
             if !claimStore.isExpired(next, at: logTime) { count += 1 }
             next = claimStore.claims[next].next
         }
@@ -169,7 +169,9 @@ extension StateMachine {
     }
 
     /// Calls the closure with each holder in a view, and returns the size of the encoded view.
-    private func visitHolders(ofLease lease: UInt32, after claim: ClaimID, _ body: (UInt32, ClaimRow) -> Void) -> Int {
+    private func visitHolders(ofLease lease: LeaseSlot, after claim: ClaimID, _ body: (ClaimSlot, ClaimRow) -> Void)
+        -> Int
+    {
         var next = claimStore.leases[lease].holders.first
         // The last claim of the previous page usually still exists.
         if let last = claimStore.claim(claim), claimStore.claims[last].lease == lease,
@@ -179,7 +181,7 @@ extension StateMachine {
         }
         var remaining = Limits.holdersPerView
         var bytes = 26 + Int(claimStore.leases[lease].nameLength)
-        while next != noSlot, remaining > 0, bytes < Limits.viewBytes {
+        while next != .none, remaining > 0, bytes < Limits.viewBytes {
             let row = claimStore.claims[next]
             if row.id > claim, row.deadline > logTime {
                 body(next, row)
@@ -191,7 +193,7 @@ extension StateMachine {
         return bytes
     }
 
-    private func view(ofLease lease: UInt32, after claim: ClaimID = ClaimID(0)) -> (view: LeaseView, bytes: Int) {
+    private func view(ofLease lease: LeaseSlot, after claim: ClaimID = ClaimID(0)) -> (view: LeaseView, bytes: Int) {
         var holders: [LeaseView.Holder] = []
         let bytes = visitHolders(ofLease: lease, after: claim) { slot, row in
             holders.append(
@@ -209,7 +211,7 @@ extension StateMachine {
     }
 
     private func encodeLease(
-        _ lease: UInt32, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]
+        _ lease: LeaseSlot, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]
     ) -> Int {
         bytes.append(shortBytes: claimStore.name(ofLease: lease))
         bytes.append(uint32: claimStore.leases[lease].capacity)

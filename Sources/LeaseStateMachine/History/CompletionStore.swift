@@ -14,8 +14,8 @@ struct CompletionRow: BitwiseCopyable, Sendable {
     var startedAt: WallTime
     var endedAt: WallTime
     /// The neighbors in the order of recording.
-    var earlier = noSlot
-    var later = noSlot
+    var earlier = CompletionSlot.none
+    var later = CompletionSlot.none
     var nameSlot: UInt32 = 0
     var holderSlot: UInt32 = 0
     var principalSlot: UInt32 = 0
@@ -40,14 +40,14 @@ struct CompletionRow: BitwiseCopyable, Sendable {
 /// The last success for each lease whose work is needed once per period. It outlives the lease, and is removed when it
 /// no longer satisfies any acquire. About 150 bytes per lease.
 struct CompletionStore: Sendable {
-    var completions = SlotPool<CompletionRow>()
+    var completions = Table<CompletionRow>()
     private var texts = ByteArena()
-    private var completionByName = LookupTable(segmentBits: 4)
+    private var completionByName = HashIndex<CompletionRow>(segmentBits: 4)
     /// Successes by expiration time.
-    private var expirations = SlotHeap()
+    private var expirations = TimeIndex<CompletionRow>()
     /// The first and last success in the order of recording.
-    private(set) var earliest = noSlot
-    private var latest = noSlot
+    private(set) var earliest = CompletionSlot.none
+    private var latest = CompletionSlot.none
     /// The sum of the hashes of the contents.
     private(set) var digest: UInt128 = 0
     /// The number of successes of each principal.
@@ -61,7 +61,7 @@ struct CompletionStore: Sendable {
 
     var count: Int { completions.count }
 
-    func completion(named name: RawSpan) -> UInt32? {
+    func completion(named name: RawSpan) -> CompletionSlot? {
         var probe = completionByName.probe(hash(name))
         while let slot = completionByName.next(&probe) {
             if self.name(slot).hasSameBytes(as: name) { return slot }
@@ -70,23 +70,23 @@ struct CompletionStore: Sendable {
     }
 
     @_lifetime(borrow self)
-    func name(_ slot: UInt32) -> RawSpan {
+    func name(_ slot: CompletionSlot) -> RawSpan {
         texts.bytes(completions[slot].nameSlot, length: Int(completions[slot].nameLength))
     }
 
     @_lifetime(borrow self)
-    func holder(_ slot: UInt32) -> RawSpan {
+    func holder(_ slot: CompletionSlot) -> RawSpan {
         texts.bytes(completions[slot].holderSlot, length: Int(completions[slot].holderLength))
     }
 
     /// Empty without an identity.
     @_lifetime(borrow self)
-    func principal(_ slot: UInt32) -> RawSpan {
+    func principal(_ slot: CompletionSlot) -> RawSpan {
         texts.bytes(completions[slot].principalSlot, length: Int(completions[slot].principalLength))
     }
 
     /// The success as reported to clients.
-    func view(_ slot: UInt32) -> Completion {
+    func view(_ slot: CompletionSlot) -> Completion {
         let row = completions[slot]
         return Completion(
             claimID: row.claimID, token: row.token, holder: Text.string(holder(slot)),
@@ -97,7 +97,7 @@ struct CompletionStore: Sendable {
 
     /// Records the success of a claim's work, and replaces an earlier success of the same lease.
     mutating func record(
-        _ claim: UInt32, of claimStore: borrowing ClaimStore, for principal: RawSpan, at stamp: EntryStamp
+        _ claim: ClaimSlot, of claimStore: borrowing ClaimStore, for principal: RawSpan, at stamp: EntryStamp
     ) {
         let row = claimStore.claims[claim]
         let details = claimStore.details(ofClaim: claim)
@@ -126,7 +126,7 @@ struct CompletionStore: Sendable {
         principalUsage.add(count: 1, for: principal)
         completion.earlier = latest
         let slot = completions.insert(completion)
-        if latest == noSlot { earliest = slot } else { completions[latest].later = slot }
+        if latest == .none { earliest = slot } else { completions[latest].later = slot }
         latest = slot
         completionByName.insert(slot, hash: hash(name))
         expirations.insert(slot, key: completion.expiresAt.rawValue, tie: completion.claimID.rawValue)
@@ -144,14 +144,14 @@ struct CompletionStore: Sendable {
     /// Removes all successes.
     mutating func removeAll() { self = CompletionStore(hash: hash) }
 
-    private mutating func remove(_ slot: UInt32) {
+    private mutating func remove(_ slot: CompletionSlot) {
         digest &-= hashOfCompletion(slot)
         let completion = completions[slot]
         completionByName.remove(slot, hash: hash(name(slot)))
         expirations.remove(slot)
         let (earlier, later) = (completion.earlier, completion.later)
-        if earlier == noSlot { earliest = later } else { completions[earlier].later = later }
-        if later == noSlot { latest = earlier } else { completions[later].earlier = earlier }
+        if earlier == .none { earliest = later } else { completions[earlier].later = later }
+        if later == .none { latest = earlier } else { completions[later].earlier = earlier }
         texts.remove(completion.nameSlot, length: Int(completion.nameLength))
         texts.remove(completion.holderSlot, length: Int(completion.holderLength))
         let principalLength = Int(completion.principalLength)
@@ -160,7 +160,7 @@ struct CompletionStore: Sendable {
         completions.remove(slot)
     }
 
-    private func hashOfCompletion(_ slot: UInt32) -> UInt128 {
+    private func hashOfCompletion(_ slot: CompletionSlot) -> UInt128 {
         let completion = completions[slot]
         var hash = StateHash(.completion)
         hash.add(completion.claimID.rawValue)
@@ -178,9 +178,9 @@ struct CompletionStore: Sendable {
         var violations = expirations.violations()
         var sum: UInt128 = 0
         var count = 0
-        var previous = noSlot
+        var previous = CompletionSlot.none
         var next = earliest
-        while next != noSlot, count <= completions.count {
+        while next != .none, count <= completions.count {
             let row = completions[next]
             count += 1
             sum &+= hashOfCompletion(next)

@@ -6,8 +6,8 @@ internal import LeaseholdBase
 struct HistoryCapture: Sendable {
     private let historyStore: HistoryStore
     private let completionStore: CompletionStore
-    private var nextTenure: UInt32
-    private var nextCompletion: UInt32
+    private var nextTenure: TenureSlot
+    private var nextCompletion: CompletionSlot
 
     init(_ historyStore: HistoryStore, _ completionStore: CompletionStore) {
         self.historyStore = historyStore
@@ -22,10 +22,10 @@ struct HistoryCapture: Sendable {
         var scratch: [UInt8] = []
         while !chunks.hasReachedTurnLimit {
             scratch.removeAll(keepingCapacity: true)
-            if nextTenure != noSlot {
+            if nextTenure != .none {
                 encode(tenure: nextTenure, into: &scratch)
                 nextTenure = historyStore.tenures[nextTenure].later
-            } else if nextCompletion != noSlot {
+            } else if nextCompletion != .none {
                 encode(completion: nextCompletion, into: &scratch)
                 nextCompletion = completionStore.completions[nextCompletion].later
             } else {
@@ -36,7 +36,7 @@ struct HistoryCapture: Sendable {
         return false
     }
 
-    private func encode(tenure slot: UInt32, into bytes: inout [UInt8]) {
+    private func encode(tenure slot: TenureSlot, into bytes: inout [UInt8]) {
         let tenure = historyStore.tenures[slot]
         let start = SnapshotFormat.beginItem(.tenure, in: &bytes)
         for field in [
@@ -57,7 +57,7 @@ struct HistoryCapture: Sendable {
         SnapshotFormat.endItem(start, in: &bytes)
     }
 
-    private func encode(completion slot: UInt32, into bytes: inout [UInt8]) {
+    private func encode(completion slot: CompletionSlot, into bytes: inout [UInt8]) {
         let completion = completionStore.completions[slot]
         let start = SnapshotFormat.beginItem(.completion, in: &bytes)
         for field in [
@@ -99,7 +99,7 @@ extension SnapshotLoader {
         machine.historyStore.add(
             TenureRow(
                 claimID: claimID, token: token, grantedAt: grantedAt, endedAt: endedAt,
-                grantedAtWallTime: grantedAtWallTime, endedAtWallTime: endedAtWallTime, history: noSlot, reason: reason),
+                grantedAtWallTime: grantedAtWallTime, endedAtWallTime: endedAtWallTime, history: .none, reason: reason),
             named: name, holder: holder, principal: principal, note: note)
     }
 

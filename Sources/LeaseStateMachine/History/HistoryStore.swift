@@ -10,12 +10,12 @@ struct TenureRow: BitwiseCopyable, Sendable {
     var grantedAtWallTime: WallTime
     var endedAtWallTime: WallTime
     /// The lease's history, and the neighbors in it.
-    var history: UInt32
-    var older = noSlot
-    var newer = noSlot
+    var history: HistorySlot
+    var older = TenureSlot.none
+    var newer = TenureSlot.none
     /// The neighbors in the order of recording, across all leases.
-    var earlier = noSlot
-    var later = noSlot
+    var earlier = TenureSlot.none
+    var later = TenureSlot.none
     var holderSlot: UInt32 = 0
     /// The encoded ``EndNote``.
     var noteSlot: UInt32 = 0
@@ -30,28 +30,28 @@ struct TenureRow: BitwiseCopyable, Sendable {
 struct HistoryRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
-    var oldest = noSlot
-    var newest = noSlot
+    var oldest = TenureSlot.none
+    var newest = TenureSlot.none
     var count: UInt32 = 0
 }
 
 /// The last tenures of each lease. The settings limit their number per lease and in total; the oldest are removed
 /// first. About 150 bytes per tenure.
 struct HistoryStore: Sendable {
-    var tenures = SlotPool<TenureRow>()
-    var histories = SlotPool<HistoryRow>()
+    var tenures = Table<TenureRow>()
+    var histories = Table<HistoryRow>()
     var texts = ByteArena()
-    var historyByName = LookupTable(segmentBits: 10)
+    var historyByName = HashIndex<HistoryRow>(segmentBits: 10)
     /// The first and last tenure in the order of recording, across all leases.
-    var earliest = noSlot
-    var latest = noSlot
+    var earliest = TenureSlot.none
+    var latest = TenureSlot.none
     /// The sum of the hashes of the contents.
     var digest: UInt128 = 0
     let hash: SeededHash
 
     init(hash: SeededHash) { self.hash = hash }
 
-    func history(named name: RawSpan) -> UInt32? {
+    func history(named name: RawSpan) -> HistorySlot? {
         var probe = historyByName.probe(hash(name))
         while let slot = historyByName.next(&probe) {
             if self.name(slot).hasSameBytes(as: name) { return slot }
@@ -60,30 +60,30 @@ struct HistoryStore: Sendable {
     }
 
     @_lifetime(borrow self)
-    func name(_ history: UInt32) -> RawSpan {
+    func name(_ history: HistorySlot) -> RawSpan {
         texts.bytes(histories[history].nameSlot, length: Int(histories[history].nameLength))
     }
 
     @_lifetime(borrow self)
-    func holder(_ tenure: UInt32) -> RawSpan {
+    func holder(_ tenure: TenureSlot) -> RawSpan {
         holderAndPrincipal(tenure).extracting(0..<Int(tenures[tenure].holderLength))
     }
 
     /// The identity of the holder; empty without one.
     @_lifetime(borrow self)
-    func principal(_ tenure: UInt32) -> RawSpan {
+    func principal(_ tenure: TenureSlot) -> RawSpan {
         let texts = holderAndPrincipal(tenure)
         return texts.extracting(Int(tenures[tenure].holderLength)..<texts.byteCount)
     }
 
     @_lifetime(borrow self)
-    private func holderAndPrincipal(_ tenure: UInt32) -> RawSpan {
+    private func holderAndPrincipal(_ tenure: TenureSlot) -> RawSpan {
         let row = tenures[tenure]
         return texts.bytes(row.holderSlot, length: Int(row.holderLength) + Int(row.principalLength))
     }
 
     @_lifetime(borrow self)
-    func note(_ tenure: UInt32) -> RawSpan {
+    func note(_ tenure: TenureSlot) -> RawSpan {
         texts.bytes(tenures[tenure].noteSlot, length: Int(tenures[tenure].noteLength))
     }
 
@@ -92,7 +92,7 @@ struct HistoryStore: Sendable {
     /// Removes the oldest tenures if the limits leave no room for another one. Removes up to two for each one added, so
     /// that a lowered limit is reached gradually.
     mutating func evictTenures(
-        toAdd claim: UInt32, of claimStore: borrowing ClaimStore, perLease: UInt64, total: UInt64
+        toAdd claim: ClaimSlot, of claimStore: borrowing ClaimStore, perLease: UInt64, total: UInt64
     ) {
         let name = claimStore.name(ofLease: claimStore.claims[claim].lease)
         for _ in 0..<2 {
@@ -105,7 +105,7 @@ struct HistoryStore: Sendable {
 
     /// Records the tenure of an ending claim. It ends at the claim's deadline if the expiration was recorded later.
     mutating func add(
-        _ claim: UInt32, of claimStore: borrowing ClaimStore, endedAt stamp: EntryStamp, _ reason: EndReason,
+        _ claim: ClaimSlot, of claimStore: borrowing ClaimStore, endedAt stamp: EntryStamp, _ reason: EndReason,
         _ note: EndNote?
     ) {
         let row = claimStore.claims[claim]
@@ -114,7 +114,7 @@ struct HistoryStore: Sendable {
         let tenure = TenureRow(
             claimID: row.id, token: row.token, grantedAt: row.grantedAt,
             endedAt: min(row.deadline, stamp.logTime), grantedAtWallTime: row.grantedAtWallTime,
-            endedAtWallTime: stamp.wallTime, history: noSlot, reason: reason)
+            endedAtWallTime: stamp.wallTime, history: .none, reason: reason)
         unsafe add(
             tenure, named: claimStore.name(ofLease: row.lease), holder: claimStore.holder(ofClaim: claim),
             principal: claimStore.principal(ofClaim: claim), note: noteBytes.span.bytes)
@@ -141,38 +141,38 @@ struct HistoryStore: Sendable {
         tenure.noteSlot = texts.insert(note)
         tenure.noteLength = UInt16(truncatingIfNeeded: note.byteCount)
         let slot = tenures.insert(tenure)
-        if tenure.older == noSlot { histories[history].oldest = slot } else { tenures[tenure.older].newer = slot }
+        if tenure.older == .none { histories[history].oldest = slot } else { tenures[tenure.older].newer = slot }
         histories[history].newest = slot
         histories[history].count += 1
-        if latest == noSlot { earliest = slot } else { tenures[latest].later = slot }
+        if latest == .none { earliest = slot } else { tenures[latest].later = slot }
         latest = slot
         digest &+= hashOfTenure(slot)
     }
 
-    private mutating func addHistory(named name: RawSpan) -> UInt32 {
+    private mutating func addHistory(named name: RawSpan) -> HistorySlot {
         let slot = histories.insert(
             HistoryRow(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
         historyByName.insert(slot, hash: hash(name))
         return slot
     }
 
-    private mutating func remove(_ slot: UInt32) {
-        guard slot != noSlot else { return }
+    private mutating func remove(_ slot: TenureSlot) {
+        guard slot != .none else { return }
         digest &-= hashOfTenure(slot)
         let tenure = tenures[slot]
         let history = tenure.history
-        if tenure.older == noSlot {
+        if tenure.older == .none {
             histories[history].oldest = tenure.newer
         } else {
             tenures[tenure.older].newer = tenure.newer
         }
-        if tenure.newer == noSlot {
+        if tenure.newer == .none {
             histories[history].newest = tenure.older
         } else {
             tenures[tenure.newer].older = tenure.older
         }
-        if tenure.earlier == noSlot { earliest = tenure.later } else { tenures[tenure.earlier].later = tenure.later }
-        if tenure.later == noSlot { latest = tenure.earlier } else { tenures[tenure.later].earlier = tenure.earlier }
+        if tenure.earlier == .none { earliest = tenure.later } else { tenures[tenure.earlier].later = tenure.later }
+        if tenure.later == .none { latest = tenure.earlier } else { tenures[tenure.later].earlier = tenure.earlier }
         texts.remove(tenure.holderSlot, length: Int(tenure.holderLength) + Int(tenure.principalLength))
         texts.remove(tenure.noteSlot, length: Int(tenure.noteLength))
         tenures.remove(slot)
@@ -183,7 +183,7 @@ struct HistoryStore: Sendable {
         histories.remove(history)
     }
 
-    func hashOfTenure(_ slot: UInt32) -> UInt128 {
+    func hashOfTenure(_ slot: TenureSlot) -> UInt128 {
         let tenure = tenures[slot]
         var hash = StateHash(.tenure)
         hash.add(tenure.claimID.rawValue)
@@ -202,9 +202,9 @@ struct HistoryStore: Sendable {
         var violations: [String] = []
         var sum: UInt128 = 0
         var count = 0
-        var previous = noSlot
+        var previous = TenureSlot.none
         var next = earliest
-        while next != noSlot, count <= tenures.count {
+        while next != .none, count <= tenures.count {
             let tenure = tenures[next]
             count += 1
             sum &+= hashOfTenure(next)
@@ -212,7 +212,7 @@ struct HistoryStore: Sendable {
             if history(named: name(tenure.history)) != tenure.history {
                 violations.append("a history is not found by its name")
             }
-            let newer = tenure.newer == noSlot ? histories[tenure.history].newest : tenures[tenure.newer].older
+            let newer = tenure.newer == .none ? histories[tenure.history].newest : tenures[tenure.newer].older
             if newer != next { violations.append("tenure \(tenure.token) is not in its history") }
             previous = next
             next = tenure.later

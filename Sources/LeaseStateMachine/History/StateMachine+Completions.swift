@@ -33,7 +33,7 @@ extension StateMachine {
 
     /// Stores the success of a claim, unless its principal has used up its share. Otherwise one client could evict the
     /// successes of all others, whose work would then run twice.
-    private mutating func recordSuccess(of slot: UInt32, by principal: RawSpan) {
+    private mutating func recordSuccess(of slot: ClaimSlot, by principal: RawSpan) {
         let previous = completionStore.completion(named: claimStore.name(ofLease: claimStore.claims[slot].lease))
         let count = completionStore.principalUsage.usage(of: principal).count
         if previous == nil, exceedsShare(count + 1, of: UInt64(Limits.completions), for: principal) { return }
@@ -46,13 +46,13 @@ extension StateMachine {
     /// Ends the waiters whose work has now succeeded.
     /// - Complexity: O(waiters of the lease).
     private mutating func endSatisfiedWaiters(
-        by completion: UInt32, ofLease lease: UInt32, into output: inout ApplyOutput
+        by completion: CompletionSlot, ofLease lease: LeaseSlot, into output: inout ApplyOutput
     ) {
         let row = completionStore.completions[completion]
         // Without waiters, the lease may already have been removed. Its queue is then empty.
         var next = claimStore[.waiting, lease].first
         claimStore.work += Int(claimStore[.waiting, lease].count) * Work.visit
-        while next != noSlot {
+        while next != .none {
             let (waiter, details) = (next, claimStore.details(ofClaim: next))
             next = claimStore.claims[waiter].next
             guard details.oncePer > .zero, row.satisfies(requestAt: details.requestedAt, oncePer: details.oncePer)

@@ -2,7 +2,7 @@ package import LeaseModel
 internal import LeaseholdBase
 
 extension StateMachine {
-    mutating func recordTenure(of slot: UInt32, _ reason: EndReason, _ note: EndNote?) {
+    mutating func recordTenure(of slot: ClaimSlot, _ reason: EndReason, _ note: EndNote?) {
         historyStore.evictTenures(
             toAdd: slot, of: claimStore, perLease: settings.tenuresPerLease, total: settings.tenures)
         guard settings.tenuresPerLease > 0, settings.tenures > 0 else { return }
@@ -13,8 +13,8 @@ extension StateMachine {
     /// The past tenures of a lease, most recent first.
     package func history(ofLeaseNamed name: RawSpan) -> [TenureView] {
         var tenures: [TenureView] = []
-        var next = historyStore.history(named: name).map { historyStore.histories[$0].newest } ?? noSlot
-        while next != noSlot {
+        var next = historyStore.history(named: name).map { historyStore.histories[$0].newest } ?? .none
+        while next != .none {
             let row = historyStore.tenures[next]
             tenures.append(
                 TenureView(

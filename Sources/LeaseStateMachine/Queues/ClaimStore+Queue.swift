@@ -4,11 +4,11 @@ internal import LeaseholdBase
 /// The claims of a lease by phase.
 extension ClaimStore {
     /// The claims of a lease in one phase.
-    subscript(phase: ClaimPhase, lease: UInt32) -> ClaimList {
+    subscript(phase: ClaimPhase, lease: LeaseSlot) -> ClaimList {
         get {
             if phase == .holding { return leases[lease].holders }
             let queue = leases[lease].queue
-            guard queue != noSlot else { return ClaimList() }
+            guard queue != .none else { return ClaimList() }
             return phase == .waiting ? queues[queue].waiters : queues[queue].lockDelayed
         }
         set {
@@ -21,33 +21,35 @@ extension ClaimStore {
     }
 
     /// The queue row of a lease, created if necessary.
-    private mutating func queue(ofLease lease: UInt32) -> UInt32 {
-        if leases[lease].queue == noSlot { leases[lease].queue = queues.insert(QueueRow()) }
+    private mutating func queue(ofLease lease: LeaseSlot) -> QueueSlot {
+        if leases[lease].queue == .none { leases[lease].queue = queues.insert(QueueRow()) }
         return leases[lease].queue
     }
 
     /// The number of claims of a lease, including those in their lock-delay.
-    func claimCount(ofLease lease: UInt32) -> Int { takenSlotCount(ofLease: lease) + Int(self[.waiting, lease].count) }
+    func claimCount(ofLease lease: LeaseSlot) -> Int {
+        takenSlotCount(ofLease: lease) + Int(self[.waiting, lease].count)
+    }
 
     /// The number of taken slots of a lease.
-    func takenSlotCount(ofLease lease: UInt32) -> Int {
+    func takenSlotCount(ofLease lease: LeaseSlot) -> Int {
         Int(leases[lease].holders.count) + Int(self[.lockDelayed, lease].count)
     }
 
     /// Whether a lease has a free slot.
-    func hasFreeSlot(_ lease: UInt32) -> Bool {
+    func hasFreeSlot(_ lease: LeaseSlot) -> Bool {
         #if PLANTED_BUGS
         if planted(.capacityExceeded) { return takenSlotCount(ofLease: lease) <= Int(leases[lease].capacity) }
         #endif
         return takenSlotCount(ofLease: lease) < Int(leases[lease].capacity)
     }
 
-    /// The claim with the highest ID among the lock-delays of a lease, or ``noSlot``.
+    /// The claim with the highest ID among the lock-delays of a lease, or ``Slot/none``.
     /// - Complexity: O(lock-delays of the lease).
-    mutating func newestLockDelayed(ofLease lease: UInt32) -> UInt32 {
+    mutating func newestLockDelayed(ofLease lease: LeaseSlot) -> ClaimSlot {
         var newest = self[.lockDelayed, lease].first
         var next = newest
-        while next != noSlot {
+        while next != .none {
             if claims[next].id > claims[newest].id { newest = next }
             next = claims[next].next
             work += Work.visit
@@ -58,23 +60,23 @@ extension ClaimStore {
     /// Inserts a claim into the list of its phase. Holders and waiters are in the order of their IDs. Lock-delays are
     /// not ordered, because holders fail in any order.
     /// - Complexity: O(1) amortized. A transfer, and the next grant after it, take O(holders).
-    mutating func link(_ slot: UInt32) {
+    mutating func link(_ slot: ClaimSlot) {
         if claims[slot].phase == .holding, leases[claims[slot].lease].holders.count == 0 {
             // The usual case: the only holder.
             leases[claims[slot].lease].holders = ClaimList(first: slot, last: slot, count: 1)
-            claims[slot].previous = noSlot
-            claims[slot].next = noSlot
+            claims[slot].previous = .none
+            claims[slot].next = .none
             return markServicesChanged(byClaim: slot)
         }
         let claim = claims[slot]
         var list = self[claim.phase, claim.lease]
         if claim.phase == .waiting { waiterCount += 1 }
         let predecessor = predecessor(of: claim, in: list)
-        let successor = predecessor == noSlot ? list.first : claims[predecessor].next
+        let successor = predecessor == .none ? list.first : claims[predecessor].next
         claims[slot].previous = predecessor
         claims[slot].next = successor
-        if predecessor == noSlot { list.first = slot } else { claims[predecessor].next = slot }
-        if successor == noSlot { list.last = slot } else { claims[successor].previous = slot }
+        if predecessor == .none { list.first = slot } else { claims[predecessor].next = slot }
+        if successor == .none { list.last = slot } else { claims[successor].previous = slot }
         list.count += 1
         self[claim.phase, claim.lease] = list
         if claim.phase == .lockDelayed { lockDelayedByID.insert(slot, hash: hash(claim.id.rawValue)) }
@@ -84,42 +86,42 @@ extension ClaimStore {
     }
 
     /// The claim after which a claim belongs in the list of its phase.
-    private mutating func predecessor(of claim: ClaimRow, in list: ClaimList) -> UInt32 {
+    private mutating func predecessor(of claim: ClaimRow, in list: ClaimList) -> ClaimSlot {
         var predecessor = list.last
-        guard predecessor != noSlot, claim.phase == .holding, claims[predecessor].id > claim.id else {
+        guard predecessor != .none, claim.phase == .holding, claims[predecessor].id > claim.id else {
             return predecessor
         }
         // Transfers have let later waiters pass. The others are granted in the order of their IDs, so each search
         // continues where the previous holder was inserted.
         let queue = leases[claim.lease].queue
-        if queue != noSlot, queues[queue].latestHolder != noSlot { predecessor = queues[queue].latestHolder }
-        while claims[predecessor].next != noSlot, claims[claims[predecessor].next].id < claim.id {
+        if queue != .none, queues[queue].latestHolder != .none { predecessor = queues[queue].latestHolder }
+        while claims[predecessor].next != .none, claims[claims[predecessor].next].id < claim.id {
             predecessor = claims[predecessor].next
             work += Work.visit
         }
-        while predecessor != noSlot, claims[predecessor].id > claim.id {
+        while predecessor != .none, claims[predecessor].id > claim.id {
             predecessor = claims[predecessor].previous
             work += Work.visit
         }
         return predecessor
     }
 
-    mutating func unlink(_ slot: UInt32) {
+    mutating func unlink(_ slot: ClaimSlot) {
         let claim = claims[slot]
         var list = self[claim.phase, claim.lease]
-        if claim.previous == noSlot { list.first = claim.next } else { claims[claim.previous].next = claim.next }
-        if claim.next == noSlot { list.last = claim.previous } else { claims[claim.next].previous = claim.previous }
+        if claim.previous == .none { list.first = claim.next } else { claims[claim.previous].next = claim.next }
+        if claim.next == .none { list.last = claim.previous } else { claims[claim.next].previous = claim.previous }
         list.count -= 1
         if claim.phase == .waiting { waiterCount -= 1 }
         self[claim.phase, claim.lease] = list
         // The new first waiter has to be checked again.
-        if claim.phase == .waiting, claim.previous == noSlot {
+        if claim.phase == .waiting, claim.previous == .none {
             queues[leases[claim.lease].queue].hasPendingGrant = false
         }
         if claim.phase == .lockDelayed { lockDelayedByID.remove(slot, hash: hash(claim.id.rawValue)) }
         let queue = leases[claim.lease].queue
-        if queue != noSlot, queues[queue].latestHolder == slot {
-            queues[queue].latestHolder = claim.previous == noSlot ? claim.next : claim.previous
+        if queue != .none, queues[queue].latestHolder == slot {
+            queues[queue].latestHolder = claim.previous == .none ? claim.next : claim.previous
         }
         markServicesChanged(byClaim: slot)
     }
@@ -127,7 +129,7 @@ extension ClaimStore {
     // MARK: Phase changes
 
     /// Makes a waiter a holder. Its deadline does not change.
-    mutating func grant(_ slot: UInt32, _ token: FencingToken, at stamp: EntryStamp) {
+    mutating func grant(_ slot: ClaimSlot, _ token: FencingToken, at stamp: EntryStamp) {
         updateClaim(slot) { claim in
             claim.token = token
             claim.grantedAt = stamp.logTime
@@ -141,7 +143,7 @@ extension ClaimStore {
 
     /// Ends a holder and begins its lock-delay. It still counts as a drain, because the disruption that it was granted
     /// may not be over.
-    mutating func beginLockDelay(of slot: UInt32, until time: LogTime) {
+    mutating func beginLockDelay(of slot: ClaimSlot, until time: LogTime) {
         setValue(slot, to: RawSpan())
         removeFromIndexes(slot)
         updateClaim(slot) { claim in
@@ -157,7 +159,7 @@ extension ClaimStore {
     }
 
     /// Changes the TTL of a waiting or holding claim.
-    mutating func setTTL(of slot: UInt32, to ttl: Nanoseconds) {
+    mutating func setTTL(of slot: ClaimSlot, to ttl: Nanoseconds) {
         guard claims[slot].ttl != ttl else { return }
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         digest &-= hashOfClaim(slot)
@@ -165,7 +167,7 @@ extension ClaimStore {
         digest &+= hashOfClaim(slot)
     }
 
-    private mutating func updateClaim(_ slot: UInt32, _ body: (inout ClaimRow) -> Void) {
+    private mutating func updateClaim(_ slot: ClaimSlot, _ body: (inout ClaimRow) -> Void) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         unlink(slot)
         digest &-= hashOfClaim(slot) &+ Self.hash(of: claims[slot].id, deadline: claims[slot].deadline)
@@ -176,23 +178,23 @@ extension ClaimStore {
 
     // MARK: Details
 
-    func details(ofClaim slot: UInt32) -> ClaimDetails {
-        claims[slot].details == noSlot ? ClaimDetails() : details[claims[slot].details]
+    func details(ofClaim slot: ClaimSlot) -> ClaimDetails {
+        claims[slot].details == .none ? ClaimDetails() : details[claims[slot].details]
     }
 
     /// The reason of a forced end, if an administrator has ended the claim.
-    func forcedEndReason(ofClaim slot: UInt32) -> EndReason? {
-        claims[slot].details == noSlot ? nil : EndReason(rawValue: details[claims[slot].details].forcedEndReason)
+    func forcedEndReason(ofClaim slot: ClaimSlot) -> EndReason? {
+        claims[slot].details == .none ? nil : EndReason(rawValue: details[claims[slot].details].forcedEndReason)
     }
 
     /// The administrator's note on a forced end.
-    func note(ofClaim slot: UInt32) -> EndNote? {
+    func note(ofClaim slot: ClaimSlot) -> EndNote? {
         let details = details(ofClaim: slot)
         return EndNote.stored(texts.bytes(details.noteSlot, length: Int(details.noteLength)))
     }
 
     /// Makes a claim end at its deadline for an administrator's reason.
-    mutating func setForcedEnd(of slot: UInt32, reason: EndReason, note: EndNote) {
+    mutating func setForcedEnd(of slot: ClaimSlot, reason: EndReason, note: EndNote) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         var bytes: [UInt8] = []
         (note as EndNote?).encode(into: &bytes)
@@ -204,31 +206,31 @@ extension ClaimStore {
         }
     }
 
-    mutating func updateDetails(of slot: UInt32, _ body: (inout ClaimDetails) -> Void) {
+    mutating func updateDetails(of slot: ClaimSlot, _ body: (inout ClaimDetails) -> Void) {
         digest &-= hashOfDetails(slot)
         var changed = details(ofClaim: slot)
         body(&changed)
-        if claims[slot].details != noSlot { details.remove(claims[slot].details) }
-        claims[slot].details = changed.isEmpty ? noSlot : details.insert(changed)
+        if claims[slot].details != .none { details.remove(claims[slot].details) }
+        claims[slot].details = changed.isEmpty ? .none : details.insert(changed)
         digest &+= hashOfDetails(slot)
     }
 
-    mutating func removeDetails(of slot: UInt32) {
-        guard claims[slot].details != noSlot else { return }
+    mutating func removeDetails(of slot: ClaimSlot) {
+        guard claims[slot].details != .none else { return }
         let removed = details[claims[slot].details]
-        if removed.budget != noSlot { budgetStore.remove(removed.budget) }
+        if removed.budget != .none { budgetStore.remove(removed.budget) }
         texts.remove(removed.noteSlot, length: Int(removed.noteLength))
         details.remove(claims[slot].details)
-        claims[slot].details = noSlot
+        claims[slot].details = .none
     }
 
-    func queueViolations(ofLease slot: UInt32) -> [String] {
+    func queueViolations(ofLease slot: LeaseSlot) -> [String] {
         var violations: [String] = []
         if claimCount(ofLease: slot) == 0 { violations.append("lease \(slot) has no claims") }
         if takenSlotCount(ofLease: slot) > Int(leases[slot].capacity) {
             violations.append("lease \(slot) has more holders than slots")
         }
-        guard leases[slot].queue != noSlot else { return violations }
+        guard leases[slot].queue != .none else { return violations }
         if leases[slot].capacity == Limits.unlimited {
             var copy = self
             let first = lockDelays(ofLease: slot).filter({ budget(ofClaim: $0.slot) == nil }).min { $0.precedes($1) }

@@ -8,7 +8,7 @@ extension StateMachine {
     ///
     /// Holders expire before waiters, each in the order of their IDs.
     /// - Complexity: O(1) if nothing is due on the lease, otherwise O(claims of the lease).
-    mutating func recordExpirationsAndGrant(onLease lease: UInt32, into output: inout ApplyOutput) {
+    mutating func recordExpirationsAndGrant(onLease lease: LeaseSlot, into output: inout ApplyOutput) {
         #if PLANTED_BUGS
         if planted(.expiresAPulseEarly) { expireEarly(onLease: lease, into: &output) }
         #endif
@@ -19,14 +19,14 @@ extension StateMachine {
     }
 
     /// Records the due expirations of a lease without granting any waiter. Returns whether anything may have been due.
-    mutating func recordExpirations(ofLease lease: UInt32, into output: inout ApplyOutput) -> Bool {
+    mutating func recordExpirations(ofLease lease: LeaseSlot, into output: inout ApplyOutput) -> Bool {
         guard entryState.isAnythingDue, !claimStore.hasNothingDue(onLease: lease, at: logTime) else { return false }
         claimStore.work += claimStore.claimCount(ofLease: lease) * Work.visit
         // Lock-delays come last, because the expiration of a holder can begin one.
         var earliestDue = recordExpirations(in: claimStore[.holding, lease], into: &output)
         earliestDue = min(earliestDue, recordExpirations(in: claimStore[.waiting, lease], into: &output))
         var next = claimStore[.lockDelayed, lease].first
-        while next != noSlot {
+        while next != .none {
             let row = claimStore.claims[next]
             if row.deadline <= logTime {
                 marks.hit(.lockDelayOver)
@@ -45,7 +45,7 @@ extension StateMachine {
     private mutating func recordExpirations(in list: ClaimList, into output: inout ApplyOutput) -> LogTime {
         var earliestDue = LogTime.never
         var next = list.first
-        while next != noSlot {
+        while next != .none {
             let following = claimStore.claims[next].next
             if claimStore.isExpired(next, at: logTime) {
                 marks.hit(.expiredOnAccess)
@@ -65,9 +65,9 @@ extension StateMachine {
     /// immediately, continues. A first waiter that has expired is never granted (trap 49), but recorded as expired by
     /// the next entry. If its disruption budget has no room, the waiter keeps its position and the slot stays free.
     /// Otherwise, a waiter that has lost the right to hold the lease ends, and the next one follows.
-    mutating func grantWaiters(ofLease lease: UInt32, into output: inout ApplyOutput) {
+    mutating func grantWaiters(ofLease lease: LeaseSlot, into output: inout ApplyOutput) {
         let queue = claimStore.leases[lease].queue
-        guard queue != noSlot, claimStore.queues[queue].waiters.count > 0, claimStore.hasFreeSlot(lease) else { return }
+        guard queue != .none, claimStore.queues[queue].waiters.count > 0, claimStore.hasFreeSlot(lease) else { return }
         #if PLANTED_BUGS
         if planted(.twoGrantsPerEntry) { claimStore.queues[queue].lastGrant = .zero }
         if planted(.queueServedLastFirst) { return grant(claimStore.queues[queue].waiters.last, into: &output) }
@@ -93,7 +93,7 @@ extension StateMachine {
             }
             endWaiterWithoutRight(first, into: &output)
             first = claimStore[.waiting, lease].first
-            guard first != noSlot else { return }
+            guard first != .none else { return }
         }
         grant(first, into: &output)
         #if PLANTED_BUGS
@@ -105,7 +105,7 @@ extension StateMachine {
     }
 
     /// Makes a waiter a holder, with this entry's index as its token.
-    mutating func grant(_ slot: UInt32, into output: inout ApplyOutput) {
+    mutating func grant(_ slot: ClaimSlot, into output: inout ApplyOutput) {
         marks.hit(.waiterGranted)
         if claimStore.budget(ofClaim: slot) != nil { marks.hit(.waiterGrantedUnderBudget) }
         entryState.lastCountedWaiter = nil
@@ -122,7 +122,7 @@ extension StateMachine {
 
     /// The queue position of a waiting claim, counted up to ``Limits/maxQueuePosition``. Also returns that maximum once
     /// this entry has counted ``Limits/queuePositionsPerEntry``. The result does not depend on earlier entries.
-    mutating func queuePosition(ofWaiter slot: UInt32) -> UInt32 {
+    mutating func queuePosition(ofWaiter slot: ClaimSlot) -> UInt32 {
         let claim = claimStore.claims[slot]
         // Often one entry renews many waiters of the same lease. Beyond the maximum position nothing needs to be
         // counted again.
@@ -141,16 +141,16 @@ extension StateMachine {
 extension ClaimStore {
     /// The queue position of a waiting claim among those that have not expired.
     /// - Complexity: O(position), up to ``Limits/maxQueuePosition``.
-    func queuePosition(ofWaiter slot: UInt32, at time: LogTime) -> UInt32 {
+    func queuePosition(ofWaiter slot: ClaimSlot, at time: LogTime) -> UInt32 {
         countWaiters(upTo: slot, at: time).position
     }
 
     /// The queue position of a waiting claim, and the number of expired waiters that were skipped to find it.
-    fileprivate func countWaiters(upTo slot: UInt32, at time: LogTime) -> (position: UInt32, expiredCount: Int) {
+    fileprivate func countWaiters(upTo slot: ClaimSlot, at time: LogTime) -> (position: UInt32, expiredCount: Int) {
         var position: UInt32 = 1
         var expiredCount = 0
         var next = self[.waiting, claims[slot].lease].first
-        while next != slot, next != noSlot, position < Limits.maxQueuePosition {
+        while next != slot, next != .none, position < Limits.maxQueuePosition {
             if isExpired(next, at: time) { expiredCount += 1 } else { position += 1 }
             next = claims[next].next
         }
@@ -165,7 +165,7 @@ extension StateMachine {
         var view = QueueView(waiters: [])
         guard let lease = claimStore.lease(named: name) else { return view }
         var next = claimStore[.waiting, lease].first
-        while next != noSlot, view.waiters.count < Limits.holdersPerView {
+        while next != .none, view.waiters.count < Limits.holdersPerView {
             let claim = claimStore.claims[next]
             if !claimStore.isExpired(next, at: logTime) {
                 view.waiters.append(

@@ -10,15 +10,15 @@ struct PrincipalUsage: Sendable {
         var bytes = 0
     }
 
-    private struct Entry: BitwiseCopyable, Sendable {
+    private struct Row: BitwiseCopyable, Sendable {
         var nameSlot: UInt32
         var nameLength: UInt8
         var usage = Usage()
     }
 
-    private var entries = SlotPool<Entry>()
+    private var rows = Table<Row>()
     private var names = ByteArena()
-    private var entryByName = LookupTable(segmentBits: 4)
+    private var rowByName = HashIndex<Row>(segmentBits: 4)
     /// Needs no lookup, because without TLS all rows are anonymous.
     private var anonymous = Usage()
     private let hash: SeededHash
@@ -27,7 +27,7 @@ struct PrincipalUsage: Sendable {
 
     /// - Complexity: O(1).
     func usage(of principal: RawSpan) -> Usage {
-        principal.byteCount == 0 ? anonymous : slot(of: principal).map { entries[$0].usage } ?? Usage()
+        principal.byteCount == 0 ? anonymous : slot(of: principal).map { rows[$0].usage } ?? Usage()
     }
 
     /// Changes the usage of a principal. Negative numbers reduce it.
@@ -38,12 +38,12 @@ struct PrincipalUsage: Sendable {
             return
         }
         let slot = slot(of: principal) ?? insert(principal)
-        entries[slot].usage.count += count
-        entries[slot].usage.bytes += bytes
-        guard entries[slot].usage.count == 0 else { return }
-        entryByName.remove(slot, hash: hash(principal))
-        names.remove(entries[slot].nameSlot, length: principal.byteCount)
-        entries.remove(slot)
+        rows[slot].usage.count += count
+        rows[slot].usage.bytes += bytes
+        guard rows[slot].usage.count == 0 else { return }
+        rowByName.remove(slot, hash: hash(principal))
+        names.remove(rows[slot].nameSlot, length: principal.byteCount)
+        rows.remove(slot)
     }
 
     /// Changes the usage of a principal whose name is the end of a stored text.
@@ -53,19 +53,19 @@ struct PrincipalUsage: Sendable {
         add(count: count, bytes: bytes, for: texts.bytes(slot, length: name.upperBound).extracting(name))
     }
 
-    private func slot(of principal: RawSpan) -> UInt32? {
-        var probe = entryByName.probe(hash(principal))
-        while let slot = entryByName.next(&probe) {
-            let name = names.bytes(entries[slot].nameSlot, length: Int(entries[slot].nameLength))
+    private func slot(of principal: RawSpan) -> Slot<Row>? {
+        var probe = rowByName.probe(hash(principal))
+        while let slot = rowByName.next(&probe) {
+            let name = names.bytes(rows[slot].nameSlot, length: Int(rows[slot].nameLength))
             if name.hasSameBytes(as: principal) { return slot }
         }
         return nil
     }
 
-    private mutating func insert(_ principal: RawSpan) -> UInt32 {
-        let slot = entries.insert(
-            Entry(nameSlot: names.insert(principal), nameLength: UInt8(truncatingIfNeeded: principal.byteCount)))
-        entryByName.insert(slot, hash: hash(principal))
+    private mutating func insert(_ principal: RawSpan) -> Slot<Row> {
+        let slot = rows.insert(
+            Row(nameSlot: names.insert(principal), nameLength: UInt8(truncatingIfNeeded: principal.byteCount)))
+        rowByName.insert(slot, hash: hash(principal))
         return slot
     }
 }

@@ -40,14 +40,14 @@ struct QuotaStore: Sendable {
     }
 
     /// Counts a claim that was added to the store.
-    mutating func add(_ claim: UInt32, of claimStore: borrowing ClaimStore) {
+    mutating func add(_ claim: ClaimSlot, of claimStore: borrowing ClaimStore) {
         add(
             name: claimStore.name(ofLease: claimStore.claims[claim].lease),
             principal: claimStore.principal(ofClaim: claim))
     }
 
     /// Uncounts a claim that is about to be removed from the store.
-    mutating func remove(_ claim: UInt32, of claimStore: borrowing ClaimStore) {
+    mutating func remove(_ claim: ClaimSlot, of claimStore: borrowing ClaimStore) {
         remove(
             name: claimStore.name(ofLease: claimStore.claims[claim].lease),
             principal: claimStore.principal(ofClaim: claim))

@@ -20,7 +20,7 @@ extension StateMachine {
 
     /// Returns the error for the limit that one more claim would exceed, or nil. A claim that is granted immediately
     /// and replaces a missing member does not count as an additional one.
-    func limitError(for command: borrowing AcquireView, by principal: RawSpan, on lease: UInt32?, isGranted: Bool)
+    func limitError(for command: borrowing AcquireView, by principal: RawSpan, on lease: LeaseSlot?, isGranted: Bool)
         -> LeaseError?
     {
         if let lease, UInt64(claimStore.claimCount(ofLease: lease)) >= settings.claimsPerLease,
@@ -47,7 +47,7 @@ extension StateMachine {
     }
 
     /// Whether the next holder of the lease replaces a missing member.
-    private func hasMemberToReplace(onLease lease: UInt32) -> Bool {
+    private func hasMemberToReplace(onLease lease: LeaseSlot) -> Bool {
         claimStore.leases[lease].capacity == Limits.unlimited && claimStore.hasUnreplacedMembers(ofLease: lease)
     }
 
@@ -91,7 +91,7 @@ extension StateMachine {
     func quotaViolations() -> [String] {
         var counts = [UInt64](repeating: 0, count: quotaStore.quotas.count)
         var anonymous: UInt64 = 0
-        for slot in 0..<UInt32(claimStore.claims.slotCount)
+        for slot in claimStore.claims.allSlots
         where claimStore.claims[slot].id.rawValue > 0 && claimStore.claims[slot].phase != .lockDelayed {
             let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
             if claimStore.claims[slot].principalLength == 0 { anonymous += 1 }

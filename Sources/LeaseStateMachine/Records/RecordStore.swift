@@ -21,10 +21,10 @@ struct RecordStore: Sendable {
     }
 
     private var entries: [Entry?] = []
-    private var freeSlots: [UInt32] = []
-    private(set) var nameOrder = OrderedIndex()
+    private var freeSlots: [RecordSlot] = []
+    private(set) var nameOrder = NameIndex<Entry>()
     /// Records with a TTL, by expiration time.
-    private(set) var expirations = SlotHeap()
+    private(set) var expirations = TimeIndex<Entry>()
     /// The claims of each session's keys, in ascending order. Never iterated.
     private var keysBySession: [ClaimID: [ClaimID]] = [:]
     /// The total size of all contents.
@@ -43,13 +43,13 @@ struct RecordStore: Sendable {
     // MARK: Lookups
 
     /// The entry in a slot that is in use.
-    subscript(slot: UInt32) -> Entry {
-        guard let entry = entries[Int(slot)] else { preconditionFailure("the slot is in use") }
+    subscript(slot: RecordSlot) -> Entry {
+        guard let entry = entries[slot.index] else { preconditionFailure("the slot is in use") }
         return entry
     }
 
     /// - Complexity: O(log records).
-    func slot(named name: RawSpan) -> UInt32? {
+    func slot(named name: RawSpan) -> RecordSlot? {
         guard let slot = nameOrder.closest(to: name) else { return nil }
         return difference(between: name, andNameOf: slot) == nil ? slot : nil
     }
@@ -72,7 +72,7 @@ struct RecordStore: Sendable {
         }
     }
 
-    private func difference(between name: RawSpan, andNameOf slot: UInt32) -> CriticalBit? {
+    private func difference(between name: RawSpan, andNameOf slot: RecordSlot) -> CriticalBit? {
         let key = self[slot].key
         return unsafe CriticalBit(between: name, and: key.span.bytes)
     }
@@ -82,28 +82,28 @@ struct RecordStore: Sendable {
     /// Adds an entry, or replaces the one with the same name.
     mutating func store(_ entry: Entry) {
         let name = unsafe entry.key.span.bytes
-        let slot: UInt32
+        let slot: RecordSlot
         if let existing = self.slot(named: name) {
             slot = existing
             unindex(slot)
         } else {
             if freeSlots.isEmpty {
-                freeSlots.append(UInt32(entries.count))
+                freeSlots.append(RecordSlot(UInt32(entries.count)))
                 entries.append(nil)
             }
             slot = freeSlots.removeLast()
             let path = nameOrder.path(to: name)
-            let difference = path.slot.flatMap { self.difference(between: name, andNameOf: $0) }
+            let difference = path.slot.flatMap { self.difference(between: name, andNameOf: RecordSlot($0)) }
             nameOrder.insert(slot, key: name, difference: difference, at: path)
         }
-        entries[Int(slot)] = entry
+        entries[slot.index] = entry
         index(slot)
     }
 
     /// Changes when the record in a slot expires. The record must have a TTL.
-    mutating func setExpiration(of slot: UInt32, to time: LogTime) {
+    mutating func setExpiration(of slot: RecordSlot, to time: LogTime) {
         digest &-= self[slot].expirationDigest
-        entries[Int(slot)]?.expiresAt = time
+        entries[slot.index]?.expiresAt = time
         digest &+= self[slot].expirationDigest
         expirations.update(slot, key: time.rawValue)
     }
@@ -113,11 +113,11 @@ struct RecordStore: Sendable {
         guard let slot = slot(named: name) else { return }
         unindex(slot)
         nameOrder.remove(slot, key: name)
-        entries[Int(slot)] = nil
+        entries[slot.index] = nil
         freeSlots.append(slot)
     }
 
-    private mutating func index(_ slot: UInt32) {
+    private mutating func index(_ slot: RecordSlot) {
         let entry = self[slot]
         digest &+= entry.digest
         contentBytes += entry.record.byteCount
@@ -132,7 +132,7 @@ struct RecordStore: Sendable {
         keysBySession[entry.session, default: []].insert(claim, at: position)
     }
 
-    private mutating func unindex(_ slot: UInt32) {
+    private mutating func unindex(_ slot: RecordSlot) {
         let entry = self[slot]
         digest &-= entry.digest
         contentBytes -= entry.record.byteCount

@@ -42,9 +42,9 @@ extension StateMachine {
     /// - Complexity: O(log records + expired holders of the lease).
     package func recordPage(named name: RawSpan, withContent hasContent: Bool = true) -> RecordPage {
         var page = RecordPage(records: record(named: name).map { [$0.shown(withContent: hasContent)] } ?? [])
-        var next = claimStore.lease(named: name).map { claimStore.leases[$0].holders.first } ?? noSlot
-        while next != noSlot, claimStore.isExpired(next, at: logTime) { next = claimStore.claims[next].next }
-        if next != noSlot {
+        var next = claimStore.lease(named: name).map { claimStore.leases[$0].holders.first } ?? .none
+        while next != .none, claimStore.isExpired(next, at: logTime) { next = claimStore.claims[next].next }
+        if next != .none {
             page.holder = .init(
                 claimID: claimStore.claims[next].id, label: Text.string(claimStore.holder(ofClaim: next)))
         }

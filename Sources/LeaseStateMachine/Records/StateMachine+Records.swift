@@ -49,13 +49,13 @@ extension StateMachine {
     /// The live claim that a write names. For a lock, that is the session.
     private mutating func findClaim(
         for write: borrowing RecordWriteView, by principal: RawSpan, into output: inout ApplyOutput
-    ) -> UInt32? {
+    ) -> ClaimSlot? {
         let name = write.action == .lock ? write.holder : write.claim.name
         return findLiveClaim(write.claim.id, name: name, principal: principal, into: &output)
     }
 
     /// Returns the error if a write does not come from a holder although it has to, or nil.
-    private mutating func fencingError(for write: borrowing RecordWriteView, by principal: RawSpan, _ claim: UInt32?)
+    private mutating func fencingError(for write: borrowing RecordWriteView, by principal: RawSpan, _ claim: ClaimSlot?)
         -> LeaseError?
     {
         let action = write.action
@@ -159,7 +159,7 @@ extension StateMachine {
     /// Acquires the lease of a record, for a session if there is one.
     private mutating func acquire(
         for entry: inout RecordStore.Entry, _ write: borrowing RecordWriteView, _ header: borrowing RequestHeaderView,
-        session: UInt32?,
+        session: ClaimSlot?,
         into output: inout ApplyOutput
     ) -> Outcome {
         let outcome =
@@ -173,7 +173,7 @@ extension StateMachine {
     }
 
     /// Extends a claim by a new TTL. The deadline never moves back: the client may have missed this answer.
-    private mutating func renew(_ slot: UInt32, by ttl: Nanoseconds, into output: inout ApplyOutput) {
+    private mutating func renew(_ slot: ClaimSlot, by ttl: Nanoseconds, into output: inout ApplyOutput) {
         let claim = claimStore.claims[slot]
         let remaining = claim.deadline - logTime
         output.renewalMargins.append(remaining)
@@ -187,7 +187,7 @@ extension StateMachine {
     }
 
     /// Makes a record in a reserved namespace name the holder of a claim.
-    private func nameHolder(_ slot: UInt32, in entry: inout RecordStore.Entry) {
+    private func nameHolder(_ slot: ClaimSlot, in entry: inout RecordStore.Entry) {
         guard ReservedNamespace(of: claimStore.name(ofLease: claimStore.claims[slot].lease)) != nil else { return }
         entry.record.holder = Text.string(claimStore.holder(ofClaim: slot))
         entry.record.token = claimStore.claims[slot].token
@@ -216,7 +216,7 @@ extension StateMachine {
     // MARK: Ends of claims
 
     /// Updates the record of a lease whose holder ends: its TTL begins again, and a key of a session is unlocked.
-    mutating func updateRecord(atEndOf claim: UInt32, _ reason: EndReason, into output: inout ApplyOutput) {
+    mutating func updateRecord(atEndOf claim: ClaimSlot, _ reason: EndReason, into output: inout ApplyOutput) {
         guard let slot = recordStore.slot(named: claimStore.name(ofLease: claimStore.claims[claim].lease)) else {
             return
         }
@@ -227,7 +227,7 @@ extension StateMachine {
 
     /// Removes a holder from the record that names it. Clients of reserved namespaces notice a loss only this way.
     /// - Parameter mayDelete: Whether to delete a key whose session has asked for that.
-    mutating func removeHolder(_ claim: UInt32, mayDelete: Bool, into output: inout ApplyOutput) {
+    mutating func removeHolder(_ claim: ClaimSlot, mayDelete: Bool, into output: inout ApplyOutput) {
         guard var entry = recordStore.entry(named: claimStore.name(ofLease: claimStore.claims[claim].lease)),
             !entry.record.holder.isEmpty, entry.record.token == claimStore.claims[claim].token
         else { return }

@@ -10,7 +10,7 @@ extension StateMachine {
     /// deadline.
     mutating func lock(
         _ entry: inout RecordStore.Entry, _ write: borrowing RecordWriteView, _ header: borrowing RequestHeaderView,
-        session: UInt32,
+        session: ClaimSlot,
         into output: inout ApplyOutput
     ) -> Outcome {
         let (id, ttl) = (claimStore.claims[session].id, claimStore.claims[session].ttl)
@@ -34,7 +34,7 @@ extension StateMachine {
 
     /// Extends the keys of a session to its deadline, except those that its owner may no longer hold.
     /// - Complexity: O(keys of the session).
-    mutating func extendKeys(ofSession slot: UInt32) {
+    mutating func extendKeys(ofSession slot: ClaimSlot) {
         #if PLANTED_BUGS
         if planted(.keysNotRenewedWithSession) { return }
         #endif

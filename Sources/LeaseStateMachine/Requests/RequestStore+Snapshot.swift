@@ -15,7 +15,7 @@ struct RequestCapture: Sendable {
     /// Instances with a higher contact number are newer than the snapshot, or have made contact since.
     fileprivate var lastContactNumber: UInt64 = 0
     /// The next instance to write from the store.
-    var cursor = noSlot
+    var cursor = InstanceSlot.none
     fileprivate var savedInstances = SavedItems()
     /// The saved instances by contact number.
     fileprivate var order = SlotHeap()
@@ -43,7 +43,7 @@ extension RequestStore {
 
     /// Saves an instance that is about to change.
     /// - Complexity: O(n log n) in its requests, whose number the settings limit.
-    mutating func saveInstanceForSnapshot(_ instance: UInt32) {
+    mutating func saveInstanceForSnapshot(_ instance: InstanceSlot) {
         guard instances[instance].captureNumber != capture.number else { return }
         instances[instance].captureNumber = capture.number
         var scratch: [UInt8] = []
@@ -54,7 +54,7 @@ extension RequestStore {
         swap(&scratch, &capture.scratch)
     }
 
-    private func encode(_ instance: UInt32, into bytes: inout [UInt8]) {
+    private func encode(_ instance: InstanceSlot, into bytes: inout [UInt8]) {
         let row = instances[instance]
         let start = SnapshotFormat.beginItem(.instance, in: &bytes)
         bytes.append(uint64: row.instance.rawValue)
@@ -68,10 +68,10 @@ extension RequestStore {
             if row.requestCount == 1 { encode(request: row.firstRequest, into: &bytes) }
             return
         }
-        var slots: [UInt32] = []
+        var slots: [RequestSlot] = []
         slots.reserveCapacity(Int(row.requestCount))
         var next = row.firstRequest
-        while next != noSlot {
+        while next != .none {
             slots.append(next)
             next = requests[next].next
         }
@@ -79,7 +79,7 @@ extension RequestStore {
         for slot in slots { encode(request: slot, into: &bytes) }
     }
 
-    private func encode(request slot: UInt32, into bytes: inout [UInt8]) {
+    private func encode(request slot: RequestSlot, into bytes: inout [UInt8]) {
         let request = requests[slot]
         let start = SnapshotFormat.beginItem(.request, in: &bytes)
         bytes.append(uint64: request.sequence.rawValue)
@@ -94,12 +94,12 @@ extension RequestStore {
     /// Writes instances until the limit of this turn is reached. Returns whether all are written.
     mutating func writeInstances(into chunks: inout SnapshotChunkWriter) -> Bool {
         while !chunks.hasReachedTurnLimit {
-            while capture.cursor != noSlot, instances[capture.cursor].captureNumber == capture.number {
+            while capture.cursor != .none, instances[capture.cursor].captureNumber == capture.number {
                 // All instances after it have made contact since the snapshot began. There may be many, so stop here.
                 let isNewer = instances[capture.cursor].contactNumber > capture.lastContactNumber
-                capture.cursor = isNewer ? noSlot : instances[capture.cursor].later
+                capture.cursor = isNewer ? .none : instances[capture.cursor].later
             }
-            let nextNumber = capture.cursor == noSlot ? UInt64.max : instances[capture.cursor].contactNumber
+            let nextNumber = capture.cursor == .none ? UInt64.max : instances[capture.cursor].contactNumber
             if let saved = capture.order.first, saved.key < nextNumber {
                 chunks.add(capture.savedInstances.items(saved.slot), to: .instances)
                 capture.savedInstances.remove(saved.slot)
@@ -134,7 +134,7 @@ extension SnapshotLoader {
             principal.isPrintableText
         else { throw SnapshotItemError("invalid client instance") }
         guard lastContact <= machine.logTime,
-            mostRecent == noSlot || machine.requestStore.instances[mostRecent].lastContact <= lastContact
+            mostRecent == .none || machine.requestStore.instances[mostRecent].lastContact <= lastContact
         else { throw SnapshotItemError("instances are out of order") }
         instance = machine.requestStore.addInstance(number, of: principal, at: lastContact)
         machine.requestStore.recordContact(with: instance, at: lastContact, lowestUnanswered: lowestUnanswered)
@@ -148,7 +148,7 @@ extension SnapshotLoader {
         let claim = ClaimID(try body.uint64())
         let kind = RequestRow.Kind(rawValue: try body.byte())
         let answer = try body.slice(Int(try body.uint16()))
-        guard instance != noSlot else { throw SnapshotItemError("request without a client instance") }
+        guard instance != .none else { throw SnapshotItemError("request without a client instance") }
         let owner = machine.requestStore.instances[instance]
         guard sequence > lastSequence, sequence >= owner.lowestUnanswered else {
             throw SnapshotItemError("requests are out of order")

@@ -9,17 +9,17 @@ struct InstanceRow: BitwiseCopyable, Sendable {
     var lowestUnanswered: RequestSequence
     var lastContact: LogTime
     /// The neighbors in the order of last contact.
-    var earlier: UInt32
-    var later: UInt32
+    var earlier: InstanceSlot
+    var later: InstanceSlot
     /// The instance's requests as a linked list in no particular order.
-    var firstRequest: UInt32
+    var firstRequest: RequestSlot
     var requestCount: UInt32
     /// Increases with every contact of any instance. Differs between nodes.
     var contactNumber: UInt64 = 0
     /// The number of the last snapshot for which the instance needs no further saving.
     var captureNumber: UInt32 = 0
     /// The principal that the instance belongs to. None without an identity.
-    var principal = noSlot
+    var principal = PrincipalSlot.none
 }
 
 /// A principal with client instances.
@@ -39,9 +39,9 @@ struct RequestRow: BitwiseCopyable, Sendable {
     var contentHash: UInt64
     /// The claim, if an acquire created one.
     var claimID: ClaimID
-    var owner: UInt32
-    var previous: UInt32
-    var next: UInt32
+    var owner: InstanceSlot
+    var previous: RequestSlot
+    var next: RequestSlot
     /// The encoded outcome, for all other outcomes.
     var textSlot: UInt32
     var textLength: UInt16
@@ -60,20 +60,20 @@ struct RequestRow: BitwiseCopyable, Sendable {
 /// The stored outcomes that make requests take effect exactly once (Ongaro's thesis, section 6.3). For each client
 /// instance: its lowest unanswered request, and the outcomes of this and later requests.
 struct RequestStore: Sendable {
-    var instances = SlotPool<InstanceRow>()
-    var requests = SlotPool<RequestRow>()
+    var instances = Table<InstanceRow>()
+    var requests = Table<RequestRow>()
     var texts = ByteArena()
     /// The ``Work`` of removing requests in the current entry.
     var work = 0
-    var instanceByNumber = LookupTable(segmentBits: 10)
-    var requestByID = LookupTable(segmentBits: 10)
-    private var principals = SlotPool<PrincipalRow>()
-    private var principalByName = LookupTable(segmentBits: 4)
+    var instanceByNumber = HashIndex<InstanceRow>(segmentBits: 10)
+    var requestByID = HashIndex<RequestRow>(segmentBits: 10)
+    private var principals = Table<PrincipalRow>()
+    private var principalByName = HashIndex<PrincipalRow>(segmentBits: 4)
     /// How many instances are requests with a key.
     private(set) var keyedCount: UInt64 = 0
     /// The instances with the least and most recent contact.
-    var leastRecent: UInt32 = noSlot
-    var mostRecent: UInt32 = noSlot
+    var leastRecent = InstanceSlot.none
+    var mostRecent = InstanceSlot.none
     /// The sum of the hashes of the contents.
     var digest: UInt128 = 0
     /// The contact number of the most recent instance.
@@ -86,7 +86,7 @@ struct RequestStore: Sendable {
 
     // MARK: Lookups
 
-    func instance(_ number: ClientInstance, of principal: RawSpan) -> UInt32? {
+    func instance(_ number: ClientInstance, of principal: RawSpan) -> InstanceSlot? {
         var probe = instanceByNumber.probe(hash(number.rawValue))
         while let slot = instanceByNumber.next(&probe) {
             guard instances[slot].instance == number else { continue }
@@ -97,9 +97,9 @@ struct RequestStore: Sendable {
 
     /// The principal of an instance.
     @_lifetime(borrow self)
-    func principal(of instance: UInt32) -> RawSpan {
+    func principal(of instance: InstanceSlot) -> RawSpan {
         let owner = instances[instance].principal
-        if owner == noSlot { return RawSpan() }
+        if owner == .none { return RawSpan() }
         return texts.bytes(principals[owner].nameSlot, length: Int(principals[owner].nameLength))
     }
 
@@ -119,12 +119,12 @@ struct RequestStore: Sendable {
     }
 
     /// How many requests the principal of an instance has. Zero without an identity.
-    func requestCount(ofOwnerOf instance: UInt32) -> UInt64 {
+    func requestCount(ofOwnerOf instance: InstanceSlot) -> UInt64 {
         let owner = instances[instance].principal
-        return owner == noSlot ? 0 : principals[owner].requestCount
+        return owner == .none ? 0 : principals[owner].requestCount
     }
 
-    private func slot(ofPrincipal name: RawSpan) -> UInt32? {
+    private func slot(ofPrincipal name: RawSpan) -> PrincipalSlot? {
         guard name.byteCount > 0 else { return nil }
         var probe = principalByName.probe(hash(name))
         while let slot = principalByName.next(&probe) {
@@ -134,7 +134,7 @@ struct RequestStore: Sendable {
         return nil
     }
 
-    func request(_ sequence: RequestSequence, of instance: UInt32) -> UInt32? {
+    func request(_ sequence: RequestSequence, of instance: InstanceSlot) -> RequestSlot? {
         var probe = requestByID.probe(hash(instances[instance].instance.rawValue, sequence.rawValue))
         while let slot = requestByID.next(&probe) {
             if requests[slot].sequence == sequence, requests[slot].owner == instance { return slot }
@@ -144,23 +144,23 @@ struct RequestStore: Sendable {
 
     /// The encoded ``Outcome`` of a request.
     @_lifetime(borrow self)
-    func answer(_ slot: UInt32) -> RawSpan {
+    func answer(_ slot: RequestSlot) -> RawSpan {
         texts.bytes(requests[slot].textSlot, length: Int(requests[slot].textLength))
     }
 
     // MARK: Instances
 
     /// Adds a client instance that is not stored yet. Returns its slot.
-    mutating func addInstance(_ instance: ClientInstance, of principal: RawSpan, at time: LogTime) -> UInt32 {
-        var owner = noSlot
+    mutating func addInstance(_ instance: ClientInstance, of principal: RawSpan, at time: LogTime) -> InstanceSlot {
+        var owner = PrincipalSlot.none
         if principal.byteCount > 0 {
             owner = slot(ofPrincipal: principal) ?? addPrincipal(principal)
             principals[owner].instanceCount += 1
         }
         let slot = instances.insert(
             InstanceRow(
-                instance: instance, lowestUnanswered: RequestSequence(0), lastContact: time, earlier: noSlot,
-                later: noSlot, firstRequest: noSlot, requestCount: 0, captureNumber: capture.number,
+                instance: instance, lowestUnanswered: RequestSequence(0), lastContact: time, earlier: .none,
+                later: .none, firstRequest: .none, requestCount: 0, captureNumber: capture.number,
                 principal: owner))
         linkAsMostRecent(slot)
         instanceByNumber.insert(slot, hash: hash(instance.rawValue))
@@ -168,7 +168,7 @@ struct RequestStore: Sendable {
         return slot
     }
 
-    private mutating func addPrincipal(_ name: RawSpan) -> UInt32 {
+    private mutating func addPrincipal(_ name: RawSpan) -> PrincipalSlot {
         let slot = principals.insert(
             PrincipalRow(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
         principalByName.insert(slot, hash: hash(name))
@@ -176,8 +176,8 @@ struct RequestStore: Sendable {
     }
 
     /// Uncounts an instance, and removes a principal with its last one.
-    private mutating func removeInstance(fromPrincipal slot: UInt32) {
-        guard slot != noSlot else { return }
+    private mutating func removeInstance(fromPrincipal slot: PrincipalSlot) {
+        guard slot != .none else { return }
         principals[slot].instanceCount -= 1
         guard principals[slot].instanceCount == 0 else { return }
         let (nameSlot, length) = (principals[slot].nameSlot, Int(principals[slot].nameLength))
@@ -190,7 +190,7 @@ struct RequestStore: Sendable {
     /// answers the client has received.
     /// - Complexity: O(requests removed or stored, whichever is less).
     mutating func recordContact(
-        with slot: UInt32, at time: LogTime, lowestUnanswered: RequestSequence = RequestSequence(0)
+        with slot: InstanceSlot, at time: LogTime, lowestUnanswered: RequestSequence = RequestSequence(0)
     ) {
         let previous = instances[slot].lowestUnanswered
         let lowestUnanswered = max(previous, lowestUnanswered)
@@ -206,12 +206,13 @@ struct RequestStore: Sendable {
         digest &+= hashOfInstance(slot)
         if previous < .keyed, lowestUnanswered >= .keyed {
             keyedCount += 1
-            if instances[slot].principal != noSlot { principals[instances[slot].principal].keyedCount += 1 }
+            if instances[slot].principal != .none { principals[instances[slot].principal].keyedCount += 1 }
         }
         if lowestUnanswered > previous { removeRequests(of: slot, from: previous, below: lowestUnanswered) }
     }
 
-    private mutating func removeRequests(of slot: UInt32, from start: RequestSequence, below end: RequestSequence) {
+    private mutating func removeRequests(of slot: InstanceSlot, from start: RequestSequence, below end: RequestSequence)
+    {
         work += Int(min(end - start, UInt64(instances[slot].requestCount))) * Work.reorder
         if end - start <= UInt64(instances[slot].requestCount) {
             var sequence = start
@@ -221,7 +222,7 @@ struct RequestStore: Sendable {
             }
         } else {
             var next = instances[slot].firstRequest
-            while next != noSlot {
+            while next != .none {
                 let current = next
                 next = requests[current].next
                 if requests[current].sequence < end { removeRequest(current) }
@@ -234,9 +235,9 @@ struct RequestStore: Sendable {
 
     /// Finds a request of an instance. The newest one needs no lookup, and most clients have only one request in
     /// flight.
-    private func recentRequest(_ sequence: RequestSequence, of slot: UInt32) -> UInt32? {
+    private func recentRequest(_ sequence: RequestSequence, of slot: InstanceSlot) -> RequestSlot? {
         let first = instances[slot].firstRequest
-        if first != noSlot, requests[first].sequence == sequence { return first }
+        if first != .none, requests[first].sequence == sequence { return first }
         return request(sequence, of: slot)
     }
 
@@ -245,17 +246,17 @@ struct RequestStore: Sendable {
     mutating func removeInactiveInstances(before time: LogTime, atMost count: Int) -> Bool {
         var remaining = count
         while remaining > 0 {
-            guard leastRecent != noSlot, instances[leastRecent].lastContact < time else { return remaining < count }
+            guard leastRecent != .none, instances[leastRecent].lastContact < time else { return remaining < count }
             let slot = leastRecent
             remaining -= 1 + Int(instances[slot].requestCount)
             work += (1 + Int(instances[slot].requestCount)) * Work.reorder
             if capture.isActive { saveInstanceForSnapshot(slot) }
-            while instances[slot].firstRequest != noSlot { removeRequest(instances[slot].firstRequest) }
+            while instances[slot].firstRequest != .none { removeRequest(instances[slot].firstRequest) }
             digest &-= hashOfInstance(slot)
             instanceByNumber.remove(slot, hash: hash(instances[slot].instance.rawValue))
             if instances[slot].lowestUnanswered >= .keyed {
                 keyedCount -= 1
-                if instances[slot].principal != noSlot { principals[instances[slot].principal].keyedCount -= 1 }
+                if instances[slot].principal != .none { principals[instances[slot].principal].keyedCount -= 1 }
             }
             removeInstance(fromPrincipal: instances[slot].principal)
             unlink(slot)
@@ -264,19 +265,19 @@ struct RequestStore: Sendable {
         return count > 0
     }
 
-    private mutating func unlink(_ slot: UInt32) {
+    private mutating func unlink(_ slot: InstanceSlot) {
         let (earlier, later) = (instances[slot].earlier, instances[slot].later)
         if capture.cursor == slot { capture.cursor = later }
-        if earlier == noSlot { leastRecent = later } else { instances[earlier].later = later }
-        if later == noSlot { mostRecent = earlier } else { instances[later].earlier = earlier }
+        if earlier == .none { leastRecent = later } else { instances[earlier].later = later }
+        if later == .none { mostRecent = earlier } else { instances[later].earlier = earlier }
     }
 
-    mutating func linkAsMostRecent(_ slot: UInt32) {
+    mutating func linkAsMostRecent(_ slot: InstanceSlot) {
         lastContactNumber += 1
         instances[slot].contactNumber = lastContactNumber
         instances[slot].earlier = mostRecent
-        instances[slot].later = noSlot
-        if mostRecent == noSlot { leastRecent = slot } else { instances[mostRecent].later = slot }
+        instances[slot].later = .none
+        if mostRecent == .none { leastRecent = slot } else { instances[mostRecent].later = slot }
         mostRecent = slot
     }
 
@@ -284,7 +285,7 @@ struct RequestStore: Sendable {
 
     /// Stores the outcome of a new request.
     mutating func add(
-        _ sequence: RequestSequence, of owner: UInt32, kind: RequestRow.Kind, contentHash: UInt64,
+        _ sequence: RequestSequence, of owner: InstanceSlot, kind: RequestRow.Kind, contentHash: UInt64,
         claimID: ClaimID = ClaimID(0), answer: RawSpan = RawSpan()
     ) {
         if capture.isActive { saveInstanceForSnapshot(owner) }
@@ -292,29 +293,29 @@ struct RequestStore: Sendable {
         let textSlot = texts.insert(answer)
         let slot = requests.insert(
             RequestRow(
-                sequence: sequence, contentHash: contentHash, claimID: claimID, owner: owner, previous: noSlot,
+                sequence: sequence, contentHash: contentHash, claimID: claimID, owner: owner, previous: .none,
                 next: first,
                 textSlot: textSlot, textLength: UInt16(truncatingIfNeeded: answer.byteCount), kind: kind))
-        if first != noSlot { requests[first].previous = slot }
+        if first != .none { requests[first].previous = slot }
         instances[owner].firstRequest = slot
         instances[owner].requestCount += 1
-        if instances[owner].principal != noSlot { principals[instances[owner].principal].requestCount += 1 }
+        if instances[owner].principal != .none { principals[instances[owner].principal].requestCount += 1 }
         requestByID.insert(slot, hash: hash(instances[owner].instance.rawValue, sequence.rawValue))
         digest &+= hashOfRequest(slot)
     }
 
-    private mutating func removeRequest(_ slot: UInt32) {
+    private mutating func removeRequest(_ slot: RequestSlot) {
         digest &-= hashOfRequest(slot)
         let request = requests[slot]
-        if request.previous == noSlot {
+        if request.previous == .none {
             instances[request.owner].firstRequest = request.next
         } else {
             requests[request.previous].next = request.next
         }
-        if request.next != noSlot { requests[request.next].previous = request.previous }
+        if request.next != .none { requests[request.next].previous = request.previous }
         let principal = instances[request.owner].principal
         instances[request.owner].requestCount -= 1
-        if principal != noSlot { principals[principal].requestCount -= 1 }
+        if principal != .none { principals[principal].requestCount -= 1 }
         requestByID.remove(
             slot, hash: hash(instances[request.owner].instance.rawValue, request.sequence.rawValue))
         texts.remove(request.textSlot, length: Int(request.textLength))
@@ -323,17 +324,17 @@ struct RequestStore: Sendable {
 
     // MARK: Hashes
 
-    func hashOfInstance(_ slot: UInt32) -> UInt128 {
+    func hashOfInstance(_ slot: InstanceSlot) -> UInt128 {
         let instance = instances[slot]
         var hash = StateHash(.instance)
         hash.add(instance.instance.rawValue)
         hash.add(instance.lowestUnanswered.rawValue)
         hash.add(instance.lastContact.rawValue)
-        if instance.principal != noSlot { hash.add(principal(of: slot)) }
+        if instance.principal != .none { hash.add(principal(of: slot)) }
         return hash.value
     }
 
-    func hashOfRequest(_ slot: UInt32) -> UInt128 {
+    func hashOfRequest(_ slot: RequestSlot) -> UInt128 {
         let request = requests[slot]
         var hash = StateHash(.request)
         hash.add(instances[request.owner].instance.rawValue)
@@ -350,9 +351,9 @@ struct RequestStore: Sendable {
         var sum: UInt128 = 0
         var count = 0
         var requestsSeen = 0
-        var previous = noSlot
+        var previous = InstanceSlot.none
         var next = leastRecent
-        while next != noSlot, count <= instances.count {
+        while next != .none, count <= instances.count {
             let row = instances[next]
             count += 1
             sum &+= hashOfInstance(next)
@@ -360,7 +361,7 @@ struct RequestStore: Sendable {
                 violations.append("instance \(row.instance) is not found")
             }
             if row.earlier != previous { violations.append("instance \(row.instance) has a wrong neighbor") }
-            if previous != noSlot, instances[previous].lastContact > row.lastContact {
+            if previous != .none, instances[previous].lastContact > row.lastContact {
                 violations.append("instances are out of order")
             }
             sum &+= visitRequests(of: next, &requestsSeen, &violations)
@@ -383,7 +384,7 @@ struct RequestStore: Sendable {
     private func ownerViolations() -> [String] {
         var counts: [[UInt8]: (instances: UInt64, requests: UInt64)] = [:]
         var next = leastRecent
-        for _ in 0..<instances.count where next != noSlot {
+        for _ in 0..<instances.count where next != .none {
             let name = principal(of: next).array
             counts[name, default: (0, 0)].instances += 1
             counts[name, default: (0, 0)].requests += UInt64(instances[next].requestCount)
@@ -397,12 +398,12 @@ struct RequestStore: Sendable {
         return isWrong ? ["the number of instances or requests of a principal is wrong"] : []
     }
 
-    private func visitRequests(of owner: UInt32, _ seen: inout Int, _ violations: inout [String]) -> UInt128 {
+    private func visitRequests(of owner: InstanceSlot, _ seen: inout Int, _ violations: inout [String]) -> UInt128 {
         var sum: UInt128 = 0
         var count: UInt32 = 0
-        var previous = noSlot
+        var previous = RequestSlot.none
         var next = instances[owner].firstRequest
-        while next != noSlot, count <= instances[owner].requestCount {
+        while next != .none, count <= instances[owner].requestCount {
             let row = requests[next]
             count += 1
             seen += 1

@@ -9,7 +9,7 @@ extension StateMachine {
         case answered(Outcome)
         /// The command is new. `owner` is the slot of the client instance that stores the outcome, or nil if there is
         /// no room to store it.
-        case new(owner: UInt32?)
+        case new(owner: InstanceSlot?)
     }
 
     /// Whether each principal has request IDs of its own. Otherwise a client that guesses another one's instance could
@@ -75,7 +75,7 @@ extension StateMachine {
     }
 
     /// Whether another request of a client instance can be stored.
-    func hasRoomForRequest(of owner: UInt32, reserve: UInt64 = 0) -> Bool {
+    func hasRoomForRequest(of owner: InstanceSlot, reserve: UInt64 = 0) -> Bool {
         UInt64(requestStore.instances[owner].requestCount) < settings.requestsPerInstance + reserve
             && UInt64(requestStore.requests.count) < settings.requests + reserve
             && requestStore.requestCount(ofOwnerOf: owner) < Limits.principalShare(of: settings.requests) + reserve
@@ -108,7 +108,7 @@ extension StateMachine {
 
     /// The answer to a retry: the current state of the claim for an acquire, otherwise the stored outcome.
     private mutating func answerDuplicate(
-        _ command: borrowing CommandView, of slot: UInt32, into output: inout ApplyOutput
+        _ command: borrowing CommandView, of slot: RequestSlot, into output: inout ApplyOutput
     ) -> Outcome {
         let request = requestStore.requests[slot]
         if request.kind == .cancelledInAdvance {
@@ -130,7 +130,7 @@ extension StateMachine {
         return .recordWritten(version: version, claim: claim, status(of: claim))
     }
 
-    func storedOutcome(of slot: UInt32) -> Outcome {
+    func storedOutcome(of slot: RequestSlot) -> Outcome {
         var reader = ByteReader(requestStore.answer(slot))
         var statuses: [ClaimStatus] = []
         do {

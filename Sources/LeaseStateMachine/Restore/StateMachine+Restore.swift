@@ -103,7 +103,7 @@ extension StateMachine {
     /// acquire again.
     private mutating func endWaiters() {
         var waiters: [ClaimID] = []
-        for slot in 0..<UInt32(claimStore.claims.slotCount)
+        for slot in claimStore.claims.allSlots
         where claimStore.claims[slot].id.rawValue > 0 && claimStore.claims[slot].phase == .waiting {
             waiters.append(claimStore.claims[slot].id)
         }
@@ -138,7 +138,7 @@ extension StateMachine {
     /// - Complexity: O(claims).
     private var longestLiveHold: Nanoseconds {
         var longest = Nanoseconds.zero
-        for slot in 0..<UInt32(claimStore.claims.slotCount) where claimStore.claims[slot].id.rawValue > 0 {
+        for slot in claimStore.claims.allSlots where claimStore.claims[slot].id.rawValue > 0 {
             let (claim, lockDelay) = (claimStore.claims[slot], claimStore.details(ofClaim: slot).lockDelay)
             let capacity = claimStore.leases[claim.lease].capacity
             longest = max(longest, LongestHold.holdTime(ttl: claim.ttl, lockDelay: lockDelay, capacity: capacity))

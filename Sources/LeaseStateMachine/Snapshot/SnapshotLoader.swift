@@ -13,8 +13,8 @@ package struct SnapshotLoader: Sendable {
     /// The contents of the position item, once it has been read.
     var manifest: SnapshotManifest?
     /// The current lease and client instance, and the last keys, to check the order of items.
-    var lease = noSlot
-    var instance = noSlot
+    var lease = LeaseSlot.none
+    var instance = InstanceSlot.none
     var lastName: [UInt8] = []
     var lastClaim = ClaimID(0)
     var lastRecordName: [UInt8] = []

@@ -111,13 +111,13 @@ extension StateMachine {
     }
 
     /// The work of a command that ends a claim, if it exists.
-    private func endWork(_ slot: UInt32?, at time: LogTime, _ pending: PendingGrowth) -> Int {
+    private func endWork(_ slot: ClaimSlot?, at time: LogTime, _ pending: PendingGrowth) -> Int {
         guard let slot else { return 0 }
         return accessWork(claimStore.claims[slot].lease, at: time) + work(ofEnding: slot, at: time, pending)
     }
 
     /// A success also ends the waiters for the same work.
-    private func completionWork(_ slot: UInt32?, at time: LogTime, _ pending: PendingGrowth) -> Int {
+    private func completionWork(_ slot: ClaimSlot?, at time: LogTime, _ pending: PendingGrowth) -> Int {
         let waiters = slot.map { Int(claimStore[.waiting, claimStore.claims[$0].lease].count) } ?? 0
         return endWork(slot, at: time, pending) + waiters * (Work.claimChange + Work.visit)
     }
@@ -141,7 +141,7 @@ extension StateMachine {
         var work = Work.record + acquireWork(of: AcquireView(write), at: time, pending)
         // Deleting a locked key ends its claim.
         if write.deletes, let lease = claimStore.lease(named: write.claim.name),
-            claimStore.leases[lease].holders.first != noSlot
+            claimStore.leases[lease].holders.first != .none
         {
             work += self.work(ofEnding: claimStore.leases[lease].holders.first, at: time, pending)
         }
@@ -157,7 +157,7 @@ extension StateMachine {
     }
 
     /// The claim that a cancel would end.
-    private func claim(cancelledBy cancel: borrowing CancelView, of sender: RawSpan) -> UInt32? {
+    private func claim(cancelledBy cancel: borrowing CancelView, of sender: RawSpan) -> ClaimSlot? {
         let principal = separatesRequestsByPrincipal ? sender : RawSpan()
         if let instance = requestStore.instance(cancel.target.instance, of: principal),
             let request = requestStore.request(cancel.target.sequence, of: instance)
@@ -174,7 +174,7 @@ extension StateMachine {
     // MARK: Leases
 
     /// The work of ending a claim, with the keys of its session and the grant that follows.
-    private func work(ofEnding slot: UInt32, at time: LogTime, _ pending: PendingGrowth) -> Int {
+    private func work(ofEnding slot: ClaimSlot, at time: LogTime, _ pending: PendingGrowth) -> Int {
         let claim = claimStore.claims[slot]
         var work = Work.claimChange + budgetWork(ofClaim: slot, pending)
         work += budgetWork(ofServiceNamed: claimStore.name(ofLease: claim.lease), pending)
@@ -186,7 +186,7 @@ extension StateMachine {
     }
 
     /// The work of recording the expirations of a lease before a command uses it.
-    private func accessWork(_ lease: UInt32, at time: LogTime) -> Int {
+    private func accessWork(_ lease: LeaseSlot, at time: LogTime) -> Int {
         guard let due = claimStore.dueHeap.first, due.key <= time.rawValue,
             !claimStore.hasNothingDue(onLease: lease, at: time)
         else { return 0 }
@@ -201,11 +201,11 @@ extension StateMachine {
     }
 
     /// The work of granting a lease, or of refusing that.
-    private func grantWork(_ lease: UInt32, at time: LogTime, _ pending: PendingGrowth) -> Int {
-        guard claimStore.leases[lease].queue != noSlot else { return Work.visit }
+    private func grantWork(_ lease: LeaseSlot, at time: LogTime, _ pending: PendingGrowth) -> Int {
+        guard claimStore.leases[lease].queue != .none else { return Work.visit }
         let waiters = claimStore[.waiting, lease]
         var work = min(Int(waiters.count) + 1, Int(Limits.maxQueuePosition)) * Work.visit
-        if waiters.first != noSlot { work += budgetWork(ofClaim: waiters.first, pending) }
+        if waiters.first != .none { work += budgetWork(ofClaim: waiters.first, pending) }
         let delayed = Int(claimStore[.lockDelayed, lease].count)
         guard delayed > 0, claimStore.leases[lease].capacity == Limits.unlimited else {
             return work + delayed * Work.visit
@@ -224,7 +224,7 @@ extension StateMachine {
         Self.budgetWork(count: claimStore.budgetStore.count(ofService: name) + Int(pending.budgets))
     }
 
-    private func budgetWork(ofClaim slot: UInt32, _ pending: PendingGrowth) -> Int {
+    private func budgetWork(ofClaim slot: ClaimSlot, _ pending: PendingGrowth) -> Int {
         guard let budget = claimStore.budget(ofClaim: slot) else { return 0 }
         let service = claimStore.budgetStore.services[claimStore.budgetStore.budgets[budget].service]
         return Self.budgetWork(count: Int(service.budgetCount) + Int(pending.budgets))

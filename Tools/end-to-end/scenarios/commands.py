@@ -269,6 +269,10 @@ def registration(line, dev):
     process, lines = start("services/a", "5s")
     check_keys(lines[0], TENURE, ["service register"])
     expect_equal((lines[0]["holder"], lines[0]["ttl_ms"], claims()), ("one", 5_000, [lines[0]["claim"]]), "registration")
+    row = subprocess.run(
+        [line.binary, "service", "lookup", "services/a"], capture_output=True, text=True, env=line.environment, check=True
+    ).stdout.splitlines()[1]
+    expect_equal(row.split()[:3], ["v", "one", lines[0]["claim"]], "row of service lookup")
     line.value(None, "revoke", "services/a", "--claim", lines[0]["claim"], "--now")
     wait_for(lambda: len(lines) == 2, 30, "registration after the loss")
     expect_equal(claims(), [lines[1]["claim"]], "members after the loss")

@@ -45,10 +45,7 @@ extension LeaseReport {
     ]
 
     private static func cells(of holder: LeaseView.Holder) -> [String] {
-        [
-            holder.label, "\(holder.token)", "\(holder.claimID)", formatRemaining(holder.remaining),
-            text(holder.value) ?? "base64:" + base64(holder.value),
-        ]
+        [holder.label, "\(holder.token)", "\(holder.claimID)", formatRemaining(holder.remaining), holder.valueText]
     }
 
     /// The columns of a list. They add the name and the version of the record.
@@ -59,4 +56,9 @@ extension LeaseReport {
         let version = lease.recordVersion > 0 ? "\(lease.recordVersion)" : "-"
         return lease.holders.map { [lease.name, version] + Self.cells(of: $0) }
     }
+}
+
+extension LeaseView.Holder {
+    /// The value as text, or in Base64 if it is not text.
+    var valueText: String { LeaseReport.text(value) ?? "base64:" + base64(value) }
 }

@@ -43,7 +43,9 @@ package struct ServiceMembersReport: Sendable {
     package var table: String {
         if report.lease.holders.isEmpty { return "nobody is registered\n" }
         var table = Table([.text("value"), .text("holder"), .number("claim"), .number("remaining")])
-        for row in report.rows { table.append([row[5], row[1], row[3], row[4]]) }
+        for holder in report.lease.holders {
+            table.append([holder.valueText, holder.label, "\(holder.claimID)", formatRemaining(holder.remaining)])
+        }
         return table.text
     }
 }

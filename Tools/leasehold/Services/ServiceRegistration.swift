@@ -13,6 +13,8 @@ final class ServiceRegistration: LeaseClient.EventHandler {
     private struct State {
         var wasRegistered = false
         var isStopping = false
+        /// The registration ran out without an answer from the cluster, which may still list it.
+        var hasExpiredLocally = false
         var failure: CommandError?
         /// The client has ended, and all its events are printed.
         var isDone = false
@@ -60,6 +62,7 @@ final class ServiceRegistration: LeaseClient.EventHandler {
             registration.cancel()
         }
         if let failure = state.withLock({ $0.failure }) { throw failure }
+        if state.withLock({ $0.hasExpiredLocally }) { warnOfFailedRelease() }
     }
 
     /// Reads the service once, to report a wrong address or certificate like all other commands. The SDK has one code
@@ -92,7 +95,7 @@ final class ServiceRegistration: LeaseClient.EventHandler {
         let (wasRegistered, isEnding) = state.withLock { ($0.wasRegistered, $0.isStopping || $0.failure != nil) }
         switch event {
         case .registered(let name, let claim, let token, let remaining) where !isEnding:
-            state.withLock { $0.wasRegistered = true }
+            state.withLock { ($0.wasRegistered, $0.hasExpiredLocally) = (true, false) }
             let tenure = HeldLeaseReport(
                 name: name, claim: ClaimID(claim.rawValue), token: FencingToken(token.rawValue), holder: request.holder,
                 ttl: request.ttl, validFor: Nanoseconds(remaining))
@@ -101,6 +104,7 @@ final class ServiceRegistration: LeaseClient.EventHandler {
             // A closed pipe or a full disk does not end the registration.
             _ = try? lines.flush()
         case .lost(let loss) where wasRegistered && !isEnding:
+            state.withLock { $0.hasExpiredLocally = loss.reason == .expiredLocally }
             Runner.warn("the registration of \(printable(loss.name)) was lost (\(loss.reason.code)); registering again")
         case .acquireFailed(_, let error, _) where !isEnding:
             let failure = CommandError(error)

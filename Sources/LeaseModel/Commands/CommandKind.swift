@@ -28,7 +28,7 @@ package struct CommandTraits: Sendable {
         /// The command waits for its turn, or is refused.
         case normal
         /// A delay could lose a lease, block one, or prolong a flood. The command may use the reserves of nodes, and
-        /// ignores the retry budget and the circuit breaker of its client.
+        /// ignores the retry budget and the circuit breaker of its client. Without a known leader, it goes to any node.
         case urgent
     }
 

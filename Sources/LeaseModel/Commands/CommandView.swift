@@ -4,6 +4,8 @@ package import LeaseholdBase
 package struct CommandView: ~Escapable {
     /// The kind of the operation.
     package let kind: CommandKind
+    /// How clients and nodes treat the command.
+    package let traits: CommandTraits
     /// The header. All its fields are zero in a renewal.
     package let header: RequestHeaderView
     /// What the command does.
@@ -33,15 +35,14 @@ package struct CommandView: ~Escapable {
         let fields = try reader.slice(extensionBytes)
         try reader.expectEnd()
         self.kind = kind
+        traits =
+            if case .writeRecord(let write) = operation { CommandTraits(kind, write.action) } else {
+                CommandTraits(kind)
+            }
         self.header = header
         self.operation = operation
         self.content = content
         wantedRecordCount = extensionBytes < 2 ? 0 : min(Int(fields[0]) | Int(fields[1]) << 8, operation.claimCount)
-    }
-
-    /// How clients and nodes treat the command.
-    package var traits: CommandTraits {
-        if case .writeRecord(let write) = operation { CommandTraits(kind, write.action) } else { CommandTraits(kind) }
     }
 
     /// Whether the command acts for this principal and for no other. The header of the command names the principal; in

@@ -1,13 +1,13 @@
-internal import LeaseholdBase
+public import LeaseholdBase
 
 /// A 128-bit hash of one fact about the state, the same on every node.
 ///
 /// The digest of a state is the wrapping sum of the hashes of all its facts. It therefore does not depend on the order
 /// of changes, and a change only needs the hashes of the old and the new fact. The digest detects bugs. It does not
 /// withstand deliberate collisions.
-package struct StateHash {
+@frozen @usableFromInline package struct StateHash {
     /// The kind of fact, so that equal numbers in different fields have different hashes.
-    package enum Domain: UInt64 {
+    @frozen @usableFromInline package enum Domain: UInt64 {
         case claim = 1
         case deadline = 2
         case value = 3
@@ -27,20 +27,20 @@ package struct StateHash {
         case record = 17
     }
 
-    private var low: UInt64
-    private var high: UInt64
+    @usableFromInline var low: UInt64
+    @usableFromInline var high: UInt64
 
-    package init(_ domain: Domain) {
+    @inlinable package init(_ domain: Domain) {
         low = domain.rawValue &* 0x9E37_79B9_7F4A_7C15
         high = ~low
     }
 
-    @inline(__always) package mutating func add(_ value: UInt64) {
+    @inlinable @inline(__always) package mutating func add(_ value: UInt64) {
         low = mix64(low ^ value) &+ 0x9E37_79B9_7F4A_7C15
         high = (high ^ low) &* 0xD6E8_FEB8_6659_FD93 &+ foldedMultiply(value ^ 0xA076_1D64_78BD_642F, high | 1)
     }
 
-    package mutating func add(_ bytes: RawSpan) {
+    @inlinable package mutating func add(_ bytes: RawSpan) {
         var offset = 0
         while offset + 8 <= bytes.byteCount {
             add(bytes.word(at: offset))
@@ -51,12 +51,12 @@ package struct StateHash {
     }
 
     /// The complete hash.
-    package var value: UInt128 {
+    @inlinable package var value: UInt128 {
         UInt128(mix64(high ^ low)) << 64 | UInt128(mix64(low &+ high &* 0xE703_7ED1_A0B4_28DB))
     }
 
     /// A 64-bit hash.
-    package var value64: UInt64 { mix64(high ^ low) }
+    @inlinable package var value64: UInt64 { mix64(high ^ low) }
 }
 
 /// The digest of a state. Equal on every node that has applied the same log.

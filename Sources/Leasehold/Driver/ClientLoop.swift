@@ -209,17 +209,17 @@ package struct ClientLoop: ~Copyable {
     private mutating func performEffects(of core: Int, now: MonotonicTime) {
         // A dial that fails at once appends further effects.
         var next = performedEffects[core]
-        while next < cores[core].effects.count {
-            let effect = cores[core].effects[next]
+        while next < cores[core].context.effects.count {
+            let effect = cores[core].context.effects[next]
             next += 1
             switch effect {
             case .dial(let endpoint, let address): dial(address, for: endpoint, of: core, now: now)
             case .cancelDial(let endpoint): cancelDial(of: endpoint, core: core)
             case .send(let connection, let range):
                 if let environment {
-                    Self.send(range, of: cores[core], over: connection, in: environment)
+                    Self.send(range, of: cores[core].context.outgoing, over: connection, in: environment)
                 } else {
-                    Self.send(range, of: cores[core], over: connection, with: &loop)
+                    Self.send(range, of: cores[core].context.outgoing, over: connection, with: &loop)
                 }
             case .close(let connection):
                 if connection.slot < owners.count { owners[connection.slot] = nil }
@@ -232,10 +232,10 @@ package struct ClientLoop: ~Copyable {
     }
 
     private static func send(
-        _ range: Range<Int>, of core: borrowing ClientCore, over connection: ConnectionID,
+        _ range: Range<Int>, of outgoing: borrowing [UInt8], over connection: ConnectionID,
         with loop: inout ConnectionLoop
     ) {
-        unsafe loop.send(core.outgoing.span.bytes.extracting(range), to: connection)
+        unsafe loop.send(outgoing.span.bytes.extracting(range), to: connection)
     }
 
     // MARK: Connections
@@ -328,9 +328,9 @@ package struct ClientLoop: ~Copyable {
 
 extension ClientLoop {
     private static func send(
-        _ range: Range<Int>, of core: borrowing ClientCore, over connection: ConnectionID, in link: EnvironmentLink
+        _ range: Range<Int>, of outgoing: borrowing [UInt8], over connection: ConnectionID, in link: EnvironmentLink
     ) {
-        unsafe link.environment.send(core.outgoing.span.bytes.extracting(range), over: connection)
+        unsafe link.environment.send(outgoing.span.bytes.extracting(range), over: connection)
     }
 
     /// Waits for the next simulated event, and handles it. This replaces the kernel's wait.

@@ -5,17 +5,17 @@ import LeaseholdWire
 /// The time, the random numbers and the output that all components of a client share.
 ///
 /// ``ClientCore`` passes the context to its components, which append effects to it in order.
-struct ClientContext: Sendable {
+package struct ClientContext: Sendable {
     /// The time of the current turn. It never goes back.
     private(set) var now: MonotonicTime
     var random: RandomSource
 
     /// What the driver does next, in order.
-    var effects: [ClientEffect] = []
+    package internal(set) var effects: [ClientEffect] = []
     /// The bytes that ``ClientEffect/send(_:_:)`` refers to.
-    var outgoing: [UInt8] = []
+    package internal(set) var outgoing: [UInt8] = []
     /// The claims that ``RequestAnswer/renewed(_:)`` refers to.
-    var renewedClaims: [RenewedClaim] = []
+    package internal(set) var renewedClaims: [RenewedClaim] = []
     /// The events that ``WatchUpdate/events(_:)`` refers to.
     var watchedEvents: [WatchedEvent] = []
 

@@ -30,7 +30,9 @@ package struct ClientCore: Sendable {
     package let instance: ClientInstance
 
     let configuration: ClientConfiguration
-    var context: ClientContext
+    /// The output of the turn. Hot loops in other modules read it here: a `package` getter is not inlined, so calling it
+    /// on an element of an array copies the whole core.
+    package internal(set) var context: ClientContext
     var cluster: ClusterView
     var connections: ConnectionPool
     var requests: RequestTable

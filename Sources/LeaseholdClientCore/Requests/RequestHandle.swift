@@ -1,10 +1,14 @@
 package import LeaseModel
 
 /// Identifies a request of a client, which completes with one ``ClientEffect/completed(_:_:)``.
-@frozen package struct RequestHandle: Hashable, Sendable {
+@frozen @usableFromInline package struct RequestHandle: Hashable, Sendable {
     /// The slot in the table of requests. It is reused, so that tables indexed by slot stay small.
-    package let slot: UInt32
-    let generation: UInt32
+    @usableFromInline package let slot: UInt32
+    @usableFromInline let generation: UInt32
+
+    @inlinable package static func == (left: RequestHandle, right: RequestHandle) -> Bool {
+        left.slot == right.slot && left.generation == right.generation
+    }
 }
 
 /// Why a request was not accepted. Nothing was sent, and no completion follows.

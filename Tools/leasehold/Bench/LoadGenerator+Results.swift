@@ -63,7 +63,7 @@ extension LoadGenerator {
         var held = 0
         var firstEnd: ClaimStatus?
         for (position, index) in range.enumerated() {
-            let status = loop.cores[core].renewedClaims[index].status
+            let status = loop.cores[core].context.renewedClaims[index].status
             guard case .holding(let token, _) = status else {
                 firstEnd = firstEnd ?? status
                 continue

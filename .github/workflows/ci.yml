@@ -26,5 +26,4 @@ jobs:
           persist-credentials: false
       # The checkout belongs to another user, and .ci/run derives its seeds from the commit.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update && apt-get install -y --no-install-recommends curl openssl procps
       - run: .ci/run

@@ -20,11 +20,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - name: Install the programs that the tests run
-        run: |
-          apt-get update
-          apt-get install -y --no-install-recommends binutils bzip2 chromium curl default-jdk-headless gcc haproxy iproute2 \
-            libnss3-tools nftables nginx-light openssl postgresql procps prometheus python3-dev python3-pip strace
+      # The next step unpacks micromamba with it.
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -14,7 +14,7 @@ struct PageTests {
         #expect(page.contains("```swift\n\(program)```\n"))
     }
 
-    /// `Tools/end-to-end/run swift-server` builds and runs these files.
+    /// `Tests/EndToEnd/clients/test_swift_server.py` builds and runs these files.
     @Test(arguments: ["main.swift", "LeaseAdapters.swift"]) func serverPageShowsTheWholeProgram(file: String) throws {
         let page = try Repository.text("Sources/Leasehold/Leasehold.docc/SwiftServer.md")
         let program = try Repository.text("Tools/examples/server/\(file)")

@@ -1,4 +1,5 @@
 """Hostile peers at the ports of a cluster with TLS. OpenSSL and Python's `ssl` act as these peers."""
+
 import contextlib
 import datetime
 import os
@@ -6,15 +7,17 @@ import pathlib
 import shutil
 import socket
 import ssl
-import threading
 
-import processes
-from certificates import der
-from client import Closed, Connection, ConnectionRefusedByNode, secure
-from cluster import Cluster
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.security import add, create, sign
+import pytest
+
+from harness import processes
+from harness.certificates import der
+from harness.client import Closed, Connection, ConnectionRefusedByNode, secure
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.connections import Impostor
+from harness.timing import boot_time, milliseconds, say, wait_for
+from harness.tls import add, create, sign
 
 #: How long the certificate of node 1 is valid, in seconds.
 VALIDITY = 30
@@ -22,7 +25,8 @@ VALIDITY = 30
 STRANGERS = 150
 
 
-def attacks(stage):
+@pytest.mark.timeout(180)
+def test_attacks(stage):
     """Strangers, expensive certificates, broken streams and expired nodes do not disturb a cluster."""
     folder = create(stage, "certs")
     identity = add(stage, folder, "client", "worker")
@@ -31,14 +35,14 @@ def attacks(stage):
     sign(folder, f"{folder}/node-1", names, "20200101000000Z", end.strftime("%Y%m%d%H%M%SZ"), "serverAuth,clientAuth")
     cluster = Cluster(stage, "attacked", identity=identity, tls=f"{folder}/node-{{id}}")
     cluster.start()
-    expect(" warning certificate_expires " in cluster.nodes[1].said(), "node 1 does not warn that its certificate expires")
+    assert " warning certificate_expires " in cluster.nodes[1].said(), "node 1 does not warn that its certificate expires"
     line = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity)
     tenure = line.value(None, "acquire", "kept", "--ttl", "300s")
     with untrusted_endpoint(stage, cluster, identity):
         disturb(stage, cluster, folder, identity)
         misdirected_client(stage)
         expired_node(cluster, line, end)
-    expect_equal(line.value(None, "release", "kept", "--claim", tenure["claim"])["released"], True, "release")
+    assert line.value(None, "release", "kept", "--claim", tenure["claim"])["released"] is True, "release"
     no_secrets(cluster, folder)
     no_libraries_beside_the_program(stage)
 
@@ -53,10 +57,11 @@ def disturb(stage, cluster, folder, identity):
     strangers(cluster, identity)
     administrators(stage, cluster, folder)
     status = leader.status()
-    expect_equal((status["role"], status["term"]), ("leader", term), "role and term of the leader after the attacks")
+    assert (status["role"], status["term"]) == ("leader", term), "role and term of the leader after the attacks"
 
 
 # Certificates that nobody could sign, in DER (X.690)
+
 
 def fake_authority(name, issuer):
     """A CA with an RSA key of 16,384 bits, in PEM format. Key and signature are random."""
@@ -67,12 +72,21 @@ def fake_authority(name, issuer):
     number = b"\x00\xff" + os.urandom(2046) + b"\x01"
     algorithm = der(0x30, b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x0b\x05\x00")
     key = der(
-        0x30, der(0x30, b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01\x05\x00"),
-        der(0x03, b"\x00", der(0x30, der(0x02, number), der(0x02, number))))
+        0x30,
+        der(0x30, b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01\x05\x00"),
+        der(0x03, b"\x00", der(0x30, der(0x02, number), der(0x02, number))),
+    )
     constraints = der(0xA3, der(0x30, der(0x30, b"\x06\x03\x55\x1d\x13", der(0x04, der(0x30, b"\x01\x01\xff")))))
     certificate = der(
-        0x30, b"\xa0\x03\x02\x01\x02\x02\x01\x05", algorithm, named(issuer),
-        der(0x30, der(0x17, b"200101000000Z"), der(0x17, b"490101000000Z")), named(name), key, constraints)
+        0x30,
+        b"\xa0\x03\x02\x01\x02\x02\x01\x05",
+        algorithm,
+        named(issuer),
+        der(0x30, der(0x17, b"200101000000Z"), der(0x17, b"490101000000Z")),
+        named(name),
+        key,
+        constraints,
+    )
     return ssl.DER_cert_to_PEM_cert(der(0x30, certificate, algorithm, der(0x03, b"\x00", number)))
 
 
@@ -102,13 +116,27 @@ def expensive_certificates(stage, cluster, folder):
             file.write(own + "".join(fake_authority(f"CA {index}", f"CA {index + 1}") for index in range(count)))
         began = boot_time()
         for _ in range(20):
-            expect_equal(refusal(lambda: Connection(address, tls=stranger)), expected, f"refusal with {count} fake CAs")
+            assert refusal(lambda: Connection(address, tls=stranger)) == expected, f"refusal with {count} fake CAs"
         times[count] = boot_time() - began
     status, _, error = processes.run(
-        ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=a", "-keyout", f"{stranger}/tls.key",
-         "-out", f"{stranger}/tls.crt"], 20)
-    expect_equal(status, 0, f"exit status of openssl req ({error})")
-    expect_equal(refusal(lambda: Connection(address, tls=stranger)), "authentication", "refusal of an unknown RSA key")
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "rsa:2048",
+            "-nodes",
+            "-subj",
+            "/CN=a",
+            "-keyout",
+            f"{stranger}/tls.key",
+            "-out",
+            f"{stranger}/tls.crt",
+        ],
+        20,
+    )
+    assert status == 0, f"exit status of openssl req ({error})"
+    assert refusal(lambda: Connection(address, tls=stranger)) == "authentication", "refusal of an unknown RSA key"
     say(f"20 refusals of a stranger take {milliseconds(times[0])}, and with 80 KB of fake CAs {milliseconds(times[20])}")
 
 
@@ -132,46 +160,13 @@ def broken_streams(cluster, identity):
     Connection(address, tls=identity).close()
 
 
-class Impostor:
-    """A TLS server with any identity. Records what its clients send."""
-
-    def __init__(self, identity, address="127.0.0.1:0", protocol="leasehold-client"):
-        host, port = address.split(":")
-        self._listener = socket.create_server((host, int(port)))
-        self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self._context.load_cert_chain(f"{identity}/tls.crt", f"{identity}/tls.key")
-        self._context.set_alpn_protocols([protocol])
-        self.address = f"{host}:{self._listener.getsockname()[1]}"
-        self.received = b""
-        self.connections = 0
-
-    def __enter__(self):
-        threading.Thread(target=self._serve, daemon=True).start()
-        return self
-
-    def __exit__(self, *_):
-        self._listener.shutdown(socket.SHUT_RDWR)
-        self._listener.close()
-
-    def _serve(self):
-        while True:
-            try:
-                plain, _ = self._listener.accept()
-            except OSError:
-                return
-            self.connections += 1
-            # A client that rejects the certificate may reset the connection.
-            with contextlib.suppress(OSError), self._context.wrap_socket(plain, server_side=True) as client:
-                self.received += client.recv(100)
-
-
 def impostor(stage, cluster, identity):
     """A client does not talk to a server that another CA has signed, and finds the others."""
     with Impostor(f"{stage.directory}/strangers/node-1") as server:
         CommandLine(stage.binary, server.address, LEASE_TLS=identity).failure(78, "untrusted_node", "get", "kept")
         line = CommandLine(stage.binary, f"{server.address},{cluster.endpoints}", LEASE_TLS=identity)
-        expect_equal(len(line.value(None, "get", "kept")["holders"]), 1, "number of holders")
-    expect_equal(server.received, b"", "what a client has sent to an impostor")
+        assert len(line.value(None, "get", "kept")["holders"]) == 1, "number of holders"
+    assert server.received == b"", "what a client has sent to an impostor"
     say("clients send nothing to an impostor, and use the other nodes")
 
 
@@ -182,23 +177,21 @@ def untrusted_endpoint(stage, cluster, identity):
     with Impostor(f"{create(stage, 'impostors', '--nodes', '1')}/node-1") as server:
         line = CommandLine(stage.binary, f"{server.address},{cluster.endpoints}", LEASE_TLS=identity)
         script = f"touch {started}; until [ -e {finished} ]; do sleep 0.2; done"
-        running = processes.start(
-            [line.binary, "run", "running", "--ttl", "15s", "--", "sh", "-c", script], env=line.environment)
+        running = processes.start([line.binary, "run", "running", "--ttl", "15s", "--", "sh", "-c", script], env=line.environment)
         wait_for(started.exists, 10, "the start of the command")
         yield
         finished.touch()
-        expect_equal(running.wait(timeout=20), 0, "exit status of run")
+        assert running.wait(timeout=20) == 0, "exit status of run"
         processes.forget(running)
-    expect(server.connections > 0, "run has not tried its first endpoint")
-    expect_equal(server.received, b"", "what run has sent to an impostor")
+    assert server.connections > 0, "run has not tried its first endpoint"
+    assert server.received == b"", "what run has sent to an impostor"
     say("run has kept its lease over TLS, beside an impostor and an expired node")
 
 
 def misdirected_client(stage):
     """A client that is directed to the leader sends nothing to another node at that address."""
     members = create(stage, "members")
-    cluster = Cluster(
-        stage, "misdirected", identity=f"{members}/admin-ana", tls=f"{members}/node-{{id}}", election_timeout="2s")
+    cluster = Cluster(stage, "misdirected", identity=f"{members}/admin-ana", tls=f"{members}/node-{{id}}", election_timeout="2s")
     # The members list the HTTP addresses, which no node uses here, as their addresses for clients.
     listed = ",".join(f"{node.id}={node.peer_address}/{node.http_address}" for node in cluster.nodes.values())
     leader = cluster.start(cluster=listed)
@@ -208,9 +201,9 @@ def misdirected_client(stage):
         with Impostor(f"{members}/node-{shown.id}", leader.http_address) as server:
             # A follower forwards the requests of a client that cannot reach the leader.
             status, _, error = line.run("run", "a", "--", "true")
-        expect_equal(status, 0, f"exit status of run without a direct path to the leader ({error.strip()})")
-        expect(server.connections > 0, "the client was not directed to the leader")
-        expect_equal(bool(server.received), shown is leader, f"whether node {shown.id} has passed for node {leader.id}")
+        assert status == 0, f"exit status of run without a direct path to the leader ({error.strip()})"
+        assert server.connections > 0, "the client was not directed to the leader"
+        assert bool(server.received) == (shown is leader), f"whether node {shown.id} has passed for node {leader.id}"
     cluster.stop()
     say("a client sends nothing to another node at the address of the leader")
 
@@ -259,7 +252,7 @@ def expired_node(cluster, line, end):
     say(f"with an expired node, the next leader granted a lease after {milliseconds(boot_time() - began)}")
     if leader.id == 1:
         leader.start()
-        expect_equal(leader.exit_within(5), 78, "exit status of a node whose certificate has expired")
+        assert leader.exit_within(5) == 78, "exit status of a node whose certificate has expired"
 
 
 def no_secrets(cluster, folder):
@@ -274,7 +267,7 @@ def no_secrets(cluster, folder):
         for name in names:
             with open(f"{directory}/{name}", "rb") as file:
                 content = file.read()
-            expect(b"PRIVATE KEY" not in content and not any(key in content for key in keys), f"{name} contains a key")
+            assert b"PRIVATE KEY" not in content and not any(key in content for key in keys), f"{name} contains a key"
 
 
 def no_libraries_beside_the_program(stage):
@@ -282,8 +275,5 @@ def no_libraries_beside_the_program(stage):
     command = [stage.binary, "cert", "create", f"{stage.directory}/loaded", "--nodes", "1", "--admin", "ana"]
     _, _, trace = processes.run(command, 20, env=os.environ | {"LD_DEBUG": "libs"})
     tried = {os.path.dirname(line.partition("trying file=")[2]) for line in trace.splitlines() if "trying file=" in line}
-    expect("libssl.so" in trace and tried, "the loader has not reported its search")
-    expect(os.path.dirname(os.path.realpath(stage.binary)) not in tried, "the loader searches the folder of the program")
-
-
-attacks.seconds = 180
+    assert "libssl.so" in trace and tried, "the loader has not reported its search"
+    assert os.path.dirname(os.path.realpath(stage.binary)) not in tried, "the loader searches the folder of the program"

@@ -1,4 +1,5 @@
 """Callers with few or no rights try to use up a node's resources, or to learn from its limits what they may not read."""
+
 import contextlib
 import os
 import pathlib
@@ -8,28 +9,29 @@ import select
 import socket
 import ssl
 
-import processes
-import wire
-from client import Closed, Connection, ConnectionRefusedByNode
-from cluster import Cluster
-from command_line import CommandLine
-from proof import Contradiction, expect, expect_equal, say, wait_for
-from scenarios.http import API, Caller
-from scenarios.rights import set_rules
-from scenarios.security import add, create
+import pytest
+
+from harness import processes, wire
+from harness.access import set_rules
+from harness.client import Closed, Connection, ConnectionRefusedByNode
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.connections import WATCHES_PER_CONNECTION, WATCHES_PER_NODE, ask_together
+from harness.gateway import API, Caller
+from harness.timing import say, wait_for
+from harness.tls import add, create
 
 #: No rule names client/nobody.
 RULES = "client/worker hold jobs/\nclient/victim hold secret/\n"
 #: A node may open this many files. A quarter of them is for HTTP connections.
 DESCRIPTORS = 1_024
-WATCHES_PER_NODE = 20_000
-WATCHES_PER_CONNECTION = 1_000
 #: The bytes that a follower reserves for all forwarded reads, for one list, and for a small response.
 FORWARDED_BYTES, PAGE_BYTES, RESPONSE_BYTES = 1 << 20, 64 << 10, 256
 MINUTE = 60 * 10**9
 
 
-def exhaustion(stage):
+@pytest.mark.timeout(120)
+def test_exhaustion(stage):
     """No caller can use up time, connections, watches or the log of a node, or read secrets from its refusals."""
     cluster = start_cluster(stage)
     for check in CHECKS:
@@ -44,7 +46,8 @@ def start_cluster(stage):
         add(stage, folder, "client", name)
     # With a long timeout, the leader stays on a busy machine.
     cluster = Cluster(
-        stage, "exhausted", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}", election_timeout="2s")
+        stage, "exhausted", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}", election_timeout="2s"
+    )
     cluster.start(before=["env", "OPENSSL_CONF=/dev/null", "prlimit", f"--nofile={DESCRIPTORS}"])
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
     set_rules(stage, admin, RULES)
@@ -61,42 +64,63 @@ def acquire(connection, name, principal, **fields):
     """Acquires a lease for a minute. Returns the claim."""
     sequence = connection.correlation + 1
     command = wire.acquire(
-        connection.instance, sequence, connection.welcome["log_time"], name, MINUTE, principal=principal, **fields)
+        connection.instance, sequence, connection.welcome["log_time"], name, MINUTE, principal=principal, **fields
+    )
     answer = connection.ask(wire.COMMAND, command, 10)
-    expect_equal(answer.get("outcome"), "acquired", f"outcome of an acquire of {name} ({answer})")
+    assert answer.get("outcome") == "acquired", f"outcome of an acquire of {name} ({answer})"
     return answer["claim"]
-
-
-def ask_together(connection, requests, kind=wire.REQUEST):
-    """Sends pairs of operation and body in one write. Returns the error codes of their answers, in the same order."""
-    numbers = [connection.next_correlation() for _ in requests]
-    connection.send(b"".join(wire.request(number, *request, kind=kind) for number, request in zip(numbers, requests)))
-    codes = {}
-    while len(codes) < len(numbers):
-        found, body = connection.receive(10)
-        expect(found != wire.CONNECTION_ERROR, f"the node has closed the connection: {body!r}")
-        if found == wire.ANSWER:
-            answer = wire.read_answer(body)
-            codes[answer["correlation"]] = wire.code_of(answer)
-    return [codes[number] for number in numbers]
 
 
 def expensive_key_shares(cluster, folder):
     """No port accepts a finite-field key share. The node would compute it before it knows the caller."""
     node, identity = cluster.nodes[1], f"{folder}/node-2"
     for address, protocol in (
-            (node.client_address, "leasehold-client"), (node.peer_address, "leasehold-peer"), (node.http_address, "http/1.1")):
+        (node.client_address, "leasehold-client"),
+        (node.peer_address, "leasehold-peer"),
+        (node.http_address, "http/1.1"),
+    ):
         for group, accepted in (("X25519", True), ("P-256", True), ("ffdhe8192", False)):
             _, output, error = processes.run(
-                ["openssl", "s_client", "-connect", address, "-tls1_3", "-groups", group, "-alpn", protocol, "-cert",
-                 f"{identity}/tls.crt", "-key", f"{identity}/tls.key"], 20, env=os.environ | {"OPENSSL_CONF": "/dev/null"})
-            expect_equal("New, TLSv1.3" in output, accepted, f"whether the port for {protocol} accepts {group}")
-            expect(accepted or re.search(r"SSL alert number \d+", error), f"no alert refuses {group}: {error}")
+                [
+                    "openssl",
+                    "s_client",
+                    "-connect",
+                    address,
+                    "-tls1_3",
+                    "-groups",
+                    group,
+                    "-alpn",
+                    protocol,
+                    "-cert",
+                    f"{identity}/tls.crt",
+                    "-key",
+                    f"{identity}/tls.key",
+                ],
+                20,
+                env=os.environ | {"OPENSSL_CONF": "/dev/null"},
+            )
+            assert ("New, TLSv1.3" in output) == accepted, f"whether the port for {protocol} accepts {group}"
+            assert accepted or re.search(r"SSL alert number \d+", error), f"no alert refuses {group}: {error}"
         for groups, chosen in (("P-384:X25519", "X25519"), ("P-384:P-256", "secp384r1")):
             _, output, _ = processes.run(
-                ["openssl", "s_client", "-connect", address, "-groups", groups, "-alpn", protocol, "-cert",
-                 f"{identity}/tls.crt", "-key", f"{identity}/tls.key"], 20, env=os.environ | {"OPENSSL_CONF": "/dev/null"})
-            expect(re.search(f"Temp Key: .*{chosen}", output), f"the port for {protocol} has not chosen {chosen} of {groups}")
+                [
+                    "openssl",
+                    "s_client",
+                    "-connect",
+                    address,
+                    "-groups",
+                    groups,
+                    "-alpn",
+                    protocol,
+                    "-cert",
+                    f"{identity}/tls.crt",
+                    "-key",
+                    f"{identity}/tls.key",
+                ],
+                20,
+                env=os.environ | {"OPENSSL_CONF": "/dev/null"},
+            )
+            assert re.search(f"Temp Key: .*{chosen}", output), f"the port for {protocol} has not chosen {chosen} of {groups}"
     say("all ports refuse ffdhe8192, accept P-256 and P-384, and prefer X25519")
 
 
@@ -120,9 +144,9 @@ def forwarded_reads(cluster, folder):
                 filling = [page] * pages + [(wire.MEMBERS, b"")] * (small - 1) + [(wire.MEMBERS, bytes(padding))]
                 # They fit into one TLS record, so the follower handles all of them before the leader answers any.
                 *_, code, surplus = ask_together(worker, filling + [(operation, encode(name)), page], wire.FORWARDABLE_REQUEST)
-                expect_equal(surplus, "overloaded", "code of a list for which the follower has no room")
+                assert surplus == "overloaded", "code of a list for which the follower has no room"
                 codes.append(code)
-            expect_equal(codes, ["denied"] * 2, f"codes of operation {operation} for an existing and an absent lease")
+            assert codes == ["denied"] * 2, f"codes of operation {operation} for an existing and an absent lease"
     say("a full follower denies reads of existing and absent leases alike")
 
 
@@ -149,7 +173,7 @@ def idle_http_connections(cluster, folder):
         probe = caller("admin-ana")
         wait_for(lambda: probe.ask("GET", "/readyz")[0] == 200, 10, "readiness")
         wait_for(lambda: select.select([greedy[0].connection.sock], [], [], 0)[0], 5, "the end of the oldest connection")
-        expect(not select.select([modest.connection.sock], [], [], 0)[0], "a caller with one connection has lost it")
+        assert not select.select([modest.connection.sock], [], [], 0)[0], "a caller with one connection has lost it"
     say("probes and metrics work while one caller fills the HTTP port")
 
 
@@ -161,11 +185,11 @@ def greedy_watches(cluster, folder):
         for _ in range(WATCHES_PER_NODE // WATCHES_PER_CONNECTION):
             worker = stack.enter_context(connect(node, folder, "client-worker"))
             codes += ask_together(worker, [(wire.WATCH, wire.watch_body(b"jobs/"))] * WATCHES_PER_CONNECTION)
-        expect_equal(codes.count(None), WATCHES_PER_NODE // 4, "number of watches of one client")
-        expect(set(codes) <= {None, "overloaded", "too_many_watches"}, f"further watches are refused with {set(codes)}")
+        assert codes.count(None) == WATCHES_PER_NODE // 4, "number of watches of one client"
+        assert set(codes) <= {None, "overloaded", "too_many_watches"}, f"further watches are refused with {set(codes)}"
         for name in ("client-victim", "admin-ana"):
             other = stack.enter_context(connect(node, folder, name))
-            expect_equal(ask_together(other, [(wire.WATCH, wire.watch_body(b"secret/"))]), [None], f"refusal of {name}")
+            assert ask_together(other, [(wire.WATCH, wire.watch_body(b"secret/"))]) == [None], f"refusal of {name}"
     say(f"one client gets {WATCHES_PER_NODE // 4} watches, and others can still watch")
 
 
@@ -177,7 +201,7 @@ def refused_renewal(cluster, folder, client, name, code, count=1):
     leader = cluster.leader()
     with connect(leader, folder, f"client-{client}") as sender, connect(leader, folder, "admin-ana") as admin:
         answer = sender.ask(wire.COMMAND, wire.renew([(1, name, f"client/{client}".encode())] * count), 10)
-        expect_equal(wire.code_of(answer), code, f"code of a renewal of client/{client} with a name of {len(name)} bytes")
+        assert wire.code_of(answer) == code, f"code of a renewal of client/{client} with a name of {len(name)} bytes"
         later = f"later/{code}".encode()
         acquire(admin, later, b"admin/ana")
 
@@ -185,7 +209,7 @@ def refused_renewal(cluster, folder, client, name, code, count=1):
         return any(text in path.read_bytes() for path in pathlib.Path(leader.data).glob("**/*") if path.is_file())
 
     wait_for(lambda: is_stored(later), 10, "a later entry in the journal")
-    expect(not is_stored(name), f"the journal contains a renewal that was refused with {code}")
+    assert not is_stored(name), f"the journal contains a renewal that was refused with {code}"
 
 
 def long_renewals(cluster, folder):
@@ -217,9 +241,9 @@ def silent_native_handshakes(cluster, folder):
     node = cluster.nodes[3]
     try:
         with silent_sockets(node.client_address), connect(node, folder, "admin-ana") as admin:
-            expect_equal(admin.ask(wire.STATUS, timeout=10)["kind"], "status", "kind of the answer to an administrator")
+            assert admin.ask(wire.STATUS, timeout=10)["kind"] == "status", "kind of the answer to an administrator"
     except (ConnectionError, Closed, ConnectionRefusedByNode, ssl.SSLError) as error:
-        raise Contradiction(f"silent sockets keep an administrator from the client port: {error!r}") from error
+        raise AssertionError(f"silent sockets keep an administrator from the client port: {error!r}") from error
     say("an administrator reaches the client port beside silent sockets")
 
 
@@ -230,7 +254,7 @@ def silent_http_handshakes(cluster, folder):
         with silent_sockets(address):
             Caller(address, tls=f"{folder}/admin-ana").get("/metrics")
     except (ConnectionError, ssl.SSLError) as error:
-        raise Contradiction(f"silent sockets keep an administrator from the HTTP port: {error!r}") from error
+        raise AssertionError(f"silent sockets keep an administrator from the HTTP port: {error!r}") from error
     say("an administrator reaches the HTTP port beside silent sockets")
 
 
@@ -241,22 +265,29 @@ def probed_claims(cluster, folder):
         live, ended = (acquire(victim, name, b"client/victim") for name in (b"secret/live", b"secret/ended"))
         seen = admin.welcome["log_time"]
         answer = admin.ask(wire.COMMAND, wire.revoke(admin.instance, 1, seen, ended, b"admin/ana"), 10)
-        expect_equal((answer["kind"], wire.code_of(answer)), ("outcome", None), "answer to an administrator's revoke")
+        assert (answer["kind"], wire.code_of(answer)) == ("outcome", None), "answer to an administrator's revoke"
     for client in ("nobody", "worker"):
         with connect(leader, folder, f"client-{client}") as prober:
             answers = [
                 prober.ask(wire.COMMAND, wire.revoke(prober.instance, sequence, seen, claim, f"client/{client}".encode()), 10)
-                for sequence, claim in enumerate((live, ended, 10**9), 1)]
-        expect_equal(
-            [wire.code_of(answer) for answer in answers], ["denied"] * 3,
-            f"codes for client/{client} of a live, an ended and an unknown claim")
-        expect("secret/" not in str(answers), f"a refusal names the lease: {answers}")
+                for sequence, claim in enumerate((live, ended, 10**9), 1)
+            ]
+        assert [wire.code_of(answer) for answer in answers] == ["denied"] * 3, (
+            f"codes for client/{client} of a live, an ended and an unknown claim"
+        )
+        assert "secret/" not in str(answers), f"a refusal names the lease: {answers}"
     say("live, ended and unknown claims are denied alike")
 
 
 #: No check depends on another one.
 CHECKS = [
-    expensive_key_shares, forwarded_reads, idle_http_connections, greedy_watches, long_renewals, renewals_without_rights,
-    silent_native_handshakes, silent_http_handshakes, probed_claims]
-
-exhaustion.seconds = 120
+    expensive_key_shares,
+    forwarded_reads,
+    idle_http_connections,
+    greedy_watches,
+    long_renewals,
+    renewals_without_rights,
+    silent_native_handshakes,
+    silent_http_handshakes,
+    probed_claims,
+]

@@ -1,4 +1,5 @@
 """Clients try to use up the connections, the handshakes and the time of a node with TLS."""
+
 import contextlib
 import glob
 import resource
@@ -9,13 +10,16 @@ import struct
 import subprocess
 import threading
 
-import wire
-from client import Connection, ConnectionRefusedByNode, tls_context
-from cluster import Cluster
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.security import add, create
-from scenarios.tokens import WRONG, new_token, refusal
+import pytest
+
+from harness import wire
+from harness.access import WRONG, new_token, refusal
+from harness.client import Connection, ConnectionRefusedByNode, tls_context
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.processes import peak_memory
+from harness.timing import boot_time, milliseconds, say, wait_for
+from harness.tls import add, create
 
 CLIENT_HANDSHAKE_SLOTS = 1_024
 PEER_HANDSHAKE_SLOTS = 64
@@ -25,7 +29,8 @@ RESERVED_CONNECTIONS = 64
 DESCRIPTORS = 3_300
 
 
-def floods(stage):
+@pytest.mark.timeout(120)
+def test_floods(stage):
     """One address or principal cannot keep others out, and administrators always get in."""
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     folder = create(stage, "certs", "--nodes", "1")
@@ -50,21 +55,26 @@ def connect(address, source="127.0.0.1"):
     return socket.create_connection((host, int(port)), 5, (source, 0))
 
 
-def peak_memory(node):
-    """The most memory that a node has used, in KiB."""
-    with open(f"/proc/{node.pid}/status", encoding="utf-8") as file:
-        return next(int(line.split()[1]) for line in file if line.startswith("VmHWM"))
-
-
 def wasteful_records(node, identity):
     """Records with one byte in 16 KiB of padding, and key updates without data, take no memory."""
     before = peak_memory(node)
-    client = ["openssl", "s_client", "-connect", node.client_address, "-alpn", "leasehold-client", "-cert",
-              f"{identity}/tls.crt", "-key", f"{identity}/tls.key"]
+    client = [
+        "openssl",
+        "s_client",
+        "-connect",
+        node.client_address,
+        "-alpn",
+        "leasehold-client",
+        "-cert",
+        f"{identity}/tls.crt",
+        "-key",
+        f"{identity}/tls.key",
+    ]
     frames = wire.client_hello(7) + b"".join(wire.ping(number) for number in range(80))
     for flags, pieces, evidence in (
-            (["-record_padding", "16384", "-nocommands", "-msg"], [bytes([byte]) for byte in frames], b"17 03 03 40 10"),
-            ([], [b"K\n"] * 2_000, b"KEYUPDATE")):
+        (["-record_padding", "16384", "-nocommands", "-msg"], [bytes([byte]) for byte in frames], b"17 03 03 40 10"),
+        ([], [b"K\n"] * 2_000, b"KEYUPDATE"),
+    ):
         # Each message on this socket is one read of OpenSSL, and so becomes one record.
         near, far = socket.socketpair(type=socket.SOCK_SEQPACKET)
         with open(f"{identity}/output", "w+b") as output:
@@ -74,10 +84,10 @@ def wasteful_records(node, identity):
                     for piece in pieces:
                         near.send(piece)
             output.seek(0)
-            expect(output.read().count(evidence) > 30, f"OpenSSL has not sent what {flags} should make it send")
-        expect_equal(refusal(node.client_address, tls=identity), None, "refusal after wasteful records")
+            assert output.read().count(evidence) > 30, f"OpenSSL has not sent what {flags} should make it send"
+        assert refusal(node.client_address, tls=identity) is None, "refusal after wasteful records"
     growth = peak_memory(node) - before
-    expect(growth < 8_192, f"wasteful records took {growth} KiB")
+    assert growth < 8_192, f"wasteful records took {growth} KiB"
     say(f"30 MB of padding and endless key updates took {growth} KiB")
 
 
@@ -89,18 +99,18 @@ def slow_hello(node, identity):
     began = boot_time()
     with connect(node.client_address) as slow:
         while not select.select([slow], [], [], 0.2)[0]:
-            expect(boot_time() - began < 10, "a slow handshake has not ended")
+            assert boot_time() - began < 10, "a slow handshake has not ended"
             slow.send(hello.read(1))
-            expect_equal(refusal(node.client_address, tls=identity), None, "refusal beside a slow handshake")
+            assert refusal(node.client_address, tls=identity) is None, "refusal beside a slow handshake"
 
 
 def full_handshake_slots(node, identity):
     """The address with the most handshakes loses its oldest ones."""
     with connect(node.client_address) as early, contextlib.ExitStack() as stack:
         silent = [stack.enter_context(connect(node.client_address, "127.0.9.2")) for _ in range(CLIENT_HANDSHAKE_SLOTS + 50)]
-        expect_equal(silent[0].recv(1), b"", "response to the oldest handshake of a flood")
+        assert silent[0].recv(1) == b"", "response to the oldest handshake of a flood"
         tls_context(identity).wrap_socket(early, server_hostname="localhost").close()
-        expect_equal(refusal(node.client_address, tls=identity), None, "refusal while another address fills the slots")
+        assert refusal(node.client_address, tls=identity) is None, "refusal while another address fills the slots"
 
 
 def full_peer_slots(node, identity):
@@ -108,7 +118,7 @@ def full_peer_slots(node, identity):
     context = tls_context(identity, "leasehold-peer")
     with connect(node.peer_address) as early, contextlib.ExitStack() as stack:
         silent = [stack.enter_context(connect(node.peer_address, "127.0.9.2")) for _ in range(5 * PEER_HANDSHAKE_SLOTS)]
-        expect_equal(silent[0].recv(1), b"", "response to the oldest handshake of a flood on the port for nodes")
+        assert silent[0].recv(1) == b"", "response to the oldest handshake of a flood on the port for nodes"
         for plain in (early, connect(node.peer_address)):
             context.wrap_socket(plain, server_hostname="localhost").close()
 
@@ -145,15 +155,15 @@ def expensive_handshakes(node, identity):
         wait_for(lambda: "connections_held_back 127.0.9.3 " in node.said(), 30, "a log line that names the address")
         for _ in range(20):
             began = boot_time()
-            expect_equal(refusal(node.client_address, tls=identity), None, "refusal during a flood of handshakes")
+            assert refusal(node.client_address, tls=identity) is None, "refusal during a flood of handshakes"
             slowest = max(slowest, boot_time() - began)
     finally:
         is_done.set()
         for thread in threads:
             thread.join()
     raft, handshakes = (thread_seconds(node, name) - used for name, used in zip((None, "lease-tls"), before))
-    expect(slowest < 2, f"a connection took {milliseconds(slowest)} during a flood of handshakes")
-    expect(raft < handshakes, f"the thread of Raft used {raft:.2f} s, and that of handshakes {handshakes:.2f} s")
+    assert slowest < 2, f"a connection took {milliseconds(slowest)} during a flood of handshakes"
+    assert raft < handshakes, f"the thread of Raft used {raft:.2f} s, and that of handshakes {handshakes:.2f} s"
     say(f"beside a flood of handshakes, a client connected within {milliseconds(slowest)}")
 
 
@@ -163,7 +173,7 @@ def large_first_frame(node):
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     with context.wrap_socket(connect(node.client_address)) as stranger:
         stranger.sendall(struct.pack("<I", (8 << 10) + 1))
-        expect(b"no frame" in stranger.recv(1_000), "a large first frame is not refused at once")
+        assert b"no frame" in stranger.recv(1_000), "a large first frame is not refused at once"
 
 
 def full_buffers(node, greedy, modest):
@@ -177,10 +187,10 @@ def full_buffers(node, greedy, modest):
         with contextlib.suppress(OSError):
             held[-1].socket.sendall(frame)
     ended = select.select([connection.socket for connection in held], [], [], 5)[0]
-    expect(len(ended) > 100, f"only {len(ended)} connections have ended")
-    expect(held[0].socket not in ended, "a principal has lost its connection for the buffers of another")
+    assert len(ended) > 100, f"only {len(ended)} connections have ended"
+    assert held[0].socket not in ended, "a principal has lost its connection for the buffers of another"
     growth = (peak_memory(node) - before) >> 10
-    expect(growth < 200, f"300 MiB of incomplete frames took {growth} MiB")
+    assert growth < 200, f"300 MiB of incomplete frames took {growth} MiB"
     for connection in held:
         connection.close()
     say(f"300 MiB of incomplete frames took {growth} MiB")
@@ -199,8 +209,8 @@ def wrong_tokens(node, admin, identity):
     for thread in threads:
         thread.start()
     while any(thread.is_alive() for thread in threads):
-        expect_equal(refusal(node.client_address, token=secret.encode(), **options), None, "refusal of a valid token")
-    expect_equal(set(codes), {"authentication"}, "refusals of wrong tokens")
+        assert refusal(node.client_address, token=secret.encode(), **options) is None, "refusal of a valid token"
+    assert set(codes) == {"authentication"}, "refusals of wrong tokens"
     say(f"a valid token works beside {len(codes)} wrong ones")
 
 
@@ -214,16 +224,13 @@ def full_node(node, folder, greedy, modest):
             try:
                 held.append(Connection(node.client_address, tls=context, timeout=5))
             except ConnectionRefusedByNode as error:
-                expect_equal(error.code, "too_many_connections", f"code of the refusal of {identity}")
+                assert error.code == "too_many_connections", f"code of the refusal of {identity}"
                 return len(held) - before
 
-    expect_equal(fill(greedy), CONNECTIONS_PER_PRINCIPAL, "number of connections of one principal")
-    expect(fill(modest) > 0, "one principal keeps another one out")
+    assert fill(greedy) == CONNECTIONS_PER_PRINCIPAL, "number of connections of one principal"
+    assert fill(modest) > 0, "one principal keeps another one out"
     held.append(Connection(node.client_address, tls=f"{folder}/node-1"))
     held += [Connection(node.client_address, tls=f"{folder}/admin-ana") for _ in range(RESERVED_CONNECTIONS - 1)]
     for connection in held:
         connection.close()
     say(f"of {len(held)} connections, one client got {CONNECTIONS_PER_PRINCIPAL}, and {RESERVED_CONNECTIONS} were reserved")
-
-
-floods.seconds = 120

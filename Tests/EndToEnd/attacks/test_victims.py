@@ -2,6 +2,7 @@
 
 VICTIMS_ATTACKS chooses attacks of `attackers.py`, separated by commas. VICTIMS_SECONDS says how long each one runs.
 """
+
 import contextlib
 import http.client
 import itertools
@@ -15,26 +16,33 @@ import sys
 import threading
 import time
 
-import attackers
-import processes
-import wire
-from client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
-from cluster import Cluster
-from command_line import CommandLine
-from proof import Contradiction, Timeout, boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.consul import Agent
-from scenarios.floods import peak_memory
-from scenarios.http import API, Caller
-from scenarios.kubernetes import LeaseCaller, new_lease, renewed
-from scenarios.kubernetes_electors import SOURCES
-from scenarios.python_client import environment
-from scenarios.rights import set_rules
-from scenarios.security import add, create
+import pytest
+
+from harness import processes, wire
+from harness.access import set_rules
+from harness.client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.consul import Agent
+from harness.electors import SOURCES
+from harness.gateway import API
+from harness.kubernetes import LeaseCaller, new_lease, renewed
+from harness.paths import TESTS
+from harness.processes import peak_memory
+from harness.python_client import environment
+from harness.timing import Timeout, boot_time, milliseconds, say, wait_for
+from harness.tls import add, create
+from programs import attackers
 
 #: No rule names client/nobody.
-RULES = "".join(
-    f"client/{name} hold {prefix}\n" for name in ("victim", "tenant")
-    for prefix in (f"{name}/", f"k8s/{name}/", f"consul/{name}/", "consul-session/")) + "client/newcomer read victim/\n"
+RULES = (
+    "".join(
+        f"client/{name} hold {prefix}\n"
+        for name in ("victim", "tenant")
+        for prefix in (f"{name}/", f"k8s/{name}/", f"consul/{name}/", "consul-session/")
+    )
+    + "client/newcomer read victim/\n"
+)
 #: In seconds.
 TTL, CONSUL_TTL, CONNECT_LIMIT, BLOCK_LIMIT = 5, 10, 2, 2
 #: By how many MiB the resident memory of a node may grow over all attacks. The buffers of connections may take 384 of them.
@@ -43,29 +51,34 @@ MEMORY_LIMIT = 768
 #: How many bytes a second callers without rights may add to the audit log of a node.
 AUDIT_LIMIT = 16_384
 HOUR = 3_600 * attackers.SECOND
-FAILURES = (OSError, http.client.HTTPException, Contradiction, Closed, Late, ConnectionRefusedByNode)
-
-
-def victims(stage):
-    """Holders keep their leases while strangers, a client without rights and a tenant each run all their attacks at once."""
-    # Longer than the TTL, so that a lease without renewals would expire.
-    attack(stage, [(identity, chosen(attacks)) for identity, attacks in attackers.ATTACKS.items()], duration(TTL + 1))
-
-
-def victims_full(stage):
-    """Holders keep their leases while each attack runs for a minute."""
-    rounds = [(identity, [name]) for identity, attacks in attackers.ATTACKS.items() for name in chosen(attacks)]
-    attack(stage, rounds, duration(60))
+FAILURES = (OSError, http.client.HTTPException, AssertionError, Closed, Late, ConnectionRefusedByNode)
 
 
 def duration(default):
     return float(os.environ.get("VICTIMS_SECONDS", default))
 
 
+@pytest.mark.timeout(90 + 3 * duration(TTL + 1))
+@pytest.mark.alone
+def test_victims(stage):
+    """Holders keep their leases while strangers, a client without rights and a tenant each run all their attacks at once."""
+    # Longer than the TTL, so that a lease without renewals would expire.
+    attack(stage, [(identity, chosen(attacks)) for identity, attacks in attackers.ATTACKS.items()], duration(TTL + 1))
+
+
+@pytest.mark.timeout(90 + sum(map(len, attackers.ATTACKS.values())) * (duration(60) + 30))
+@pytest.mark.alone
+@pytest.mark.nightly
+def test_victims_full(stage):
+    """Holders keep their leases while each attack runs for a minute."""
+    rounds = [(identity, [name]) for identity, attacks in attackers.ATTACKS.items() for name in chosen(attacks)]
+    attack(stage, rounds, duration(60))
+
+
 def chosen(attacks):
     known = [name for group in attackers.ATTACKS.values() for name in group]
     names = os.environ.get("VICTIMS_ATTACKS", ",".join(known)).split(",")
-    expect(set(names) <= set(known), f"VICTIMS_ATTACKS takes some of {', '.join(known)}")
+    assert set(names) <= set(known), f"VICTIMS_ATTACKS takes some of {', '.join(known)}"
     return [name for name in attacks if name in names]
 
 
@@ -83,6 +96,7 @@ def attack(stage, rounds, seconds):
 
 
 # Victims
+
 
 class ProcessHolder:
     """A program that exits when it loses its lease."""
@@ -128,7 +142,7 @@ class HTTPHolder(threading.Thread):
                 self.renewed_at, pause = began, self.period
             except FAILURES as failure:
                 self.failure, pause = failure, self.retry
-                if not isinstance(failure, Contradiction):
+                if not isinstance(failure, AssertionError):
                     self.caller.connection.close()
             if self.gave_up:
                 return
@@ -173,13 +187,15 @@ def greet(node, context, source):
 
 def ask_over_http(node, context, source):
     connection = http.client.HTTPSConnection(
-        node.http_address, timeout=CONNECT_LIMIT, source_address=(source, 0), context=context)
+        node.http_address, timeout=CONNECT_LIMIT, source_address=(source, 0), context=context
+    )
     with contextlib.closing(connection):
         connection.request("GET", f"{API}leases/victim/native")
-        expect_equal(connection.getresponse().status, 200, "status of a read")
+        assert connection.getresponse().status == 200, "status of a read"
 
 
 # The cluster
+
 
 class Site:
     """Three nodes with TLS, rules and audit logs, and the victims."""
@@ -188,8 +204,13 @@ class Site:
         certs = create(stage, "certs")
         victim, newcomer, _, _ = (add(stage, certs, "client", name) for name in ("victim", "newcomer", "tenant", "nobody"))
         self.cluster = Cluster(
-            stage, "attacked", identity=f"{certs}/admin-ana", http=True, tls=f"{certs}/node-{{id}}",
-            audit=f"{stage.directory}/{{id}}.audit")
+            stage,
+            "attacked",
+            identity=f"{certs}/admin-ana",
+            http=True,
+            tls=f"{certs}/node-{{id}}",
+            audit=f"{stage.directory}/{{id}}.audit",
+        )
         self.directory = stage.directory
         self.cluster.start()
         self.admin = CommandLine(stage.binary, self.cluster.endpoints, LEASE_TLS=self.cluster.identity)
@@ -202,9 +223,11 @@ class Site:
         ports = [{"client": node.client_address, "peer": node.peer_address, "http": node.http_address} for node in self.nodes]
         self.target = attackers.Target(ports, certs, create(stage, "foreign", "--nodes", "1") + "/admin-ana", transfer, claims)
         self.newcomers = zip(
-            itertools.cycle(itertools.product(
-                self.nodes, [(greet, tls_context(newcomer)), (ask_over_http, tls_context(newcomer, None))])),
-            itertools.cycle(f"127.0.8.{host}" for host in range(1, 255)))
+            itertools.cycle(
+                itertools.product(self.nodes, [(greet, tls_context(newcomer)), (ask_over_http, tls_context(newcomer, None))])
+            ),
+            itertools.cycle(f"127.0.8.{host}" for host in range(1, 255)),
+        )
         self.holders = self.start_holders(stage.binary, victim)
         wait_for(lambda: len(self.tokens()) == len(self.holders), 10, "the leases of all victims", 0.1)
         self.first_tokens, self.term = self.tokens(), leader.status(5)["term"]
@@ -215,10 +238,12 @@ class Site:
         urls = ",".join(f"https://{node.http_address}" for node in self.nodes)
         programs = {
             "victim/native": [binary, "run", "victim/native", "--ttl", f"{TTL}s", "--", "sleep", "86400"],
-            "victim/python": [sys.executable, "-B", SOURCES / "lease.py", urls, "victim/python", str(TTL)]}
+            "victim/python": [sys.executable, "-B", SOURCES / "lease.py", urls, "victim/python", str(TTL)],
+        }
         # These two kinds of clients know one address only. A follower forwards their renewals.
         return [ProcessHolder(lease, self.directory, command, variables) for lease, command in programs.items()] + [
-            kind(node, identity) for kind in (KubernetesHolder, ConsulHolder) for node in self.nodes[:2]]
+            kind(node, identity) for kind in (KubernetesHolder, ConsulHolder) for node in self.nodes[:2]
+        ]
 
     def tokens(self):
         """The fencing tokens of the victims' leases that are held."""
@@ -229,9 +254,12 @@ class Site:
         """Runs attacks of one client, or of strangers, and checks all promises."""
         what, audit = ", ".join(names), self.rotate_audit_logs()
         process = processes.start(
-            ["nice", sys.executable, "-B", attackers.__file__, json.dumps(self.target), *names], stdout=subprocess.PIPE,
-            text=True)
-        expect_equal(process.stdout.readline(), "started\n", f"first line of {what}")
+            ["nice", sys.executable, "-B", "-m", "programs.attackers", json.dumps(self.target), *names],
+            cwd=TESTS,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
+        assert process.stdout.readline() == "started\n", f"first line of {what}"
         began, slowest = boot_time(), 0
         while boot_time() < began + seconds:
             slowest = max(slowest, self.admit_newcomer(what))
@@ -240,21 +268,24 @@ class Site:
         block = f", blocked in {milliseconds(self.block(identity, what))}" if identity else ""
         process.terminate()
         counts = json.loads(process.communicate(timeout=30)[0] or "{}")
-        expect_equal(sorted(counts), sorted(names), "attacks that ran until the end")
+        assert sorted(counts) == sorted(names), "attacks that ran until the end"
         for name, count in counts.items():
-            expect(count.get("connections" if name == "silent-sockets" else "sent"), f"{name} has done nothing: {count}")
+            assert count.get("connections" if name == "silent-sockets" else "sent"), f"{name} has done nothing: {count}"
             mistakes = {"denied", "malformed", "claim_unknown"}.intersection(count["answers"])
-            expect(identity != "tenant" or not mistakes, f"{name} sends requests that cost a node nothing: {count}")
+            assert identity != "tenant" or not mistakes, f"{name} sends requests that cost a node nothing: {count}"
         growth = self.check_victims(what)
         self.check_cluster(what)
         written = max(path.stat().st_size for path in audit)
-        expect(identity == "tenant" or written <= AUDIT_LIMIT * (boot_time() - began), f"{what}: {written} bytes of audit log")
+        assert identity == "tenant" or written <= AUDIT_LIMIT * (boot_time() - began), f"{what}: {written} bytes of audit log"
         if identity:
             self.admin.table("rights", "unblock", f"client/{identity}")
         opened, sent, received = (
-            sum(count.get(key, 0) for count in counts.values()) for key in ("connections", "sent", "received"))
-        say(f"{what}: {opened} connections, {sent >> 10} KiB sent, {received >> 10} KiB received; a new client took at most "
-            f"{milliseconds(slowest)}, the nodes have grown by at most {growth} MiB{block}")
+            sum(count.get(key, 0) for count in counts.values()) for key in ("connections", "sent", "received")
+        )
+        say(
+            f"{what}: {opened} connections, {sent >> 10} KiB sent, {received >> 10} KiB received; a new client took at most "
+            f"{milliseconds(slowest)}, the nodes have grown by at most {growth} MiB{block}"
+        )
 
     def rotate_audit_logs(self):
         """Begins empty audit logs, because a tenant adds a line with each grant. Returns their paths."""
@@ -278,7 +309,8 @@ class Site:
                 failure = error
                 time.sleep(0.1)
         raise Timeout(
-            f"{what}: node {node.id} has not served a new client in {CONNECT_LIMIT} s ({connect.__name__}: {failure!r})")
+            f"{what}: node {node.id} has not served a new client in {CONNECT_LIMIT} s ({connect.__name__}: {failure!r})"
+        )
 
     def block(self, identity, what):
         """Blocks the attacker during its attack. Returns how many seconds that took."""
@@ -290,9 +322,9 @@ class Site:
 
     def check_victims(self, what):
         """Checks what needs no request. Returns by how many MiB a node has grown at most."""
-        expect_equal(len(self.cluster.running), len(self.nodes), f"{what}: running nodes")
+        assert len(self.cluster.running) == len(self.nodes), f"{what}: running nodes"
         growth = max(peak_memory(node) - first for node, first in zip(self.nodes, self.first_memory)) >> 10
-        expect(growth <= MEMORY_LIMIT, f"{what}: a node has grown by {growth} MiB")
+        assert growth <= MEMORY_LIMIT, f"{what}: a node has grown by {growth} MiB"
         for holder in self.holders:
             if loss := holder.loss:
                 raise Timeout(f"{what}: the holder of {holder.lease} has lost it: {loss}")
@@ -317,7 +349,7 @@ def prepare_tenant(cluster, certs):
             batch = [session.command(wire.acquire, name, ttl, **fields) for _ in range(min(count - len(claims), 500))]
             connection.send(b"".join(wire.request(1, wire.COMMAND, command) for command in batch))
             for answer in [connection.answer(1, 30) for _ in batch]:
-                expect("claim" in answer or wire.code_of(answer) == "overloaded", f"an acquire of {name} has failed: {answer}")
+                assert "claim" in answer or wire.code_of(answer) == "overloaded", f"an acquire of {name} has failed: {answer}"
                 claims += [answer["claim"]] if "claim" in answer else []
         return claims
 
@@ -326,13 +358,9 @@ def prepare_tenant(cluster, certs):
         acquire(service, size, ttl=attackers.SECOND * 6 // 10, lock_delay=HOUR, capacity=size + 1)
         claims = acquire(attackers.CROWD, size, capacity=size)
         # The budget of the waiter is used up by a member that has left under another one.
-        member, = acquire(service, capacity=size + 1)
+        (member,) = acquire(service, capacity=size + 1)
         acquire(b"tenant/drain", budget=(wire.MAX_UNAVAILABLE, 100_000, member, service))
         connection.ask(wire.COMMAND, session.command(wire.release, member), 10)
-        holder, = acquire(b"tenant/transferred")
-        waiter, = acquire(b"tenant/transferred", wait=HOUR, budget=(wire.MIN_AVAILABLE, 100_000, 0, service))
+        (holder,) = acquire(b"tenant/transferred")
+        (waiter,) = acquire(b"tenant/transferred", wait=HOUR, budget=(wire.MIN_AVAILABLE, 100_000, 0, service))
     return [holder, waiter], claims[:1_000]
-
-
-victims.seconds = 90 + 3 * duration(TTL + 1)
-victims_full.seconds = 90 + sum(map(len, attackers.ATTACKS.values())) * (duration(60) + 30)

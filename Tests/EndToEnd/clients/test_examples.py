@@ -1,12 +1,15 @@
 """The programs in `Tools/examples`."""
+
 import os
 import signal
 import time
 
-import processes
-from cluster import Cluster
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, say, wait_for
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import boot_time, say, wait_for
 
 TTL = 2.0
 
@@ -18,8 +21,11 @@ class Program:
         self.path = f"{cluster.directory}/{'-'.join(words[:1])}-{time.monotonic_ns()}"
         binary = f"{os.path.dirname(cluster.binary)}/{product}"
         self.process = processes.start(
-            [binary, *words], stdout=open(self.path, "wb"), stderr=open(f"{self.path}.log", "wb"),
-            env=dict(os.environ, LEASE_ENDPOINTS=cluster.endpoints))
+            [binary, *words],
+            stdout=open(self.path, "wb"),
+            stderr=open(f"{self.path}.log", "wb"),
+            env=dict(os.environ, LEASE_ENDPOINTS=cluster.endpoints),
+        )
 
     @property
     def pid(self):
@@ -39,7 +45,7 @@ class Program:
         self.process.send_signal(number)
         status = self.process.wait(timeout=15)
         processes.forget(self.process)
-        expect_equal(status, 0 if number == signal.SIGTERM else -number, "exit status of an example")
+        assert status == (0 if number == signal.SIGTERM else -number), "exit status of an example"
 
 
 def lines(path):
@@ -48,7 +54,8 @@ def lines(path):
         return [(int(token), int(pid), float(at)) for token, pid, at in (line.split() for line in list(file)[1:])]
 
 
-def examples(stage):
+@pytest.mark.timeout(240)
+def test_examples(stage):
     """A singleton job, shared partitions, upgrades under a disruption budget, and a paused writer."""
     cluster = Cluster(stage, "examples")
     cluster.start()
@@ -78,8 +85,8 @@ def cron(cluster):
     for program in instances.values():
         program.end()
     found = lines(path)
-    expect_equal([token for token, _, _ in found], sorted(token for token, _, _ in found), "order of the job's tokens")
-    expect_equal(len({(token, pid) for token, pid, _ in found}), 3, "instances that ran the job")
+    assert [token for token, _, _ in found] == sorted(token for token, _, _ in found), "order of the job's tokens"
+    assert len({(token, pid) for token, pid, _ in found}) == 3, "instances that ran the job"
     say(f"cron: another instance took over {took[0]:.1f} s after SIGKILL (TTL {TTL:g} s) and {took[1]:.1f} s after SIGTERM")
 
 
@@ -102,7 +109,7 @@ def partitions(cluster):
         programs.append(Program(cluster, "partitions", directory))
         wait_for(lambda wanted=wanted: shares() == wanted, 30, f"shares of {wanted}", interval=0.1)
     transfers = sum(program.said("transfers") for program in programs)
-    expect(transfers >= 4, f"only {transfers} partitions were transferred")
+    assert transfers >= 4, f"only {transfers} partitions were transferred"
     programs.pop(0).end()
     wait_for(lambda: shares() == [3, 3], 30, "equal shares after one instance has stopped", interval=0.1)
     for program in programs:
@@ -117,14 +124,14 @@ def upgrades(cluster):
         member.waits_for("sees 3", 10)
     drains = [Program(cluster, "upgrade") for _ in range(2)]
     for drain in drains:
-        expect_equal(drain.process.wait(timeout=60), 0, "exit status of an upgrade")
+        assert drain.process.wait(timeout=60) == 0, "exit status of an upgrade"
         processes.forget(drain.process)
     for member in members:
         member.waits_for("serves as version 2", 5)
         with open(member.path, encoding="utf-8") as file:
             seen = [int(line.split()[2].rstrip(":")) for line in file if " sees " in line]
-        after = seen[seen.index(3):]
-        expect(min(after) >= 2, f"numbers of available members during the upgrades: {after}")
+        after = seen[seen.index(3) :]
+        assert min(after) >= 2, f"numbers of available members during the upgrades: {after}"
     upgraded = sum(member.said("is upgraded") for member in members)
     for member in members:
         member.end()
@@ -134,9 +141,9 @@ def upgrades(cluster):
 def paused_writer(cluster):
     """The resource rejects the write of a writer that was paused."""
     program = Program(cluster, "paused-writer", f"{cluster.directory}/ledger.txt")
-    expect_equal(program.process.wait(timeout=40), 0, "exit status of paused-writer")
+    assert program.process.wait(timeout=40) == 0, "exit status of paused-writer"
     processes.forget(program.process)
-    expect_equal(program.said("is rejected: token"), 1, "rejected writes")
+    assert program.said("is rejected: token") == 1, "rejected writes"
     say("paused-writer: the resource rejected the write of a paused writer")
 
 
@@ -156,8 +163,5 @@ def singleton_worker(cluster):
     took = boot_time() - began
     for program in workers.values():
         program.end()
-    expect_equal(holder(), None, "the holder after both workers have stopped")
+    assert holder() is None, "the holder after both workers have stopped"
     say(f"worker: another one continued {took:.1f} s after a SIGTERM (TTL 15 s)")
-
-
-examples.seconds = 240

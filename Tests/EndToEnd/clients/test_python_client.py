@@ -1,4 +1,5 @@
 """The Python client, with real nodes, signals, forks and web servers."""
+
 import contextlib
 import itertools
 import json
@@ -12,25 +13,27 @@ import sys
 import time
 import urllib.request
 
-import packages
-import processes
-from cluster import Cluster, free_base
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.http import API, Caller, metrics_of, queue_length
-from scenarios.rights import set_rules
-from scenarios.security import create
-from scenarios.tokens import new_token
+import pytest
 
-CLIENT = pathlib.Path(__file__).resolve().parents[2] / "clients/python"
-PROGRAMS = pathlib.Path(__file__).resolve().parents[1] / "python_programs.py"
+from harness import packages, paths, processes
+from harness.access import new_token, set_rules
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import API, Caller, metrics_of, queue_length
+from harness.ports import free_base
+from harness.python_client import environment
+from harness.timing import boot_time, milliseconds, say, wait_for
+from harness.tls import create
+
+PROGRAMS = paths.PROGRAMS / "python_programs.py"
 SERVERS = ["gevent==26.9.0", "gunicorn==27.0.1", "uwsgi==2.0.31"]
 TTL = 5.0
 KILLS = 3
 PAIRS = 100_000
 
 #: Writes a line for each tenure, with the time in which it was certain to hold the lease.
-PROGRAM = """
+PROGRAM = (
+    """
 import json, signal, sys, time
 import leasehold
 
@@ -55,7 +58,9 @@ def work(lease):
         print(json.dumps([lease.token, started, seen, reason]), flush=True)
 
 client.lead("python/leader", work, ttl=%s)
-""" % TTL
+"""
+    % TTL
+)
 
 
 class Worker:
@@ -65,8 +70,8 @@ class Worker:
         self.path = f"{cluster.directory}/worker-{time.monotonic_ns()}"
         with open(self.path, "wb") as output, open(f"{self.path}.log", "wb") as log:
             self.process = processes.start(
-                [sys.executable, "-B", "-c", PROGRAM, endpoints], stdout=output, stderr=log,
-                env=environment())
+                [sys.executable, "-B", "-c", PROGRAM, endpoints], stdout=output, stderr=log, env=environment()
+            )
 
     @property
     def tenures(self):
@@ -82,10 +87,11 @@ class Worker:
         self.process.send_signal(number)
         status = self.process.wait(timeout=15)
         processes.forget(self.process)
-        expect_equal(status, 0 if number == signal.SIGTERM else -number, f"exit status of a worker ({self.path}.log)")
+        assert status == (0 if number == signal.SIGTERM else -number), f"exit status of a worker ({self.path}.log)"
 
 
-def python_client(stage):
+@pytest.mark.timeout(90)
+def test_python_client(stage):
     """One of four Python processes leads. It keeps its lease when nodes fail, and passes it on when it stops."""
     cluster = Cluster(stage, "python", http=True)
     # All workers begin with the node that leads.
@@ -107,7 +113,7 @@ def python_client(stage):
     by_pid[oldest].wait_for_work()
     os.kill(silent.pid, signal.SIGSTOP)
     time.sleep(TTL)
-    expect_equal((leader(), by_pid[oldest].tenures), (oldest, []), "the leading worker while its node is silent")
+    assert (leader(), by_pid[oldest].tenures) == (oldest, []), "the leading worker while its node is silent"
     by_pid.pop(oldest).end()
     first = wait_for(lambda: leader(other_than=oldest), 5, "the next leading worker while a node is silent")
     by_pid[first].wait_for_work()
@@ -130,7 +136,7 @@ def python_client(stage):
         return remaining[-1] > remaining[-2] + 1000
 
     wait_for(is_renewed, TTL, "a renewal after the last kill")
-    expect_equal((leader(), by_pid[first].tenures), (first, []), "the leading worker after all kills")
+    assert (leader(), by_pid[first].tenures) == (first, []), "the leading worker after all kills"
     say(f"a Python process kept its lease of {TTL:g} s while {KILLS} leaders of the cluster were killed")
 
     # SIGTERM passes the lease on at once, SIGSTOP after the TTL, and the old leader notices its loss.
@@ -138,27 +144,23 @@ def python_client(stage):
     by_pid.pop(first).end()
     second = wait_for(lambda: leader(other_than=first), 5, "the next leading worker")
     took = boot_time() - began
-    expect(took < 1.5, f"the next worker leads within 1.5 s, not after {took:.2f} s")
+    assert took < 1.5, f"the next worker leads within 1.5 s, not after {took:.2f} s"
     by_pid[second].wait_for_work()
     by_pid[second].process.send_signal(signal.SIGSTOP)
     third = wait_for(lambda: leader(other_than=second), TTL + 3, "another leading worker after SIGSTOP")
     by_pid[third].wait_for_work()
     by_pid[second].process.send_signal(signal.SIGCONT)
     wait_for(lambda: by_pid[second].tenures, 5, "the end of the tenure of the stopped worker")
-    expect_equal(by_pid[second].tenures[0][3], "expired_locally", "reason for the loss")
+    assert by_pid[second].tenures[0][3] == "expired_locally", "reason for the loss"
     # The second worker waits for the lease again. It ends first, or it would get the lease from the third.
     by_pid[second].end()
     by_pid[third].end()
     tenures = sorted(tenure for worker in workers for tenure in worker.tenures)
-    expect_equal(len(tenures), 4, f"number of tenures ({tenures})")
-    expect_equal(
-        [reason for *_, reason in tenures], [None, None, "expired_locally", None], "reasons for the losses")
+    assert len(tenures) == 4, f"number of tenures ({tenures})"
+    assert [reason for *_, reason in tenures] == [None, None, "expired_locally", None], "reasons for the losses"
     for (token, _, seen, _), (_, started, _, _) in zip(tenures, tenures[1:]):
-        expect(seen < started, f"the holder of token {token} still worked when the next one began")
+        assert seen < started, f"the holder of token {token} still worked when the next one began"
     say(f"SIGTERM: the next process leads after {milliseconds(took)}; no two ever led at the same time")
-
-
-python_client.seconds = 90
 
 
 def program(*words, before=()):
@@ -166,20 +168,17 @@ def program(*words, before=()):
     return [*before, sys.executable, "-B", str(PROGRAMS), *words]
 
 
-def environment(*folders, **variables):
-    return dict(os.environ, PYTHONPATH=os.pathsep.join(map(str, [CLIENT, *folders])), **variables)
-
-
 def expect_success(process, seconds=30):
     """Waits for the end of a program that checks its own results. Returns its output."""
     output, errors = process.communicate(timeout=seconds)
-    expect_equal(process.returncode, 0, f"exit status of {process.args[3:]} ({errors})")
+    assert process.returncode == 0, f"exit status of {process.args[3:]} ({errors})"
     return output
 
 
 def start_program(*words, folders=(), before=(), stderr=subprocess.PIPE):
     return processes.start(
-        program(*words, before=before), stdout=subprocess.PIPE, stderr=stderr, text=True, env=environment(*folders))
+        program(*words, before=before), stdout=subprocess.PIPE, stderr=stderr, text=True, env=environment(*folders)
+    )
 
 
 def pipe(state):
@@ -199,11 +198,12 @@ def pipe(state):
 def expect_end_before_successor(cluster, name, process, statuses):
     """Waits for a lease, and expects its holder to have ended by then."""
     command = [cluster.binary, "acquire", name, "--wait", "20s", "--endpoints", cluster.endpoints]
-    expect_equal(processes.run(command, 30)[0], 0, f"exit status of the successor of {name}")
-    expect(process.poll() in statuses, f"the holder of {name} has the status {process.poll()} at the next grant")
+    assert processes.run(command, 30)[0] == 0, f"exit status of the successor of {name}"
+    assert process.poll() in statuses, f"the holder of {name} has the status {process.poll()} at the next grant"
 
 
-def python_faults(stage):
+@pytest.mark.timeout(90)
+def test_python_faults(stage):
     """Python holders stop in time and clean up, despite the GIL, full pipes, signals and forks."""
     cluster = Cluster(stage, "plain", nodes=1, http=True)
     cluster.start()
@@ -218,7 +218,7 @@ def python_faults(stage):
         "sleeper": start_program("sleeper", endpoint, "sleeper", stderr=full[-1]),
     }
     for name, process in holders.items():
-        expect_equal(process.stdout.readline(), "holds\n", f"output of the holder of {name}")
+        assert process.stdout.readline() == "holds\n", f"output of the holder of {name}"
         if name == "stopped":
             process.send_signal(signal.SIGSTOP)
         elif name != "gil":
@@ -235,9 +235,6 @@ def python_faults(stage):
     for process in [*checks, start_identities(stage, endpoint)]:
         expect_success(process)
     say("signal handlers, 100 interrupts, forks, a process pool, records and TLS left no claim and no deadlock")
-
-
-python_faults.seconds = 90
 
 
 def stopped_standbys(cluster, endpoint):
@@ -269,7 +266,9 @@ def start_identities(stage, plain_endpoint):
     return start_program("identities", endpoint, folder, str(token), create(stage, "other-certs"), plain_endpoint)
 
 
-def python_servers(stage):
+@pytest.mark.timeout(600)
+@pytest.mark.nightly
+def test_python_servers(stage):
     """The Python client works under uWSGI, gunicorn and gevent, and as the first process of a container."""
     installed = packages.install("python-servers", SERVERS)
     secure, _, secure_endpoint = start_tls_node(stage)
@@ -294,8 +293,8 @@ def python_servers(stage):
     ):
         with open(f"{stage.directory}/{name}.log", "wb") as log:
             server = processes.start(command, stdout=log, stderr=log, env=variables)
-        expect_equal(wait_for(lambda: get("/leads"), 30, name), leads, f"validity of the imported lease under {name}")
-        expect_equal(get("/order"), "kept", f"the lease of a request under {name}")
+        assert wait_for(lambda: get("/leads"), 30, name) == leads, f"validity of the imported lease under {name}"
+        assert get("/order") == "kept", f"the lease of a request under {name}"
         server.terminate()
         server.wait(timeout=40)
     say("workers of uWSGI and gunicorn with gevent keep their own leases, and do not inherit that of their master")
@@ -306,15 +305,15 @@ def python_servers(stage):
         expect_success(start_program("greenlets", endpoint, when, threads, folders=[installed]))
     say("greenlets take turns, whenever gevent patches the process")
     first = start_program("uninterruptible", endpoint, "first", "native", before=["unshare", "--pid", "--kill-child"])
-    expect_equal(first.stdout.readline(), "holds\n", "output of the process with ID 1")
+    assert first.stdout.readline() == "holds\n", "output of the process with ID 1"
     expect_end_before_successor(cluster, "first", first, [79])
     say("exit_process ends a process with ID 1 inside a native call")
 
 
-python_servers.seconds = 600
-
-
-def python_throughput(stage):
+@pytest.mark.timeout(1800)
+@pytest.mark.alone
+@pytest.mark.nightly
+def test_python_throughput(stage):
     """One Python process acquires and releases 100,000 times, without a refusal."""
     cluster = Cluster(stage, "pairs", http=True)
     cluster.start()
@@ -322,10 +321,10 @@ def python_throughput(stage):
     seconds = float(expect_success(start_program("pairs", endpoints, str(PAIRS)), 1700))
     # The client would hide a refusal by a retry.
     refused = {
-        series: value for node in cluster.running for series, value in metrics_of(Caller(node.http_address)).items()
-        if value and ("overloaded" in series or '"429"' in series)}
-    expect_equal(refused, {}, "refusals in the metrics of the nodes")
+        series: value
+        for node in cluster.running
+        for series, value in metrics_of(Caller(node.http_address)).items()
+        if value and ("overloaded" in series or '"429"' in series)
+    }
+    assert refused == {}, "refusals in the metrics of the nodes"
     say(f"{PAIRS:,} pairs of acquire and release in {seconds:.0f} s: {PAIRS / seconds:.0f} a second")
-
-
-python_throughput.seconds = 1800

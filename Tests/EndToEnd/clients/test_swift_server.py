@@ -1,15 +1,17 @@
 """The server of the documentation, built with the real packages. It takes minutes, so `Tools/nightly` runs it."""
+
 import http.client
 import os
 import signal
 import threading
 import time
 
-import processes
-import swift_package
-from cluster import Cluster
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, say, wait_for
+import pytest
+
+from harness import processes, swift_package
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import boot_time, say, wait_for
 
 TTL = 3.0
 
@@ -49,7 +51,7 @@ class Instance:
         status = self.process.wait(timeout=seconds)
         took = boot_time() - began
         processes.forget(self.process)
-        expect_equal(status, 0, f"exit status after SIGTERM ({self.log})")
+        assert status == 0, f"exit status after SIGTERM ({self.log})"
         return took
 
     def kill(self):
@@ -59,7 +61,9 @@ class Instance:
         processes.forget(self.process)
 
 
-def swift_server(stage):
+@pytest.mark.timeout(1500)
+@pytest.mark.nightly
+def test_swift_server(stage):
     """A Hummingbird server with ServiceLifecycle, as three instances, under SIGTERM, SIGKILL, SIGSTOP and failovers."""
     programs = swift_package.build(stage.directory)
     cluster = Cluster(stage, "server")
@@ -78,9 +82,9 @@ def orders(cluster, programs):
             instance = Instance(cluster, programs / "shutdown", waiting)
             wait_for(lambda: instance.said("leader: "), 10, f"start of {waiting}")
             took = instance.terminate()
-            expect(took < 1, f"{waiting} ends within a second, not after {took:.2f} s")
+            assert took < 1, f"{waiting} ends within a second, not after {took:.2f} s"
         took = leader.terminate()
-        expect(took < 1, f"{order} ends within a second, not after {took:.2f} s")
+        assert took < 1, f"{order} ends within a second, not after {took:.2f} s"
         say(f"{order}: SIGTERM took {took * 1000:.0f} ms, and as little for an instance that waited")
 
 
@@ -117,12 +121,12 @@ def server(cluster, programs, line):
     first.process.send_signal(signal.SIGTERM)
     wait_for(lambda: leader() in instances, 5, "the next leader", interval=0.005)
     took = boot_time() - began
-    expect(took < 0.2, f"the next leader starts within 0.2 s, not after {took:.2f} s")
-    expect_equal(members(), set(instances), "members after SIGTERM")
-    expect(first.process.poll() is None, "the server finishes its request")
+    assert took < 0.2, f"the next leader starts within 0.2 s, not after {took:.2f} s"
+    assert members() == set(instances), "members after SIGTERM"
+    assert first.process.poll() is None, "the server finishes its request"
     request.join()
-    expect_equal(answers[0][0], 200, f"status of a request during the shutdown ({answers})")
-    expect_equal(first.process.wait(timeout=10), 0, "exit status after SIGTERM")
+    assert answers[0][0] == 200, f"status of a request during the shutdown ({answers})"
+    assert first.process.wait(timeout=10) == 0, "exit status after SIGTERM"
     processes.forget(first.process)
     say(f"SIGTERM to the leader: the next one after {took * 1000:.0f} ms, its request finished, exit status 0")
 
@@ -147,7 +151,7 @@ def server(cluster, programs, line):
     before = leader()
     cluster.leader().kill()
     time.sleep(TTL + 1)
-    expect_equal(leader(), before, "the leading instance after a failover of the cluster")
+    assert leader() == before, "the leading instance after a failover of the cluster"
     say("a paused instance returned, and a failover of the cluster changed nothing")
 
     # The cluster is down: a new instance serves requests, and registers later.
@@ -161,6 +165,3 @@ def server(cluster, programs, line):
     wait_for(lambda: late.address in members(), 20, "a member that started during an outage")
     took = max(instance.terminate() for instance in instances.values())
     say(f"an instance started during an outage; the last SIGTERM took {took * 1000:.0f} ms")
-
-
-swift_server.seconds = 1500

@@ -1,4 +1,5 @@
 """Metrics, alert rules and the dashboard, with a real Prometheus."""
+
 import json
 import pathlib
 import re
@@ -7,26 +8,30 @@ import subprocess
 import urllib.parse
 import urllib.request
 
-import processes
-from cluster import Cluster, free_base
-from command_line import CommandLine
-from proof import expect, expect_equal, say, wait_for
-from scenarios.http import Caller, metrics_of
-from scenarios.security import create
-from scenarios.tokens import new_token
+import pytest
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-FILES = ROOT / "Tools/monitoring"
-PAGE = ROOT / "Tools/manual/operate/metrics.md"
+from harness import processes
+from harness.access import new_token
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import Caller, metrics_of
+from harness.paths import TOP
+from harness.ports import free_base
+from harness.timing import say, wait_for
+from harness.tls import create
+
+FILES = TOP / "Tools/monitoring"
+PAGE = TOP / "Tools/manual/operate/metrics.md"
 
 
-def monitoring(stage):
+@pytest.mark.timeout(120)
+def test_monitoring(stage):
     """Prometheus scrapes a cluster with TLS as documented. Each decision counts once, and alerts fire."""
-    expect(shutil.which("prometheus") and shutil.which("promtool"), "prometheus and promtool are not installed")
+    assert shutil.which("prometheus") and shutil.which("promtool"), "prometheus and promtool are not installed"
     promtool("check", "rules", FILES / "alerts.yml")
     promtool("test", "rules", FILES / "alerts-test.yml")
     alerts, tested = (set(re.findall(r"Leasehold\w+", (FILES / name).read_text())) for name in ("alerts.yml", "alerts-test.yml"))
-    expect_equal(tested, alerts, "alerts with a test")
+    assert tested == alerts, "alerts with a test"
     folder = create(stage, "certs")
     cluster = Cluster(stage, "scraped", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}")
     cluster.start()
@@ -48,7 +53,7 @@ def monitoring(stage):
 
 def promtool(*words, text=""):
     done = subprocess.run(["promtool", *words], input=text, capture_output=True, text=True, timeout=30, check=False)
-    expect_equal(done.returncode, 0, f"exit status of promtool {words[0]} {words[1]} ({done.stdout}{done.stderr})")
+    assert done.returncode == 0, f"exit status of promtool {words[0]} {words[1]} ({done.stdout}{done.stderr})"
 
 
 def start_prometheus(cluster, folder, secret):
@@ -63,7 +68,9 @@ def start_prometheus(cluster, folder, secret):
     with open(folder / "prometheus.log", "wb") as log:
         processes.start(
             ["prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={address}"],
-            cwd=folder, stderr=log)
+            cwd=folder,
+            stderr=log,
+        )
 
     def query(expression):
         try:
@@ -95,14 +102,21 @@ def counted_once(cluster):
 
     pages = wait_for(current_pages, 10, "current metrics", 0.2)
     expected = {
-        "grants_total": 3, 'tenures_ended_total{reason="expired"}': 1, 'tenures_ended_total{reason="released"}': 1,
-        'refusals_total{code="held"}': 1, 'grant_wait_seconds_bucket{le="0.0001"}': 2, "grant_wait_seconds_count": 3,
-        'expiry_lag_seconds_bucket{le="0.5"}': 1, 'renewal_margin_seconds_bucket{le="30.0"}': 0, "raft_is_leader": 1,
-        "leases_held": len(pages), "claims_waiting": 0,
+        "grants_total": 3,
+        'tenures_ended_total{reason="expired"}': 1,
+        'tenures_ended_total{reason="released"}': 1,
+        'refusals_total{code="held"}': 1,
+        'grant_wait_seconds_bucket{le="0.0001"}': 2,
+        "grant_wait_seconds_count": 3,
+        'expiry_lag_seconds_bucket{le="0.5"}': 1,
+        'renewal_margin_seconds_bucket{le="30.0"}': 0,
+        "raft_is_leader": 1,
+        "leases_held": len(pages),
+        "claims_waiting": 0,
     }
     sums = {name: sum(page.get(f"leasehold_{name}", 0) for page in pages) for name in expected}
-    expect_equal(sums, expected, "sums over all nodes")
-    expect(any(page["leasehold_renewal_margin_seconds_sum"] > 30 for page in pages), "no renewal was counted")
+    assert sums == expected, "sums over all nodes"
+    assert any(page["leasehold_renewal_margin_seconds_sum"] > 30 for page in pages), "no renewal was counted"
 
 
 def documented(cluster):
@@ -110,9 +124,6 @@ def documented(cluster):
     text = Caller(cluster.leader().http_address, tls=cluster.identity).get("/metrics")
     promtool("check", "metrics", text=text)
     served = set(re.findall(r"# TYPE (\w+)", text)) | {"leasehold_snapshot_age_seconds"}
-    expect_equal(set(re.findall(r"`((?:leasehold|process)_\w+)`", PAGE.read_text())), served, "documented metrics")
+    assert set(re.findall(r"`((?:leasehold|process)_\w+)`", PAGE.read_text())) == served, "documented metrics"
     used = {name.removesuffix("_bucket") for name in re.findall(r"leasehold_\w+", (FILES / "alerts.yml").read_text())}
-    expect_equal(used - served, set(), "unknown metrics in alerts")
-
-
-monitoring.seconds = 120
+    assert used - served == set(), "unknown metrics in alerts"

@@ -1,17 +1,21 @@
 """How operators, supervisors and probes notice an outage."""
+
 import os
 import signal
 
-import processes
-from cluster import Cluster
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, say, wait_for
-from scenarios.http import Caller
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import Caller
+from harness.timing import boot_time, say, wait_for
 
 HEALTH = ["node", "ready", "reason", "role", "leader", "staleness_ms"]
 
 
-def outages(stage):
+@pytest.mark.timeout(90)
+def test_outages(stage):
     """Nodes log lost peers, leader and quorum. Probes answer within a second. Signals work as documented."""
     cluster = Cluster(stage, "outages", http=True)
     leader = cluster.start()
@@ -35,15 +39,12 @@ def outages(stage):
     say("lost peers, leader and quorum are logged, and so is their return; probes answer within a second")
 
 
-outages.seconds = 90
-
-
 def ignored_signals(node):
     """HUP and USR1 do not stop a node."""
     for number in (signal.SIGHUP, signal.SIGUSR1):
         node.process.send_signal(number)
     wait_for(lambda: node.said().count("signal_ignored") == 2, 5, "two ignored signals in the log")
-    expect(node.is_running, "a node was ended by HUP or USR1")
+    assert node.is_running, "a node was ended by HUP or USR1"
 
 
 def timed(limit, what, call):
@@ -51,7 +52,7 @@ def timed(limit, what, call):
     began = boot_time()
     result = call()
     took = boot_time() - began
-    expect(took < limit, f"{what} takes {took:.2f} s, more than {limit} s")
+    assert took < limit, f"{what} takes {took:.2f} s, more than {limit} s"
     return result
 
 
@@ -61,13 +62,18 @@ def readyz(node):
 
 def ready(cluster, line, node):
     health = wait_for(
-        lambda: line.run("health", node.client_address, "--ready")[0] == 0 and
-        line.value(HEALTH, "health", node.client_address, "--ready"), 10, "readiness of the leader")
-    expect_equal((health["node"], health["ready"], health["reason"]), (node.id, True, None), "health of the leader")
+        lambda: (
+            line.run("health", node.client_address, "--ready")[0] == 0
+            and line.value(HEALTH, "health", node.client_address, "--ready")
+        ),
+        10,
+        "readiness of the leader",
+    )
+    assert (health["node"], health["ready"], health["reason"]) == (node.id, True, None), "health of the leader"
     wait_for(lambda: all(readyz(other) == 200 for other in cluster.running), 10, "readiness of all nodes")
     status = line.value(None, "status", "--check")
-    expect_equal((status["quorum"], status["leader"]), (True, node.id), "quorum and leader in the status")
-    expect_equal(len(status["nodes"]), len(cluster.nodes), "number of nodes in the status")
+    assert (status["quorum"], status["leader"]) == (True, node.id), "quorum and leader in the status"
+    assert len(status["nodes"]) == len(cluster.nodes), "number of nodes in the status"
 
 
 def stopped_node(line, node):
@@ -76,17 +82,17 @@ def stopped_node(line, node):
     try:
         status = timed(1.0, "status with a stopped node", lambda: line.value(None, "status", "--check"))
         roles = {entry["id"]: entry["role"] for entry in status["nodes"]}
-        expect_equal(roles[node.id], "unreachable", "role of a stopped node")
-        timed(1.0, "the probe of a stopped node", lambda: expect_equal(
-            line.run("health", node.client_address)[0], 69, "exit status of health for a stopped node"))
+        assert roles[node.id] == "unreachable", "role of a stopped node"
+        status = timed(1.0, "the probe of a stopped node", lambda: line.run("health", node.client_address)[0])
+        assert status == 69, "exit status of health for a stopped node"
     finally:
         node.process.send_signal(signal.SIGCONT)
 
 
 def without_quorum(line, node):
     """A node without a quorum is alive but not ready."""
-    timed(1.0, "the liveness probe", lambda: expect_equal(
-        line.run("health", node.client_address)[0], 0, "exit status of the liveness probe"))
+    status = timed(1.0, "the liveness probe", lambda: line.run("health", node.client_address)[0])
+    assert status == 0, "exit status of the liveness probe"
     wait_for(lambda: readyz(node) == 503, 10, "the end of readiness")
     line.failure(69, "not_ready", "health", node.client_address, "--ready")
     line.failure(69, "no_quorum", "status", "--check")
@@ -101,7 +107,7 @@ def stop_without_quorum(cluster, line):
     try:
         job.send_signal(signal.SIGTERM)
         timed(5.0, "stopping a command while no node answers", lambda: job.wait(timeout=20))
-        expect_equal(job.returncode, 128 + signal.SIGTERM, "exit status of a command that was ended by SIGTERM")
+        assert job.returncode == 128 + signal.SIGTERM, "exit status of a command that was ended by SIGTERM"
     finally:
         processes.forget(job)
         for node in cluster.nodes.values():

@@ -1,10 +1,13 @@
 """An endpoint whose name is resolved slowly."""
+
 import shutil
 import subprocess
 
-from cluster import Cluster
-from command_line import CommandLine
-from proof import Contradiction, boot_time, expect, say
+import pytest
+
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import boot_time, say
 
 #: Lets the look-up of names that end in `.example` take 20 seconds.
 SLOW_NAME = """
@@ -27,14 +30,15 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
 """
 
 
-def slow_name(stage):
+@pytest.mark.timeout(90)
+@pytest.mark.disk
+def test_slow_name(stage):
     """Clients reach the other nodes at once if the name of one node is resolved slowly."""
     compiler = shutil.which("cc") or shutil.which("clang")
     if not compiler:
-        raise Contradiction("this scenario needs a C compiler")
+        raise AssertionError("this scenario needs a C compiler")
     library = f"{stage.directory}/slow_name.so"
-    subprocess.run(
-        [compiler, "-shared", "-fPIC", "-x", "c", "-", "-o", library, "-ldl"], input=SLOW_NAME, text=True, check=True)
+    subprocess.run([compiler, "-shared", "-fPIC", "-x", "c", "-", "-o", library, "-ldl"], input=SLOW_NAME, text=True, check=True)
     cluster = Cluster(stage, "names")
     cluster.start()
     ports = [address.rsplit(":", 1)[1] for address in cluster.endpoints.split(",")]
@@ -45,8 +49,5 @@ def slow_name(stage):
         began = boot_time()
         line.value(None, "get", "cases/names", "--timeout", "3s")
         longest = max(longest, boot_time() - began)
-    expect(longest < 2, f"each of 12 clients reaches a node within 2 s, not after {longest:.1f} s")
+    assert longest < 2, f"each of 12 clients reaches a node within 2 s, not after {longest:.1f} s"
     say(f"slow name: 12 of 12 clients reached a node, after at most {longest * 1000:.0f} ms")
-
-
-slow_name.seconds = 90

@@ -1,22 +1,26 @@
 """Full, slow and failing disks, simulated with small file systems and with strace."""
+
 import contextlib
 import os
 import signal
 import subprocess
 import time
 
-import processes
-from client import Refused
-from cluster import Cluster
-from command_line import BENCH, CommandLine
-from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.syncs import need_strace
+import pytest
+
+from harness import processes
+from harness.client import Refused
+from harness.cluster import Cluster
+from harness.command_line import BENCH, CommandLine
+from harness.system_calls import need_strace
+from harness.timing import boot_time, milliseconds, say, wait_for
 
 ROOM = 64 << 20
 LOG = 16 << 20
 
 
-def trouble(stage):
+@pytest.mark.timeout(180)
+def test_trouble(stage):
     """A full disk refuses only acquires, a slow disk loses leadership, and a failed sync ends the node."""
     full_disk(stage)
     need_strace()
@@ -65,25 +69,26 @@ def fill(cluster):
     line = CommandLine(cluster.binary, cluster.endpoints)
     began, granted, refused = boot_time(), 0, None
     while refused is None:
-        expect(boot_time() < began + 90, f"no acquire was refused on full disks, after {granted} grants")
-        result = line.value(BENCH, "bench", "--workload", "acquire", "--connections", "16", "--seconds", "2", "--ttl", "1h",
-                            "--timeout", "1s")
+        assert boot_time() < began + 90, f"no acquire was refused on full disks, after {granted} grants"
+        result = line.value(
+            BENCH, "bench", "--workload", "acquire", "--connections", "16", "--seconds", "2", "--ttl", "1h", "--timeout", "1s"
+        )
         granted += result["ops"]
         try:
             client.acquire(f"more/{granted}", 3600)
         except Refused as refusal:
             refused = refusal.code
-    expect_equal(refused, "disk_low", "error code of an acquire on full disks")
+    assert refused == "disk_low", "error code of an acquire on full disks"
     renewals = 0
     end = boot_time() + 3
     while boot_time() < end:
         statuses = client.renew([(claim, name) for name, (claim, _) in held.items()])
-        expect(all(status["state"] == "holding" for status in statuses), "a renewal failed on full disks")
+        assert all(status["state"] == "holding" for status in statuses), "a renewal failed on full disks"
         renewals += 1
         time.sleep(0.005)
     name, (claim, _) = held.popitem()
-    expect_equal(client.release(claim, name), "released", "release on full disks")
-    expect_equal(len(cluster.running), 3, "running nodes with full disks")
+    assert client.release(claim, name) == "released", "release on full disks"
+    assert len(cluster.running) == 3, "running nodes with full disks"
     line.failure(69, "disk_low", "acquire", "one/more", "--timeout", "1s")
     for node in cluster.nodes.values():
         os.remove(f"{node.data}/filler")
@@ -93,7 +98,7 @@ def fill(cluster):
         try:
             return client.acquire("room/again", 3600)
         except Refused as refusal:
-            expect_equal(refusal.code, "disk_low", "error code of an acquire")
+            assert refusal.code == "disk_low", "error code of an acquire"
             return None
 
     wait_for(grant, 20, "a grant after space was freed", interval=0.1)
@@ -101,10 +106,12 @@ def fill(cluster):
     leases = cluster.client().list("kept/")
     for name, pair in held.items():
         holders = [(holder["claim"], holder["token"]) for holder in leases.get(name, {"holders": []})["holders"]]
-        expect_equal(holders, [pair], f"holder of {name} after the disks were full")
+        assert holders == [pair], f"holder of {name} after the disks were full"
     cluster.agree()
-    say(f"full disks: disk_low after {granted} more acquires, while {renewals} renewals and a release succeeded; acquires "
-        f"succeeded again {milliseconds(took)} after space was freed")
+    say(
+        f"full disks: disk_low after {granted} more acquires, while {renewals} renewals and a release succeeded; acquires "
+        f"succeeded again {milliseconds(took)} after space was freed"
+    )
 
 
 def fill_up(path):
@@ -119,8 +126,9 @@ def fill_up(path):
 
 def injected(node, what):
     """Starts a node with manipulated syncs."""
-    node.start(before=["strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync,fsync",
-                       "-e", f"inject=fdatasync,fsync:{what}"])
+    node.start(
+        before=["strace", "-f", "-qq", "-o", "/dev/null", "-e", "trace=fdatasync,fsync", "-e", f"inject=fdatasync,fsync:{what}"]
+    )
 
 
 def kill_traced(node):
@@ -149,14 +157,14 @@ def slow_disk(stage):
         began = boot_time()
         client.release(client.acquire(f"slow/{operations}", 60)[0], f"slow/{operations}")
         longest, operations = max(longest, boot_time() - began), operations + 1
-    expect(cluster.leader() is not slow, "a node with syncs of 0.9 s is still the leader")
-    expect(operations > 50, f"only {operations} operations in 6 s")
-    expect(longest < 5, f"a client waited {milliseconds(longest)} because of the slow disk")
+    assert cluster.leader() is not slow, "a node with syncs of 0.9 s is still the leader"
+    assert operations > 50, f"only {operations} operations in 6 s"
+    assert longest < 5, f"a client waited {milliseconds(longest)} because of the slow disk"
     kill_traced(slow)
     slow.start()
     cluster.ready()
     holders = cluster.client().get("slow/kept")["holders"]
-    expect_equal([(holder["claim"], holder["token"]) for holder in holders], [held], "holder of slow/kept")
+    assert [(holder["claim"], holder["token"]) for holder in holders] == [held], "holder of slow/kept"
     cluster.agree()
     cluster.stop()
     say(f"with one disk whose syncs take 0.9 s: {operations} operations in 6 s, longest {milliseconds(longest)}")
@@ -177,17 +185,14 @@ def failed_sync(stage):
         granted[name] = client.acquire(name, 3600)[:2]
     status = victim.exit_within(5)
     said = [text for text in victim.said().splitlines() if text.strip()]
-    expect_equal(status, 74, f"exit status of a node whose sync failed ({said[-2:]})")
-    expect("io_error" in victim.said(), f"the log does not contain the error: {said[-2:]}")
+    assert status == 74, f"exit status of a node whose sync failed ({said[-2:]})"
+    assert "io_error" in victim.said(), f"the log does not contain the error: {said[-2:]}"
     victim.start()
     cluster.ready()
     cluster.agree()
     leases = cluster.client().list("failed/")
     for name, pair in granted.items():
         holders = [(holder["claim"], holder["token"]) for holder in leases.get(name, {"holders": []})["holders"]]
-        expect_equal(holders, [pair], f"holder of {name}")
+        assert holders == [pair], f"holder of {name}"
     cluster.stop()
     say(f"a failed sync ended its node: exit 74; all {len(granted)} leases granted meanwhile are held")
-
-
-trouble.seconds = 180

@@ -1,4 +1,5 @@
 """Commands of successive `leasehold run` processes never overlap, whichever process is killed or stopped."""
+
 import itertools
 import json
 import os
@@ -10,16 +11,18 @@ import sys
 import threading
 import time
 
-import processes
-from cluster import Cluster
-from proof import expect, expect_equal, percentile, say, wait_for
-from worker import identity
+import pytest
+
+from harness import paths, processes
+from harness.cluster import Cluster
+from harness.timing import percentile, say, wait_for
+from programs.worker import identity
 
 NAME = "jobs/exclusive"
 TTL = 2.0
 CONTENDERS = 3
 MODES = ["plain", "stubborn", "forks", "stubborn,forks"]
-WORKER = pathlib.Path(__file__).resolve().parent.parent / "worker.py"
+WORKER = paths.PROGRAMS / "worker.py"
 
 
 class Contender(threading.Thread):
@@ -35,9 +38,25 @@ class Contender(threading.Thread):
     def run(self):
         while not self.is_over:
             self.process = processes.start(
-                [self.cluster.binary, "run", NAME, "--ttl", f"{TTL:g}s", "--wait", "forever", "--endpoints",
-                 self.cluster.endpoints, "--", sys.executable, str(WORKER), self.directory, next(self.modes)],
-                stdout=open(f"{self.directory}/run.log", "ab"), stderr=open(f"{self.directory}/run.log", "ab"))
+                [
+                    self.cluster.binary,
+                    "run",
+                    NAME,
+                    "--ttl",
+                    f"{TTL:g}s",
+                    "--wait",
+                    "forever",
+                    "--endpoints",
+                    self.cluster.endpoints,
+                    "--",
+                    sys.executable,
+                    str(WORKER),
+                    self.directory,
+                    next(self.modes),
+                ],
+                stdout=open(f"{self.directory}/run.log", "ab"),
+                stderr=open(f"{self.directory}/run.log", "ab"),
+            )
             pid = self.process.pid
             self.ends[pid] = self.process.wait()
             processes.forget(self.process)
@@ -93,7 +112,7 @@ class Scene:
 def kill_runner(stage, _cluster, contender, runner, _guardian, _command):
     """Kills the runner."""
     os.kill(runner, signal.SIGKILL)
-    expect_equal(stage.end(contender, runner), -signal.SIGKILL, "exit status of a killed runner")
+    assert stage.end(contender, runner) == -signal.SIGKILL, "exit status of a killed runner"
 
 
 def stop_runner(stage, _cluster, contender, runner, _guardian, command):
@@ -101,15 +120,15 @@ def stop_runner(stage, _cluster, contender, runner, _guardian, command):
     token = stage.last()[0]
     os.kill(runner, signal.SIGSTOP)
     stage.after(token, 4 * TTL + 10)
-    expect(identity(command) is None, "the command of a stopped runner outlived its lease")
+    assert identity(command) is None, "the command of a stopped runner outlived its lease"
     os.kill(runner, signal.SIGCONT)
-    expect_equal(stage.end(contender, runner), 79, "exit status of a runner that was stopped")
+    assert stage.end(contender, runner) == 79, "exit status of a runner that was stopped"
 
 
 def kill_command(stage, _cluster, contender, runner, _guardian, command):
     """Kills the command."""
     os.kill(command, signal.SIGKILL)
-    expect_equal(stage.end(contender, runner), 128 + signal.SIGKILL, "exit status after the command was killed")
+    assert stage.end(contender, runner) == 128 + signal.SIGKILL, "exit status after the command was killed"
 
 
 def stop_command(stage, _cluster, contender, runner, _guardian, command):
@@ -122,7 +141,7 @@ def stop_command(stage, _cluster, contender, runner, _guardian, command):
 def kill_guardian(stage, _cluster, contender, runner, guardian, _command):
     """Kills the guardian."""
     os.kill(guardian, signal.SIGKILL)
-    expect_equal(stage.end(contender, runner), 128 + signal.SIGKILL, "exit status after the guardian was killed")
+    assert stage.end(contender, runner) == 128 + signal.SIGKILL, "exit status after the guardian was killed"
 
 
 def terminate(stage, _cluster, contender, runner, _guardian, command):
@@ -132,7 +151,7 @@ def terminate(stage, _cluster, contender, runner, _guardian, command):
     if identity(command) is not None:
         os.kill(command, signal.SIGKILL)
     status = stage.end(contender, runner)
-    expect(status in (128 + signal.SIGTERM, 128 + signal.SIGKILL), f"a runner exited with {status} after SIGTERM")
+    assert status in (128 + signal.SIGTERM, 128 + signal.SIGKILL), f"a runner exited with {status} after SIGTERM"
 
 
 def cut_off(stage, cluster, contender, runner, _guardian, _command):
@@ -150,7 +169,7 @@ def cut(stage, cluster, contender, runner):
     nodes = [node.process for node in cluster.nodes.values()]
     processes.signal_all(nodes, signal.SIGSTOP)
     try:
-        expect_equal(stage.end(contender, runner, 2 * TTL + 10), 79, "exit status of a runner without a cluster")
+        assert stage.end(contender, runner, 2 * TTL + 10) == 79, "exit status of a runner without a cluster"
     finally:
         processes.signal_all(nodes, signal.SIGCONT)
 
@@ -158,7 +177,8 @@ def cut(stage, cluster, contender, runner):
 HARM = [kill_runner, stop_runner, kill_command, stop_command, kill_guardian, terminate, cut_off, cut_off_alone]
 
 
-def under_lease(stage):
+@pytest.mark.timeout(240)
+def test_under_lease(stage):
     """Commands under one lease never overlap, although runners, guardians, commands and nodes are killed and stopped."""
     cluster = Cluster(stage, "under-lease")
     cluster.start()
@@ -195,12 +215,13 @@ def replaced(stage, cluster):
     at = ["--endpoints", cluster.endpoints]
     _, held, _ = processes.run([cluster.binary, "acquire", "jobs/replaced", "--ttl", "60s", "-o", "json", *at], 10)
     waiting = processes.start(
-        [program, "run", "jobs/replaced", "--ttl", "5s", "--wait", "forever", *at, "--", "sh", "-c", "exit 7"])
+        [program, "run", "jobs/replaced", "--ttl", "5s", "--wait", "forever", *at, "--", "sh", "-c", "exit 7"]
+    )
     client = [cluster.binary, "get", "jobs/replaced", "-o", "json", *at]
     wait_for(lambda: json.loads(processes.run(client, 10)[1])["waiter_count"] == 1, 10, "a runner in the queue")
     os.unlink(program)
     processes.run([cluster.binary, "release", "jobs/replaced", "--claim", str(json.loads(held)["claim"]), *at], 10)
-    expect_equal(waiting.wait(20), 7, "exit status of a command whose runner's program was replaced")
+    assert waiting.wait(20) == 7, "exit status of a command whose runner's program was replaced"
     processes.forget(waiting)
     say("a waiting runner ran its command after its program was replaced")
 
@@ -211,8 +232,7 @@ def at_a_terminal(cluster):
     # The first terminal that a session leader opens becomes its controlling terminal.
     script = """exec <>"$0" >&0 2>&0; "$1" run jobs/terminal --ttl 5s --endpoints "$2" -- sleep 1000; echo "status $?"
         read word; echo "read $word" """
-    shell = processes.start(
-        ["sh", "-c", script, os.ttyname(far), cluster.binary, cluster.endpoints], start_new_session=True)
+    shell = processes.start(["sh", "-c", script, os.ttyname(far), cluster.binary, cluster.endpoints], start_new_session=True)
 
     def command():
         for runner in processes.children_of(shell.pid):
@@ -243,22 +263,21 @@ def at_a_terminal(cluster):
 def verify(directory, workers):
     """Checks that all lines of a token come before those of the next one."""
     overlaps = pathlib.Path(f"{directory}/overlaps")
-    expect(not overlaps.exists(), f"commands of two holders overlapped: {overlaps.exists() and overlaps.read_text()}")
+    assert not overlaps.exists(), f"commands of two holders overlapped: {overlaps.exists() and overlaps.read_text()}"
     gaps, last_token, last_time, count = [], None, 0, 0
     with open(f"{directory}/beats", encoding="utf-8") as beats:
         for line in beats:
             token, _, now = (int(field) for field in line.split())
             count += 1
             if last_token is not None and token != last_token:
-                expect(token > last_token, f"token {token} wrote after token {last_token}")
-                expect(now > last_time, f"token {token} started {last_time - now} ns before the end of token {last_token}")
+                assert token > last_token, f"token {token} wrote after token {last_token}"
+                assert now > last_time, f"token {token} started {last_time - now} ns before the end of token {last_token}"
                 gaps.append((now - last_time) / 1e9)
             # Several processes write under one token. The last of their lines counts.
             last_time = max(last_time, now) if token == last_token else now
             last_token = token
-    say(f"{len(gaps) + 1} tokens, {workers} workers, {count} lines, no overlap; pause between two tokens "
+    say(
+        f"{len(gaps) + 1} tokens, {workers} workers, {count} lines, no overlap; pause between two tokens "
         f"{min(gaps) * 1000:.0f} / {percentile(gaps, 0.5) * 1000:.0f} / {max(gaps) * 1000:.0f} ms (min, median, max) with a TTL "
-        f"of {TTL:g} s")
-
-
-under_lease.seconds = 240
+        f"of {TTL:g} s"
+    )

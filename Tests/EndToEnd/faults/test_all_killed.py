@@ -1,12 +1,15 @@
 """All nodes are killed at once while leases are held, and restarted."""
+
 import signal
 import threading
 import time
 
-import processes
-from client import Refused
-from cluster import Cluster
-from proof import boot_time, expect, expect_equal, milliseconds, say
+import pytest
+
+from harness import processes
+from harness.client import Refused
+from harness.cluster import Cluster
+from harness.timing import boot_time, milliseconds, say
 
 #: The TTLs of the leases. None may expire while the cluster is down.
 TTLS = [4.0, 6.0, 8.0, 10.0]
@@ -41,7 +44,9 @@ class Keeper(threading.Thread):
             time.sleep(0.05)
 
 
-def all_killed(stage):
+@pytest.mark.timeout(60)
+@pytest.mark.disk
+def test_all_killed(stage):
     """Kills all three nodes at once. Every lease is still held afterwards, with the time it had left."""
     cluster = Cluster(stage, "all-killed")
     cluster.start()
@@ -91,28 +96,32 @@ def kill_all(cluster, round_name, renewing):
     for name, (claim, token, ttl) in held.items():
         lease = reader.get(name)
         read = reader.replied
-        expect_equal(len(lease["holders"]), 1, f"holders of {name} after the restart")
+        assert len(lease["holders"]) == 1, f"holders of {name} after the restart"
         holder = lease["holders"][0]
-        expect_equal((holder["claim"], holder["token"]), (claim, token), f"claim and token of {name}")
+        assert (holder["claim"], holder["token"]) == (claim, token), f"claim and token of {name}"
         # Log time starts only with the nodes, and runs no faster than real time.
         least = ttl - (kill_ended - extended[name][0]) - (read - start_began)
-        expect(
-            holder["remaining"] >= least - 0.001,
-            f"{name} has {holder['remaining']:.3f} s left after the restart, less than {least:.3f} s")
+        assert holder["remaining"] >= least - 0.001, (
+            f"{name} has {holder['remaining']:.3f} s left after the restart, less than {least:.3f} s"
+        )
         # At most 1 s more in real time, and never more than before in log time.
         most = ttl - max(kill_began - extended[name][1], 0)
         extensions.append(holder["remaining"] - most)
-        expect(
-            holder["remaining"] <= most + EXTENSION_MAX,
-            f"{name} has {holder['remaining']:.3f} s left after the restart, but had at most {most:.3f} s when killed")
+        assert holder["remaining"] <= most + EXTENSION_MAX, (
+            f"{name} has {holder['remaining']:.3f} s left after the restart, but had at most {most:.3f} s when killed"
+        )
         if name not in keeper.claims:
-            expect(
-                holder["remaining"] <= before[name] + 0.000_001,
-                f"{name} has {holder['remaining']:.3f} s left after the restart, but had {before[name]:.3f} s before")
-    say(f"{round_name}: {LEASES} leases survived a restart of all nodes; down for {start_began - kill_ended:.1f} s, read "
-        f"{milliseconds(boot_time() - start_began)} after the first start")
-    say(f"{round_name}: the restart changed the remaining time by {min(extensions) * 1000:+.0f} to "
-        f"{max(extensions) * 1000:+.0f} ms (at most +1000)")
+            assert holder["remaining"] <= before[name] + 0.000_001, (
+                f"{name} has {holder['remaining']:.3f} s left after the restart, but had {before[name]:.3f} s before"
+            )
+    say(
+        f"{round_name}: {LEASES} leases survived a restart of all nodes; down for {start_began - kill_ended:.1f} s, read "
+        f"{milliseconds(boot_time() - start_began)} after the first start"
+    )
+    say(
+        f"{round_name}: the restart changed the remaining time by {min(extensions) * 1000:+.0f} to "
+        f"{max(extensions) * 1000:+.0f} ms (at most +1000)"
+    )
     wait_for_expiration(cluster, held, extended, kill_ended, start_began)
 
 
@@ -127,11 +136,8 @@ def wait_for_expiration(cluster, held, extended, kill_ended, start_began):
             _, newer, _ = contender.acquire(name, 5, holder="contender")
             break
         except Refused as refused:
-            expect_equal(refused.code, "held", f"error of an acquire of {name}")
+            assert refused.code == "held", f"error of an acquire of {name}"
         time.sleep(0.02)
-    expect(contender.replied >= earliest, f"{name} was granted again {earliest - contender.replied:.3f} s too early")
-    expect(newer > token, f"{name} was granted under token {newer} after token {token}")
+    assert contender.replied >= earliest, f"{name} was granted again {earliest - contender.replied:.3f} s too early"
+    assert newer > token, f"{name} was granted under token {newer} after token {token}"
     say(f"{name} was granted again {milliseconds(contender.replied - earliest)} after the earliest possible time")
-
-
-all_killed.seconds = 60

@@ -1,13 +1,17 @@
 """Nodes in different regions, with a round trip of half a second."""
-from cluster import Cluster
-from command_line import NODE, STATUS, CommandLine
-from proof import boot_time, expect, expect_equal, milliseconds, say
-from relay import Relay
+
+import pytest
+
+from harness.cluster import Cluster
+from harness.command_line import NODE, STATUS, CommandLine
+from harness.relay import Relay
+from harness.timing import boot_time, milliseconds, say
 
 ONE_WAY = 250
 
 
-def distant(stage):
+@pytest.mark.timeout(70)
+def test_distant(stage):
     """With a round trip of 500 ms and a longer election timeout, the leader is stable and grants leases."""
     cluster = Cluster(stage, "distant", election_timeout="3s")
     for node in cluster.nodes.values():
@@ -21,12 +25,9 @@ def distant(stage):
         client.acquire(f"distant/{granted}", 60)
         granted += 1
     took = (boot_time() - began) / granted
-    expect(took < 1.5, f"a grant takes {milliseconds(took)}, more than a round trip")
-    expect_equal(cluster.leader().status()["term"], term, "term after five seconds of load")
+    assert took < 1.5, f"a grant takes {milliseconds(took)}, more than a round trip"
+    assert cluster.leader().status()["term"] == term, "term after five seconds of load"
     shown = CommandLine(stage.binary, cluster.endpoints).value(STATUS, "status")["nodes"]
-    expect_equal([set(node) for node in shown], [set(NODE)] * 3, "keys of each node")
-    expect_equal([node["election_timeout_ms"] for node in shown], [3000] * 3, "election timeouts in the status")
+    assert [set(node) for node in shown] == [set(NODE)] * 3, "keys of each node"
+    assert [node["election_timeout_ms"] for node in shown] == [3000] * 3, "election timeouts in the status"
     say(f"with a round trip of {2 * ONE_WAY} ms there is one leader, and a grant takes {milliseconds(took)}")
-
-
-distant.seconds = 70

@@ -1,18 +1,21 @@
 """Nodes whose network loses packets."""
+
 import shutil
 
-import network
-import processes
-from cluster import Cluster
-from proof import Timeout, boot_time, expect, milliseconds, say, wait_for
-from scenarios.http import API, Caller, metrics_of, start_gateway
+import pytest
+
+from harness import network, processes
+from harness.cluster import Cluster
+from harness.gateway import API, Caller, metrics_of, start_gateway
+from harness.timing import Timeout, boot_time, milliseconds, say, wait_for
 
 LOSS_PERCENT = 20
 #: TCP alone doubles its retransmission timeout with every loss, and stalls a link for three seconds and more.
 SLOWEST_GRANT = 2.5
 
 
-def lossy(stage):
+@pytest.mark.timeout(60)
+def test_lossy(stage):
     """If a fifth of the packets between nodes is lost, no grant waits for seconds."""
     if not network.is_available() or not shutil.which("nft"):
         say("not checked: this scenario needs nftables, and the right to create a network namespace")
@@ -52,7 +55,7 @@ def stalled_direction(stage):
     port = node.client_address.split(":")[1]
     connections = processes.run(["ss", "-Htn", "state", "established", "dport", f":{port}"], 10)[1].splitlines()
     ports = ", ".join(line.split()[2].split(":")[1] for line in connections)
-    expect(ports, "the gateway has no connection to the node")
+    assert ports, "the gateway has no connection to the node"
     # Acknowledgements without data still pass.
     rule = f"tcp sport {{ {ports} }} tcp dport {port} tcp flags & psh != 0 drop"
     network.configure("nft", f"table ip stall {{ chain input {{ type filter hook input priority 0; {rule}; }}; }}")
@@ -60,6 +63,3 @@ def stalled_direction(stage):
     caller.get(f"{API}leases/a")
     say(f"a read got past a connection that was stalled in one direction after {milliseconds(boot_time() - began)}")
     cluster.stop()
-
-
-lossy.seconds = 60

@@ -1,4 +1,5 @@
 """Holders and standbys of three kinds of clients during 100 faults of one node. `Tools/nightly` runs this."""
+
 import collections
 import contextlib
 import http.client
@@ -11,16 +12,16 @@ import sys
 import threading
 import time
 
-import network
-import packages
-import processes
-from cluster import Cluster
-from proof import expect, percentile, say, wait_for
-from scenarios.http import API, Caller, start_gateway
-from scenarios.kubernetes import write_kubeconfig
-from scenarios.kubernetes_electors import SOURCES, build_go_elector
+import pytest
 
-CLIENT = pathlib.Path(__file__).resolve().parents[2] / "clients/python"
+from harness import network, packages, processes
+from harness.cluster import Cluster
+from harness.electors import SOURCES, build_go_elector
+from harness.gateway import API, Caller, start_gateway
+from harness.kubernetes import write_kubeconfig
+from harness.paths import PYTHON_CLIENT
+from harness.timing import percentile, say, wait_for
+
 FAULTS, CLUSTERS = 100, 5
 #: In seconds. A fault outlasts the TTL, so a client that stays at the failed node loses its lease.
 TTL, FAULT_TIME, RECOVERY_TIME = 15, 18, 7
@@ -106,7 +107,7 @@ class Group:
             self.leaving = None
             return
         asked_at = time.time()
-        expect(asked_at < began + SUCCESSION_LIMIT, f"{self.lease} has no holder after {SUCCESSION_LIMIT} s")
+        assert asked_at < began + SUCCESSION_LIMIT, f"{self.lease} has no holder after {SUCCESSION_LIMIT} s"
         # The claim has ended no earlier than this. A missed answer makes the takeover look slower.
         if self.claim in self.site.claims(self.lease):
             self.held_at = asked_at
@@ -145,14 +146,39 @@ class Site:
 
         def groups(key):
             return [
-                Group(self, "Python", f"python/{key}", lambda *_: (
-                    [sys.executable, "-B", SOURCES / "lease.py", ",".join(random.sample(endpoints, 3)), f"python/{key}",
-                     str(TTL)], {"PYTHONPATH": str(CLIENT)})),
-                Group(self, "consul lock", f"consul/{key}/.lock", lambda _, side: (
-                    [consul, "lock", "-monitor-retry=0", "-shell=false", key, sys.executable, "-S", SOURCES / "command.py"],
-                    {"CONSUL_HTTP_ADDR": gateways[side]}), lock_delay=15),
-                Group(self, "client-go", f"k8s/default/{key}", lambda identity, side: (
-                    [elector, kubeconfigs[side], key, identity, str(TTL), "10", "2"], {}))]
+                Group(
+                    self,
+                    "Python",
+                    f"python/{key}",
+                    lambda *_: (
+                        [
+                            sys.executable,
+                            "-B",
+                            SOURCES / "lease.py",
+                            ",".join(random.sample(endpoints, 3)),
+                            f"python/{key}",
+                            str(TTL),
+                        ],
+                        {"PYTHONPATH": str(PYTHON_CLIENT)},
+                    ),
+                ),
+                Group(
+                    self,
+                    "consul lock",
+                    f"consul/{key}/.lock",
+                    lambda _, side: (
+                        [consul, "lock", "-monitor-retry=0", "-shell=false", key, sys.executable, "-S", SOURCES / "command.py"],
+                        {"CONSUL_HTTP_ADDR": gateways[side]},
+                    ),
+                    lock_delay=15,
+                ),
+                Group(
+                    self,
+                    "client-go",
+                    f"k8s/default/{key}",
+                    lambda identity, side: ([elector, kubeconfigs[side], key, identity, str(TTL), "10", "2"], {}),
+                ),
+            ]
 
         self.changing = groups("changing")
         self.groups = groups("steady") + self.changing
@@ -179,7 +205,9 @@ class Site:
         """Waits until each lease has a holder."""
         wait_for(
             lambda: self.supervise(0.1) or all(group.holder and not group.leaving for group in self.groups),
-            SUCCESSION_LIMIT, f"a holder for each lease of {self.name}")
+            SUCCESSION_LIMIT,
+            f"a holder for each lease of {self.name}",
+        )
 
     def suffer(self, kind, role, crashes_holders):
         """One fault of one node. Holders release during the fault, or crash so that they expire in a later one."""
@@ -219,9 +247,11 @@ class Site:
         return self.lan.heal
 
 
-def node_faults(stage):
+@pytest.mark.timeout(1800)
+@pytest.mark.nightly
+def test_node_faults(stage):
     """Python, `consul lock` and client-go keep leases of 15 s, and hand them over, while one node of three fails."""
-    expect(network.LAN.is_available(), "this scenario needs nftables, and the right to create network namespaces")
+    assert network.LAN.is_available(), "this scenario needs nftables, and the right to create network namespaces"
     programs = packages.consul_program(), build_go_elector()
     plan = list(itertools.islice(itertools.cycle(itertools.product(KINDS, ("leader", "follower"))), FAULTS))
     random.shuffle(plan)
@@ -253,7 +283,7 @@ def node_faults(stage):
         say(text)
     if errors:
         raise errors[0]
-    expect(not violations, f"{len(violations)} lost leases, failed standbys, overlaps or slow takeovers")
+    assert not violations, f"{len(violations)} lost leases, failed standbys, overlaps or slow takeovers"
     say("no lease was lost, no standby failed, and no two holders worked at the same time")
 
 
@@ -266,9 +296,8 @@ def report(sites):
             found = [takeover[1:] for group in groups for takeover in group.takeovers if takeover[0] == number]
             if found:
                 totals, delays, faults = zip(*found)
-                say(f"{client}, {number.name}: {len(found)} takeovers, {sum(map(bool, faults))} of them during a fault; "
+                say(
+                    f"{client}, {number.name}: {len(found)} takeovers, {sum(map(bool, faults))} of them during a fault; "
                     f"median {percentile(delays, 0.5):.1f} s and at most {max(delays):.1f} s after the lease was free, "
-                    f"at most {max(totals):.1f} s after the signal")
-
-
-node_faults.seconds = 1800
+                    f"at most {max(totals):.1f} s after the signal"
+                )

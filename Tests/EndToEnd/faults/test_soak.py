@@ -1,14 +1,17 @@
 """Two clients of the SDK under load for minutes, while the leader is killed repeatedly. `Tools/nightly` runs it."""
+
 import json
 import subprocess
 import time
 
-import processes
-from cluster import Cluster
-from command_line import BENCH, CommandLine, check_keys, parsed
-from proof import Contradiction, boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.kills import caught_up
-from scenarios.syncs import is_traced, need_strace
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.command_line import BENCH, CommandLine, check_keys, parsed
+from harness.system_calls import is_traced, need_strace
+from harness.timing import boot_time, milliseconds, say, wait_for
+from harness.workload import caught_up
 
 LEASES = 10_000
 TASKS = 64
@@ -31,9 +34,27 @@ class SDKClient:
         self.words = ["bench", "--through-sdk", "--workload", workload, *words]
         self.log = f"{cluster.directory}/{workload}.bench"
         self.process = processes.start(
-            [line.binary, *self.words, "--connections", "1", "--depth", str(TASKS), "--ttl", f"{TTL}s",
-             "--prefix", f"{workload}/", "--log", self.log, "-o", "json"],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=line.environment)
+            [
+                line.binary,
+                *self.words,
+                "--connections",
+                "1",
+                "--depth",
+                str(TASKS),
+                "--ttl",
+                f"{TTL}s",
+                "--prefix",
+                f"{workload}/",
+                "--log",
+                self.log,
+                "-o",
+                "json",
+            ],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+            env=line.environment,
+        )
 
     def memory(self):
         """The resident memory in MiB."""
@@ -41,19 +62,19 @@ class SDKClient:
             for text in status:
                 if text.startswith("VmRSS:"):
                     return int(text.split()[1]) / 1024
-        raise Contradiction(f"{' '.join(self.words)!r} has ended early")
+        raise AssertionError(f"{' '.join(self.words)!r} has ended early")
 
     def finish(self, seconds):
         """Waits for the end of the process. Returns its result."""
         try:
             output, error = self.process.communicate(timeout=seconds)
         except subprocess.TimeoutExpired as late:
-            raise Contradiction(f"{' '.join(self.words)!r} did not end within {seconds:g} s") from late
+            raise AssertionError(f"{' '.join(self.words)!r} did not end within {seconds:g} s") from late
         processes.forget(self.process)
-        expect_equal(self.process.returncode, 0, f"exit status of {' '.join(self.words)!r} ({error.strip()[-300:]})")
+        assert self.process.returncode == 0, f"exit status of {' '.join(self.words)!r} ({error.strip()[-300:]})"
         result = parsed(output, self.words)
         check_keys(result, BENCH, self.words)
-        expect_equal(result["errors"], 0, f"errors of {' '.join(self.words)!r} ({error.strip()[-300:]})")
+        assert result["errors"] == 0, f"errors of {' '.join(self.words)!r} ({error.strip()[-300:]})"
         return result
 
 
@@ -67,8 +88,19 @@ class Hold:
     def __init__(self, client):
         pid = client.process.pid
         self.process = processes.start(
-            ["strace", "-qq", "-o", "/dev/null", "-e", "trace=nanosleep,clock_nanosleep",
-             "-e", "inject=nanosleep,clock_nanosleep:delay_exit=3600s", "-p", str(pid)])
+            [
+                "strace",
+                "-qq",
+                "-o",
+                "/dev/null",
+                "-e",
+                "trace=nanosleep,clock_nanosleep",
+                "-e",
+                "inject=nanosleep,clock_nanosleep:delay_exit=3600s",
+                "-p",
+                str(pid),
+            ]
+        )
         wait_for(lambda: is_traced(pid), 5, "strace to attach", interval=0.005)
 
     def end(self):
@@ -78,7 +110,10 @@ class Hold:
         processes.forget(self.process)
 
 
-def soak(stage):
+@pytest.mark.timeout(420)
+@pytest.mark.alone
+@pytest.mark.nightly
+def test_soak(stage):
     """Clients keep 10,000 leases, and acquire and release others, while the leader is killed every 30 seconds."""
     need_strace()
     cluster = Cluster(stage, "soak", snapshot_log=SNAPSHOT_LOG)
@@ -97,11 +132,11 @@ def soak(stage):
         hold.end()
     acquired = holder.finish(30)
     took = boot_time() - ended
-    expect_equal(len(reader.list("acquire/")), 0, "number of leases after the end of their client")
-    expect_equal(acquired["ops"], LEASES, "number of acknowledged acquires")
-    expect_equal(acknowledged(holder.log), held, "acknowledged and held leases")
+    assert len(reader.list("acquire/")) == 0, "number of leases after the end of their client"
+    assert acquired["ops"] == LEASES, "number of acknowledged acquires"
+    assert acknowledged(holder.log) == held, "acknowledged and held leases"
     say(f"{LEASES} leases were kept, and released within {milliseconds(took)} at the end")
-    expect(took <= MAX_RELEASE_SECONDS, f"the release of {LEASES} leases took {took:.1f} s")
+    assert took <= MAX_RELEASE_SECONDS, f"the release of {LEASES} leases took {took:.1f} s"
     for client in (holder, load):
         verified = line.value(None, "bench", "--verify", client.log, seconds=60)
         say(f"bench --verify: {verified['acquires']} acquires and {verified['releases']} releases are consistent")
@@ -125,13 +160,17 @@ def put_under_load(cluster, line, holder, check):
     memory.append((holder.memory(), load.memory()))
     result = load.finish(30)
     check()
-    say(f"{TASKS} tasks: {result['per_s']:.0f} acquires and releases per second, {result['ops']} in total, "
-        f"{result['unknown']} unknown, longest gap {result['gap_ms_max']} ms")
-    say(f"{len(failovers)} kills: a new leader after at most {milliseconds(max(failovers))}; the killed nodes were back "
-        f"after {', '.join(f'{restart:.1f}' for restart in restarts)} s")
+    say(
+        f"{TASKS} tasks: {result['per_s']:.0f} acquires and releases per second, {result['ops']} in total, "
+        f"{result['unknown']} unknown, longest gap {result['gap_ms_max']} ms"
+    )
+    say(
+        f"{len(failovers)} kills: a new leader after at most {milliseconds(max(failovers))}; the killed nodes were back "
+        f"after {', '.join(f'{restart:.1f}' for restart in restarts)} s"
+    )
     for client, sizes in zip(("holds leases", "acquires and releases"), zip(*memory)):
         say(f"memory of the client that {client}: {', '.join(f'{size:.0f}' for size in sizes)} MiB")
-        expect(sizes[-1] <= sizes[0] + MAX_GROWTH_MIB, f"the memory of a client grew by more than {MAX_GROWTH_MIB} MiB")
+        assert sizes[-1] <= sizes[0] + MAX_GROWTH_MIB, f"the memory of a client grew by more than {MAX_GROWTH_MIB} MiB"
     return load
 
 
@@ -154,22 +193,19 @@ def holders(reader):
     """The claims and tokens of the held leases, by name."""
     return {
         name: [(holder["claim"], holder["token"]) for holder in lease["holders"]]
-        for name, lease in reader.list("acquire/").items()}
+        for name, lease in reader.list("acquire/").items()
+    }
 
 
 def check_held(held, reader):
     """Fails if a lease was lost. `bench` never acquires a lost lease again."""
     found = holders(reader)
     lost = [name for name, claims in held.items() if found.get(name) != claims]
-    expect(not lost, f"{len(lost)} leases were lost, for example {lost[:3]}")
+    assert not lost, f"{len(lost)} leases were lost, for example {lost[:3]}"
 
 
 def acknowledged(path):
     """The claims and tokens of all acquires in a log of `bench`, by name."""
     with open(path, encoding="utf-8") as log:
         entries = [json.loads(text) for text in log]
-    return {
-        entry["name"]: [(int(entry["claim"]), int(entry["token"]))] for entry in entries if entry["op"] == "acquire"}
-
-
-soak.seconds = 420
+    return {entry["name"]: [(int(entry["claim"]), int(entry["token"]))] for entry in entries if entry["op"] == "acquire"}

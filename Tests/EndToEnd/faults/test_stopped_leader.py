@@ -1,13 +1,16 @@
 """A leader that is stopped, replaced, and resumed."""
+
 import collections
 import os
 import signal
 import time
 
-import wire
-from client import Closed, Connection, Late, Refused
-from cluster import Cluster
-from proof import boot_time, expect, expect_equal, milliseconds, say
+import pytest
+
+from harness import wire
+from harness.client import Closed, Connection, Late, Refused
+from harness.cluster import Cluster
+from harness.timing import boot_time, milliseconds, say
 
 TTL = 2.0
 NAMES = [f"contested/{number}" for number in range(5)]
@@ -50,21 +53,17 @@ def verify(what, answer, old_claims):
     if answer["kind"] in ("lease", "page"):
         shown = holders_in(answer) & old_claims
         # A stale read may show an old state, because it contains the index and the staleness.
-        expect(
-            not shown or what == "stale get",
-            f"a {what} at the resumed node shows the old holder: {answer}")
+        assert not shown or what == "stale get", f"a {what} at the resumed node shows the old holder: {answer}"
     elif answer["kind"] == "outcome":
-        expect_equal(answer["outcome"], "renewed", f"outcome of a {what}")
+        assert answer["outcome"] == "renewed", f"outcome of a {what}"
         for status in answer["statuses"]:
-            expect(
-                status["state"] in ("ended", "unknown"),
-                f"a {what} at the resumed node returned {status}")
+            assert status["state"] in ("ended", "unknown"), f"a {what} at the resumed node returned {status}"
     else:
-        expect(
-            answer["kind"] in ("notLeader", "refused", "unknown"), f"a {what} returned {answer}")
+        assert answer["kind"] in ("notLeader", "refused", "unknown"), f"a {what} returned {answer}"
 
 
-def stopped_leader(stage):
+@pytest.mark.timeout(60)
+def test_stopped_leader(stage):
     """A leader is stopped for two TTLs, and other clients acquire its leases. After it resumes, its answers are correct."""
     cluster = Cluster(stage, "stopped-leader")
     cluster.start()
@@ -75,7 +74,7 @@ def stopped_leader(stage):
         claims[name], tokens[name], _ = first.acquire(name, TTL, holder="first")
     askers = [Asker(leader, greeted=True) for _ in range(GREETED)]
     statuses = first.renew([(claims[name], name) for name in NAMES])
-    expect(all(status["state"] == "holding" for status in statuses), f"renewals before the stop returned {statuses}")
+    assert all(status["state"] == "holding" for status in statuses), f"renewals before the stop returned {statuses}"
     renewed = first.sent
     os.kill(leader.pid, signal.SIGSTOP)
     stopped = boot_time()
@@ -94,11 +93,11 @@ def stopped_leader(stage):
             try:
                 _, newer[name], _ = second.acquire(name, 30, holder="second")
             except Refused as refused:
-                expect(refused.code in ("held", "unreachable"), f"an acquire was refused with {refused.code}")
+                assert refused.code in ("held", "unreachable"), f"an acquire was refused with {refused.code}"
                 continue
-            expect(second.replied >= renewed + TTL, f"{name} was granted again while its holder still held it")
+            assert second.replied >= renewed + TTL, f"{name} was granted again while its holder still held it"
             taken = second.replied - renewed
-            expect(newer[name] > tokens[name], f"{name} was granted under token {newer[name]} after token {tokens[name]}")
+            assert newer[name] > tokens[name], f"{name} was granted under token {newer[name]} after token {tokens[name]}"
         time.sleep(0.1)
     os.kill(leader.pid, signal.SIGCONT)
     stopped_for = boot_time() - stopped
@@ -107,18 +106,22 @@ def stopped_leader(stage):
     for asker in askers:
         kinds.update(answers_of(asker, set(claims.values()), answered))
     for what in ("get", "renew"):
-        expect(answered[what] >= 100, f"only {answered[what]} answers to a {what}, too few for a result")
+        assert answered[what] >= 100, f"only {answered[what]} answers to a {what}, too few for a result"
     asked = sum(len(asker.asked) for asker in askers)
-    say(f"stopped for {stopped_for:.1f} s; other clients got all {len(NAMES)} leases within {milliseconds(taken)} of the "
-        f"last renewal (TTL {TTL:g} s)")
-    say(f"{asked} requests on {len(askers)} connections to the stopped node: "
-        + ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items())))
+    say(
+        f"stopped for {stopped_for:.1f} s; other clients got all {len(NAMES)} leases within {milliseconds(taken)} of the "
+        f"last renewal (TTL {TTL:g} s)"
+    )
+    say(
+        f"{asked} requests on {len(askers)} connections to the stopped node: "
+        + ", ".join(f"{count} {kind}" for kind, count in sorted(kinds.items()))
+    )
     old = cluster.client()
     for status in old.renew([(claims[name], name) for name in NAMES]):
-        expect(status["state"] in ("ended", "unknown"), f"a renewal of the old holder returned {status}")
+        assert status["state"] in ("ended", "unknown"), f"a renewal of the old holder returned {status}"
     for name in NAMES:
         holders = old.get(name)["holders"]
-        expect_equal([holder["token"] for holder in holders], [newer[name]], f"tokens of {name}")
+        assert [holder["token"] for holder in holders] == [newer[name]], f"tokens of {name}"
     cluster.agree()
 
 
@@ -140,12 +143,9 @@ def answers_of(asker, old_claims, answered):
             continue
         answer = wire.read_answer(body)
         what = missing.pop(answer["correlation"], None)
-        expect(what is not None, f"an answer without a request: {answer}")
+        assert what is not None, f"an answer without a request: {answer}"
         verify(what, answer, old_claims)
         answered[what] += 1
         kinds["stale read" if what == "stale get" else wire.code_of(answer) or answer["kind"]] += 1
     asker.connection.close()
     return kinds
-
-
-stopped_leader.seconds = 60

@@ -1,4 +1,5 @@
 """Consul's sessions and keys, with plain HTTP and with the package py-consul."""
+
 import base64
 import concurrent.futures
 import contextlib
@@ -10,65 +11,24 @@ import site
 import time
 import uuid
 
-import packages
-import processes
-import wire
-from client import Connection
-from cluster import Cluster
-from command_line import CommandLine
-from proof import Timeout, boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.exhaustion import WATCHES_PER_CONNECTION, WATCHES_PER_NODE, ask_together
-from scenarios.http import Caller, metrics_of, start_gateway
-from scenarios.rights import set_rules
-from scenarios.security import create
-from scenarios.tokens import WRONG, new_token
+import pytest
 
-PACKAGES = [
-    "py-consul==1.8.0", "requests==2.34.2", "urllib3==2.8.1", "idna==3.22", "charset-normalizer==3.5.3",
-    "certifi==2026.10.19.post1"]
+from harness import packages, processes, wire
+from harness.access import WRONG, new_token, set_rules
+from harness.client import Connection
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.connections import WATCHES_PER_CONNECTION, WATCHES_PER_NODE, ask_together
+from harness.consul import PACKAGES, Agent
+from harness.gateway import Caller, metrics_of, start_gateway
+from harness.timing import Timeout, boot_time, milliseconds, say, wait_for
+from harness.tls import create
+
 KEYS_PER_SESSION = 1_000
 #: How many reads of several pages an HTTP server runs at a time.
 LONG_READS = 16
 #: How many bytes of events a node keeps for watches.
 EVENT_BYTES = 16 << 20
-
-
-class Agent:
-    """A client of Consul's API with one connection. `token` is sent as X-Consul-Token."""
-
-    def __init__(self, address, tls=None, token=None):
-        self.connection = Caller(address, tls=tls).connection
-        self.fields = {"X-Consul-Token": token} if token else {}
-        #: X-Consul-Index of the last response that had one.
-        self.index = None
-
-    def send(self, method, path, body=None):
-        self.connection.request(method, "/v1/" + path, body, self.fields)
-        return self
-
-    def receive(self, status=200, what="a blocking read"):
-        """Returns the value of the next response, which must have this status."""
-        response = self.connection.getresponse()
-        content = response.read()
-        expect_equal(response.status, status, f"status of {what} ({content[:200]})")
-        if response.getheader("X-Consul-Index"):
-            self.index = int(response.getheader("X-Consul-Index"))
-        return json.loads(content) if response.getheader("Content-Type") == "application/json" else content
-
-    def ask(self, method, path, body=None, status=200):
-        return self.send(method, path, body).receive(status, f"{method} {path}")
-
-    def session(self, **fields):
-        return self.ask("PUT", "session/create", json.dumps(fields))["ID"]
-
-    def entry(self, key):
-        return self.ask("GET", f"kv/{key}")[0]
-
-    def put(self, target, expected=True, value=b""):
-        expect(self.ask("PUT", f"kv/{target}", value) is expected, f"PUT {target} must answer {expected}")
-
-    def delete(self, target, expected=True):
-        expect(self.ask("DELETE", f"kv/{target}") is expected, f"DELETE {target} must answer {expected}")
 
 
 def blocked_read(address, target, index, wait="25s"):
@@ -84,7 +44,8 @@ def in_time(began, limit, what):
     return took
 
 
-def consul(stage):
+@pytest.mark.timeout(120)
+def test_consul(stage):
     """Consul's clients create sessions, lock keys and wait for changes, with the rights of their tokens."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
         installation = pool.submit(packages.install, "py-consul", PACKAGES)
@@ -127,38 +88,45 @@ def long_lists(address, gateway):
         reader.send("GET", "session/list")
     gateway.send_signal(signal.SIGCONT)
     statuses = [reader.connection.getresponse().status for reader in readers]
-    expect(set(statuses) == {200, 429} and statuses.count(200) >= LONG_READS, f"statuses of long lists: {statuses}")
-    expect(created <= {entry["ID"] for entry in agent.ask("GET", "session/list")}, "a long list lacks sessions")
+    assert set(statuses) == {200, 429} and statuses.count(200) >= LONG_READS, f"statuses of long lists: {statuses}"
+    assert created <= {entry["ID"] for entry in agent.ask("GET", "session/list")}, "a long list lacks sessions"
 
 
 def sessions(agent):
     """Sessions have Consul's defaults, and their keys may have any case."""
     own = agent.ask("GET", "agent/self")
-    expect(own["Config"]["NodeName"] and own["Member"]["Name"] == own["Config"]["NodeName"], f"names of the agent: {own}")
-    expect(":" in agent.ask("GET", "status/leader"), "the leader has no address")
+    assert own["Config"]["NodeName"] and own["Member"]["Name"] == own["Config"]["NodeName"], f"names of the agent: {own}"
+    assert ":" in agent.ask("GET", "status/leader"), "the leader has no address"
     plain = agent.ask("PUT", "session/create")["ID"]
-    expect_equal(str(uuid.UUID(plain)), plain, "form of a session ID")
+    assert str(uuid.UUID(plain)) == plain, "form of a session ID"
     named = agent.session(name="worker", ttl="1m30s", LOCKDELAY="0s", behavior="delete", checks=["serfHealth"])
     for session, expected in ((plain, ["", "", 15 * 10**9, "release"]), (named, ["worker", "1m30s", 0, "delete"])):
         agent.index = None
-        entry, = agent.ask("GET", f"session/info/{session}")
-        expect(agent.index, "the response to a read has no X-Consul-Index")
-        expect_equal([entry[key] for key in ("Name", "TTL", "LockDelay", "Behavior")], expected, "a session")
-        expect_equal(agent.ask("PUT", f"session/renew/{session}"), [entry], "response to a renewal")
-    expect_equal({entry["ID"] for entry in agent.ask("GET", "session/list")}, {plain, named}, "listed sessions")
+        (entry,) = agent.ask("GET", f"session/info/{session}")
+        assert agent.index, "the response to a read has no X-Consul-Index"
+        assert [entry[key] for key in ("Name", "TTL", "LockDelay", "Behavior")] == expected, "a session"
+        assert agent.ask("PUT", f"session/renew/{session}") == [entry], "response to a renewal"
+    assert {entry["ID"] for entry in agent.ask("GET", "session/list")} == {plain, named}, "listed sessions"
     native = Caller(f"{agent.connection.host}:{agent.connection.port}")
     remaining = native.get(f"/leasehold/v1/leases/consul-session/{plain}")["holders"][0]["remaining_ms"]
-    expect_equal(round(remaining / 3_600_000), 24, "hours of a session without a TTL")
+    assert round(remaining / 3_600_000) == 24, "hours of a session without a TTL"
     remaining = native.get(f"/leasehold/v1/leases/consul-session/{named}")["holders"][0]["remaining_ms"]
-    expect_equal(round(remaining / 90_000), 2, "TTLs that a session lasts")
+    assert round(remaining / 90_000) == 2, "TTLs that a session lasts"
     for session in (plain, named, named):
-        expect_equal(agent.ask("PUT", f"session/destroy/{session}"), True, "response to a destruction")
+        assert agent.ask("PUT", f"session/destroy/{session}") is True, "response to a destruction"
         agent.ask("PUT", f"session/renew/{session}", status=404)
-        expect_equal(agent.ask("GET", f"session/info/{session}"), [], "a destroyed session")
+        assert agent.ask("GET", f"session/info/{session}") == [], "a destroyed session"
     agent.session(TTL="12h")
     for body in (
-            '{"TTL": "soon"}', '{"TTL": "12h1s"}', '{"Behavior": "keep"}', '{"LockDelay": "-1s"}', "[]",
-            '{"Checks": ["serfHealth", "service:a"]}', '{"NodeChecks": ["disk"]}', '{"ServiceChecks": [{"ID": "a"}]}'):
+        '{"TTL": "soon"}',
+        '{"TTL": "12h1s"}',
+        '{"Behavior": "keep"}',
+        '{"LockDelay": "-1s"}',
+        "[]",
+        '{"Checks": ["serfHealth", "service:a"]}',
+        '{"NodeChecks": ["disk"]}',
+        '{"ServiceChecks": [{"ID": "a"}]}',
+    ):
         agent.ask("PUT", "session/create", body, 400)
     agent.ask("GET", "session/create", status=405)
     agent.ask("GET", "catalog/services", status=404)
@@ -168,32 +136,32 @@ def keys(agent):
     """Values, flags, compare-and-set and prefixes."""
     agent.index = None
     agent.ask("GET", "kv/tree/a", status=404)
-    expect(agent.index, "the response for a missing key has no X-Consul-Index")
+    assert agent.index, "the response for a missing key has no X-Consul-Index"
     value, flags = bytes(range(256)), 2**64 - 1
     agent.put(f"tree/a?cas=0&flags={flags}", value=value)
     agent.put("tree/a?cas=0", False)
     agent.put("unrelated")
     old = agent.entry("tree/a?consistent=")
-    expect_equal((old["Key"], base64.b64decode(old["Value"]), old["Flags"]), ("tree/a", value, flags), "an entry")
-    expect(agent.index == old["ModifyIndex"] == old["CreateIndex"] and "Session" not in old, f"a new entry: {old}")
-    expect_equal(agent.ask("GET", "kv/tree/a?raw"), value, "raw value")
+    assert (old["Key"], base64.b64decode(old["Value"]), old["Flags"]) == ("tree/a", value, flags), "an entry"
+    assert agent.index == old["ModifyIndex"] == old["CreateIndex"] and "Session" not in old, f"a new entry: {old}"
+    assert agent.ask("GET", "kv/tree/a?raw") == value, "raw value"
     agent.put(f"tree/a?cas={old['ModifyIndex']}")
     agent.put(f"tree/a?cas={old['ModifyIndex']}", False)
     agent.delete(f"tree/a?cas={old['ModifyIndex']}", False)
     new = agent.entry("tree/a")
-    expect_equal((new["Value"], new["Flags"], new["CreateIndex"]), (None, 0, old["CreateIndex"]), "a replaced entry")
+    assert (new["Value"], new["Flags"], new["CreateIndex"]) == (None, 0, old["CreateIndex"]), "a replaced entry"
     for key in ("tree/b/1", "tree/b/2", "tree/c%20%C3%A9", "treetop", "treetop"):
         agent.put(key)
     found = [entry["Key"] for entry in agent.ask("GET", "kv/tree/?recurse=")]
-    expect_equal(found, ["tree/a", "tree/b/1", "tree/b/2", "tree/c é"], "keys with a prefix")
-    expect_equal(agent.ask("GET", "kv/tree/?keys&separator=/"), ["tree/a", "tree/b/", "tree/c é"], "names")
+    assert found == ["tree/a", "tree/b/1", "tree/b/2", "tree/c é"], "keys with a prefix"
+    assert agent.ask("GET", "kv/tree/?keys&separator=/") == ["tree/a", "tree/b/", "tree/c é"], "names"
     agent.delete(f"tree/a?cas={new['ModifyIndex']}")
     agent.ask("GET", "kv/tree/a", status=404)
     agent.delete("tree/a")
     for number in range(40):
         agent.put(f"tree/d/{number}")
     agent.delete("tree/?recurse=")
-    expect_equal(agent.ask("GET", "kv/tree?keys"), ["treetop"], "names after a recursive deletion")
+    assert agent.ask("GET", "kv/tree?keys") == ["treetop"], "names after a recursive deletion"
     for target in ("", "a?flags=-1", f"a?flags={2**64}", "a?cas=x", "a?cas=1&acquire=b", "a" * 249):
         agent.ask("PUT", f"kv/{target}", status=400)
     agent.ask("PUT", "kv/a", bytes((16 << 10) + 1), 413)
@@ -202,35 +170,37 @@ def keys(agent):
 def locks(agent, admin):
     """A locked key is a lease. LockIndex is its token, and a release has no lock-delay."""
     one, two = agent.session(Name="one"), agent.session(Name="two")
-    expect(b"invalid session" in agent.ask("PUT", f"kv/lock?acquire={uuid.uuid4()}", status=500), "Consul's message")
+    assert b"invalid session" in agent.ask("PUT", f"kv/lock?acquire={uuid.uuid4()}", status=500), "Consul's message"
     agent.put(f"lock?acquire={one}&flags=7", value=b"one")
     first = agent.entry("lock")
-    expect_equal((first["Session"], first["Flags"]), (one, 7), "session and flags of a lock")
-    holder, = admin.value(None, "get", "consul/lock")["holders"]
-    expect_equal(holder["token"], str(first["LockIndex"]), "token of the lease")
+    assert (first["Session"], first["Flags"]) == (one, 7), "session and flags of a lock"
+    (holder,) = admin.value(None, "get", "consul/lock")["holders"]
+    assert holder["token"] == str(first["LockIndex"]), "token of the lease"
     agent.put(f"lock?acquire={two}", False, b"two")
     agent.put(f"lock?release={two}", False, b"two")
-    expect_equal(agent.entry("lock"), first, "the entry after refused writes")
+    assert agent.entry("lock") == first, "the entry after refused writes"
     # Locks are advisory: a write needs no session.
     for target in (f"lock?acquire={one}", "lock"):
         agent.put(target, value=target.encode())
         entry = agent.entry("lock")
-        expect_equal(
-            (entry["Session"], entry["LockIndex"], base64.b64decode(entry["Value"]).decode()),
-            (one, first["LockIndex"], target), "a lock after a write")
+        assert (entry["Session"], entry["LockIndex"], base64.b64decode(entry["Value"]).decode()) == (
+            one,
+            first["LockIndex"],
+            target,
+        ), "a lock after a write"
     native = Caller(f"{agent.connection.host}:{agent.connection.port}")
-    expect_equal(native.post("acquire", 400, name="consul/free")["error"], "name_reserved", "error of an acquire")
+    assert native.post("acquire", 400, name="consul/free")["error"] == "name_reserved", "error of an acquire"
     refusal = native.post("transfer", 400, name="consul/lock", claim=holder["claim"], to="1")
-    expect_equal(refusal["error"], "name_reserved", "error of a transfer")
+    assert refusal["error"] == "name_reserved", "error of a transfer"
     agent.put(f"lock?release={one}")
     free = agent.entry("lock")
-    expect("Session" not in free and free["ModifyIndex"] > entry["ModifyIndex"], f"a released key: {free}")
-    expect_equal(free["LockIndex"], first["LockIndex"], "LockIndex after a release")
+    assert "Session" not in free and free["ModifyIndex"] > entry["ModifyIndex"], f"a released key: {free}"
+    assert free["LockIndex"] == first["LockIndex"], "LockIndex after a release"
     agent.put(f"lock?acquire={two}")
     second = agent.entry("lock")["LockIndex"]
     agent.delete("lock")
     agent.put(f"lock?acquire={one}")
-    expect(first["LockIndex"] < second < agent.entry("lock")["LockIndex"], "LockIndex grows, also after a deletion")
+    assert first["LockIndex"] < second < agent.entry("lock")["LockIndex"], "LockIndex grows, also after a deletion"
     say("sessions, keys and locks behave as in Consul, and LockIndex is the fencing token")
 
 
@@ -243,17 +213,17 @@ def blocking_reads(address, other):
     idle = blocked_read(address, "watched/a", before, "500ms")
     agent.put("watched-not")
     idle.receive(404)
-    expect(boot_time() - began >= 0.5, "a change of another key has ended a blocking read")
+    assert boot_time() - began >= 0.5, "a change of another key has ended a blocking read"
     began = boot_time()
     agent.put("watched/b")
-    expect_equal([entry["Key"] for entry in prefix.receive()], ["watched/b"], "keys after a change below a prefix")
+    assert [entry["Key"] for entry in prefix.receive()] == ["watched/b"], "keys after a change below a prefix"
     agent.put("watched/a")
-    expect(key.receive()[0]["ModifyIndex"] > before, "ModifyIndex grows")
+    assert key.receive()[0]["ModifyIndex"] > before, "ModifyIndex grows"
     blocked_read(address, "watched/a", before).receive()
     deletion = blocked_read(address, "watched/a", key.index)
     agent.delete("watched/a")
     deletion.receive(404)
-    expect(deletion.index > key.index, "X-Consul-Index grows with a deletion")
+    assert deletion.index > key.index, "X-Consul-Index grows with a deletion"
     # No remaining key shows this change. Only the kept events do.
     blocked_read(address, "watched/?recurse", key.index).receive()
     in_time(began, 10, "waking five blocking reads")
@@ -275,12 +245,12 @@ def expiration(address, other):
     old = agent.entry("expires/a")
     entry = blocked_read(other, "expires/a", old["ModifyIndex"]).receive()[0]
     woken = in_time(began, 6, "the end of a session with a TTL of 1 s")
-    expect("Session" not in entry and woken >= 2, f"the entry after {woken:.2f} s: {entry}")
-    expect("Session" not in agent.entry("expires/b"), "the second key of an expired session is locked")
+    assert "Session" not in entry and woken >= 2, f"the entry after {woken:.2f} s: {entry}"
+    assert "Session" not in agent.entry("expires/b"), "the second key of an expired session is locked"
     agent.ask("PUT", f"session/renew/{session}", status=404)
     agent.ask("PUT", f"kv/expires/c?acquire={session}", status=500)
     free = acquire_time(agent, "expires/a", successor) - began
-    expect(free >= 3, f"the key was free after {free:.2f} s")
+    assert free >= 3, f"the key was free after {free:.2f} s"
     say(f"TTL 1 s, lock-delay 1 s: a reader woke after {milliseconds(woken)}, the key was free after {milliseconds(free)}")
 
 
@@ -291,7 +261,7 @@ def lock_briefly(agent, key, session):
     content = response.read()
     if b"invalid session" in content:
         raise Timeout(f"the session has expired before the lock of {key}")
-    expect_equal((response.status, content.strip()), (200, b"true"), f"response to the lock of {key}")
+    assert (response.status, content.strip()) == (200, b"true"), f"response to the lock of {key}"
 
 
 def renewal(address, other):
@@ -306,7 +276,7 @@ def renewal(address, other):
         nonlocal renewed_at
         sent, (status, _), found = boot_time(), renewer.ask("PUT", f"/v1/session/renew/{session}"), agent.entry("renewed")
         in_time(renewed_at, 1.9, "a renewal")
-        expect_equal((status, found), (200, entry), "status of a renewal, and the key")
+        assert (status, found) == (200, entry), "status of a renewal, and the key"
         renewed_at = sent
         return sent > began + 3
 
@@ -325,9 +295,9 @@ def destruction(address, other):
         agent.ask("PUT", f"session/destroy/{session}")
         entries = reader.receive(status)
         in_time(began, 5, "waking a reader")
-        expect(not entries or "Session" not in entries[0], f"the key of a destroyed session: {entries}")
+        assert not entries or "Session" not in entries[0], f"the key of a destroyed session: {entries}"
         if delay:
-            expect(acquire_time(agent, key, successor) - began >= delay, f"{key} had no lock-delay")
+            assert acquire_time(agent, key, successor) - began >= delay, f"{key} had no lock-delay"
         else:
             agent.put(f"{key}?acquire={successor}")
 
@@ -340,14 +310,14 @@ def revocation(address, admin):
         agent.put(f"{key}?acquire={session}")
         reader, began = blocked_read(address, key, agent.entry(key)["ModifyIndex"]), boot_time()
         admin.value(None, "revoke", f"consul/{key}", *flags)
-        expect("Session" not in reader.receive()[0], "a revoked key names its session")
+        assert "Session" not in reader.receive()[0], "a revoked key names its session"
         in_time(began, 10, "waking the holder of a revoked key")
         agent.put(f"{key}?acquire={successor}", bool(flags))
     agent.put(f"revoked/later?acquire={session}", False)
     agent.put(f"revoked/session?acquire={session}")
     admin.value(None, "revoke", f"consul-session/{session}", "--now")
     agent.ask("PUT", f"session/renew/{session}", status=404)
-    expect("Session" not in agent.entry("revoked/session"), "the key of a revoked session is locked")
+    assert "Session" not in agent.entry("revoked/session"), "the key of a revoked session is locked"
 
 
 def key_limit(address):
@@ -364,34 +334,35 @@ def key_limit(address):
         list(pool.map(lock, range(threads)))
     agent.ask("PUT", f"kv/many/more?acquire={session}", status=429)
     agent.put("many/plain")
-    expect_equal(len(agent.ask("GET", "kv/many/?recurse")), KEYS_PER_SESSION + 1, "entries on two pages")
+    assert len(agent.ask("GET", "kv/many/?recurse")) == KEYS_PER_SESSION + 1, "entries on two pages"
     agent.ask("PUT", f"session/destroy/{session}")
-    expect_equal(agent.ask("GET", "kv/many/?keys"), ["many/plain"], "keys after the end of the session")
+    assert agent.ask("GET", "kv/many/?keys") == ["many/plain"], "keys after the end of the session"
 
 
 def python_package(address):
     """The calls of py-consul."""
     from consul import Consul, NotFound
+
     host, port = address.split(":")
     client = Consul(host, int(port), consistency="consistent")
     one, two = (client.session.create(name=name, ttl=60, lock_delay=0) for name in ("one", "two"))
-    expect_equal(client.session.renew(one)["TTL"], "60s", "TTL of a renewed session")
-    expect_equal(client.session.info(two)[1]["Name"], "two", "name of a session")
-    expect({one, two} <= {entry["ID"] for entry in client.session.list()[1]}, "the list lacks a session")
-    expect_equal([client.kv.put("py/lock", "é", acquire=session) for session in (one, two)], [True, False], "locks")
+    assert client.session.renew(one)["TTL"] == "60s", "TTL of a renewed session"
+    assert client.session.info(two)[1]["Name"] == "two", "name of a session"
+    assert {one, two} <= {entry["ID"] for entry in client.session.list()[1]}, "the list lacks a session"
+    assert [client.kv.put("py/lock", "é", acquire=session) for session in (one, two)] == [True, False], "locks"
     index, entry = client.kv.get("py/lock")
-    expect_equal((entry["Value"].decode(), entry["Session"]), ("é", one), "value and session")
+    assert (entry["Value"].decode(), entry["Session"]) == ("é", one), "value and session"
     client.session.destroy(one)
-    expect("Session" not in client.kv.get("py/lock", index=index, wait="20s")[1], "the key is still locked")
-    expect_equal(client.session.info(one)[1], None, "a destroyed session")
+    assert "Session" not in client.kv.get("py/lock", index=index, wait="20s")[1], "the key is still locked"
+    assert client.session.info(one)[1] is None, "a destroyed session"
     try:
-        expect(not client.session.renew(one), "a destroyed session was renewed")
+        assert not client.session.renew(one), "a destroyed session was renewed"
     except NotFound:
         pass
-    expect(client.kv.put("py/lock", None, acquire=two) and client.kv.put("py/lock", None, release=two), "a second lock")
-    expect_equal(client.kv.get("py/", keys=True)[1], ["py/lock"], "names")
-    expect(client.kv.delete("py/", recurse=True), "a recursive deletion")
-    expect_equal(client.kv.get("py/lock")[1], None, "a deleted key")
+    assert client.kv.put("py/lock", None, acquire=two) and client.kv.put("py/lock", None, release=two), "a second lock"
+    assert client.kv.get("py/", keys=True)[1] == ["py/lock"], "names"
+    assert client.kv.delete("py/", recurse=True), "a recursive deletion"
+    assert client.kv.get("py/lock")[1] is None, "a deleted key"
     client.http.session.close()
     say("py-consul locks, waits and releases")
 
@@ -413,7 +384,7 @@ def old_index(address):
         list(pool.map(write, range(threads)))
     began = boot_time()
     blocked_read(address, "old/kept", kept, "500ms").receive()
-    expect(boot_time() - began >= 0.5, "a blocking read from an old index has not waited")
+    assert boot_time() - began >= 0.5, "a blocking read from an old index has not waited"
     blocked_read(address, "old/deleted", deleted).receive(404)
     blocked_read(address, "old/?recurse", deleted).receive()
     in_time(began, 10, "reporting a deletion that is older than the kept events")
@@ -444,7 +415,7 @@ def silent_node(cluster, address):
         # A blocking read may return early, with the unchanged key.
         if "Session" in (entry := reader.receive()[0]):
             entry = blocked_read(address, "paused", entry["ModifyIndex"]).receive()[0]
-        expect("Session" not in entry, f"the key of a destroyed session: {entry}")
+        assert "Session" not in entry, f"the key of a destroyed session: {entry}"
     finally:
         node.process.send_signal(signal.SIGCONT)
     cluster.ready()
@@ -463,7 +434,7 @@ def refused_watch(cluster, address):
             connection = Connection(node.client_address, timeout=10)
             stack.callback(connection.close)
             codes = ask_together(connection, [(wire.WATCH, wire.watch_body(b"quiet/"))] * WATCHES_PER_CONNECTION)
-        expect(any(codes), "the node has not reached its limit of watches")
+        assert any(codes), "the node has not reached its limit of watches"
         session = agent.session(TTL="8s")
         agent.put(f"unwatched?acquire={session}")
         reader = blocked_read(address, "unwatched", agent.entry("unwatched")["ModifyIndex"])
@@ -473,7 +444,7 @@ def refused_watch(cluster, address):
         agent.ask("PUT", f"session/destroy/{session}")
         response = reader.connection.getresponse()
         took = in_time(began, 5, "the end of a blocking read without a watch")
-        expect(response.status != 200 or "Session" not in json.load(response)[0], "the holder has not learned of its loss")
+        assert response.status != 200 or "Session" not in json.load(response)[0], "the holder has not learned of its loss"
     say(f"with its watch refused, a holder learned of its loss after {milliseconds(took)}")
 
 
@@ -504,8 +475,7 @@ def rights(stage):
     address = cluster.start().http_address
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
     set_rules(stage, admin, "client/app* hold consul-session/\nclient/* hold consul/app/\n")
-    owner, other, keys_only = (
-        Agent(address, trust, new_token(admin, f"client/{name}")[1]) for name in ("app-1", "app-2", "web"))
+    owner, other, keys_only = (Agent(address, trust, new_token(admin, f"client/{name}")[1]) for name in ("app-1", "app-2", "web"))
     for agent in (Agent(address, trust), Agent(address, trust, WRONG), keys_only):
         agent.ask("PUT", "session/create", status=403)
     session = owner.session()
@@ -513,14 +483,10 @@ def rights(stage):
     owner.ask("PUT", f"kv/web/lock?acquire={session}", status=403)
     owner.ask("GET", "kv/web/lock", status=403)
     entry = other.entry("app/lock")
-    for path in ("session/renew/", "session/destroy/", "kv/app/other?acquire=", "kv/app/lock?acquire=",
-                 "kv/app/lock?release="):
+    for path in ("session/renew/", "session/destroy/", "kv/app/other?acquire=", "kv/app/lock?acquire=", "kv/app/lock?release="):
         other.ask("PUT", path + session, status=403)
     other.ask("DELETE", "kv/app/lock", status=403)
-    expect_equal(owner.entry("app/lock"), entry, "a lock after the attempts of another principal")
+    assert owner.entry("app/lock") == entry, "a lock after the attempts of another principal"
     owner.put(f"app/lock?release={session}")
     other.put(f"app/lock?acquire={other.session()}")
     say("only the principal that has created a session can use it")
-
-
-consul.seconds = 120

@@ -1,16 +1,18 @@
 """Unmodified clients of Consul elect leaders while nodes are killed. It takes minutes."""
+
 import os
 import pathlib
 import signal
 import sys
 import time
 
-import packages
-import processes
-from cluster import Cluster
-from proof import Timeout, boot_time, expect, say, wait_for
-from scenarios.consul import PACKAGES
-from scenarios.http import start_gateway
+import pytest
+
+from harness import packages, processes
+from harness.cluster import Cluster
+from harness.consul import PACKAGES
+from harness.gateway import start_gateway
+from harness.timing import Timeout, boot_time, say, wait_for
 
 #: Records one tenure: it appends the time to a file for as long as the condition is true.
 WORK = """
@@ -27,13 +29,18 @@ def work(path, condition):
 """
 
 #: The child of `consul lock`. It ends with its parent, as if their machine had failed.
-CHILD = WORK + """
+CHILD = (
+    WORK
+    + """
 parent = os.getppid()
 work(f"{sys.argv[1]}/{parent}-0", lambda: os.getppid() == parent != 1)
 """
+)
 
 #: The election of Consul's documentation, for one tenure.
-ELECTOR = WORK + """
+ELECTOR = (
+    WORK
+    + """
 import signal, threading, consul
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
@@ -62,6 +69,7 @@ finally:
     worker.join()
     client.kv.put(key, "", release=session)
 """
+)
 
 #: How the leading elector ends in each round.
 ROUNDS = (signal.SIGKILL, signal.SIGTERM, signal.SIGKILL, signal.SIGTERM)
@@ -131,19 +139,23 @@ class Election:
         tenures = self.tenures
         for began, *_ in tenures:
             together = [tenure for tenure in tenures if tenure[0] <= began <= tenure[1]]
-            expect(len(together) <= self.limit, f"{self.name}: too many leaders at once: {together}")
+            assert len(together) <= self.limit, f"{self.name}: too many leaders at once: {together}"
         tokens = [token for *_, token in tenures if token]
-        expect(tokens == sorted(set(tokens)), f"{self.name}: the tokens do not grow: {tokens}")
+        assert tokens == sorted(set(tokens)), f"{self.name}: the tokens do not grow: {tokens}"
 
     def report(self):
         def times(number):
             return " and ".join(f"{took:.1f} s" for took, sent in zip(self.takeovers, ROUNDS) if sent == number)
 
-        say(f"{self.name}: a successor {times(signal.SIGKILL)} after SIGKILL (limit {self.takeover_limit:g} s), "
-            f"{times(signal.SIGTERM)} after SIGTERM; {self.exits - len(ROUNDS)} other exits")
+        say(
+            f"{self.name}: a successor {times(signal.SIGKILL)} after SIGKILL (limit {self.takeover_limit:g} s), "
+            f"{times(signal.SIGTERM)} after SIGTERM; {self.exits - len(ROUNDS)} other exits"
+        )
 
 
-def consul_electors(stage):
+@pytest.mark.timeout(500)
+@pytest.mark.nightly
+def test_consul_electors(stage):
     """py-consul, `consul lock` and its semaphore never have too many leaders, while nodes and electors are killed."""
     program = packages.consul_program()
     folder = packages.install("py-consul", PACKAGES)
@@ -157,8 +169,17 @@ def consul_electors(stage):
         Election(stage, "consul lock", [*lock, "go/lock", *child], environment, 1, 15, 15, 5, renewal=7.5),
         # The lock-delay does not protect a semaphore, so its holders have little time for retries.
         Election(
-            stage, "consul lock -n 2", [*lock, "-n", "2", "-monitor-retry=0", "go/semaphore", *child], environment,
-            2, 15, 0, 5, renewal=7.5)]
+            stage,
+            "consul lock -n 2",
+            [*lock, "-n", "2", "-monitor-retry=0", "go/semaphore", *child],
+            environment,
+            2,
+            15,
+            0,
+            5,
+            renewal=7.5,
+        ),
+    ]
     kills = 0
     while not all(election.is_done for election in elections):
         for _ in range(10):
@@ -176,8 +197,10 @@ def consul_electors(stage):
     outage(cluster, elections)
     for election in elections:
         election.check_exclusion()
-    say(f"never too many leaders in {sum(len(election.tenures) for election in elections)} tenures, "
-        f"while {kills} leaders of the cluster were killed")
+    say(
+        f"never too many leaders in {sum(len(election.tenures) for election in elections)} tenures, "
+        f"while {kills} leaders of the cluster were killed"
+    )
 
 
 def outage(cluster, elections):
@@ -190,10 +213,7 @@ def outage(cluster, elections):
         time.sleep(max(election.stop_limit for election in elections) + 1)
         for election in elections:
             worked = max(last for _, last, _, _ in election.tenures) - began
-            expect(worked < election.stop_limit, f"{election.name}: a leader worked for {worked:.1f} s without a cluster")
+            assert worked < election.stop_limit, f"{election.name}: a leader worked for {worked:.1f} s without a cluster"
             say(f"{election.name}: the work stopped {worked:.1f} s after the cluster (limit {election.stop_limit:g} s)")
     finally:
         processes.signal_all(nodes, signal.SIGCONT)
-
-
-consul_electors.seconds = 500

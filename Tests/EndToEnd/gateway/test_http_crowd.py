@@ -1,14 +1,16 @@
 """Many idle, slow and broken HTTP connections at once."""
+
 import concurrent.futures
 import contextlib
 import json
 import resource
 import socket
 
-from cluster import Cluster
-from proof import Timeout, boot_time, expect, milliseconds, percentile, say, wait_for
-from scenarios.http import API, Caller, exchange, metrics_of
-from scenarios.http_libraries import Library, post
+import pytest
+
+from harness.cluster import Cluster
+from harness.gateway import API, Caller, Library, exchange, metrics_of, post
+from harness.timing import Timeout, boot_time, milliseconds, percentile, say, wait_for
 
 CONNECTIONS = 10_000
 #: How many idempotency keys a cluster remembers.
@@ -24,7 +26,10 @@ KINDS = [
 ]
 
 
-def http_crowd(stage):
+@pytest.mark.timeout(300)
+@pytest.mark.alone
+@pytest.mark.nightly
+def test_http_crowd(stage):
     """10,000 HTTP connections each get their answer, and do not slow down native clients."""
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
@@ -32,7 +37,7 @@ def http_crowd(stage):
     leader = cluster.start()
     # A node uses at most a quarter of its files for HTTP. The leader gets as many connections as it takes.
     nodes, per_node = sorted(cluster.running, key=lambda node: node is not leader), min(CONNECTIONS, files // 4)
-    expect(per_node * len(nodes) >= CONNECTIONS, f"a limit of {files} open files is too low")
+    assert per_node * len(nodes) >= CONNECTIONS, f"a limit of {files} open files is too low"
     client = cluster.client()
     before = latency(client)
     with contextlib.ExitStack() as stack:
@@ -48,7 +53,7 @@ def http_crowd(stage):
             connection.sendall(last)
         for connection, _, status in crowd:
             answer = connection.recv(64)
-            expect(answer.startswith(b"HTTP/1.1 %d " % status), f"the answer {answer!r} instead of status {status}")
+            assert answer.startswith(b"HTTP/1.1 %d " % status), f"the answer {answer!r} instead of status {status}"
     say(f"{CONNECTIONS} connections, {per_node} of them at the leader, got their answers")
     say(f"p50 of a native read: {before * 1e6:.0f} µs before, {during * 1e6:.0f} µs beside them")
     if during > 3 * before:
@@ -64,17 +69,23 @@ def full_key_table(cluster):
     content, batch = json.dumps(body).encode(), 500
 
     def fill(first):
-        exchange(address, b"".join(
-            POST + b"Idempotency-Key: %d\r\nContent-Length: %d\r\n%s\r\n%s"
-            % (first + number, len(content), b"Connection: close\r\n" * (number == batch - 1), content)
-            for number in range(batch)), 60)
+        exchange(
+            address,
+            b"".join(
+                POST
+                + b"Idempotency-Key: %d\r\nContent-Length: %d\r\n%s\r\n%s"
+                % (first + number, len(content), b"Connection: close\r\n" * (number == batch - 1), content)
+                for number in range(batch)
+            ),
+            60,
+        )
 
     with concurrent.futures.ThreadPoolExecutor(100) as pool:
         list(pool.map(fill, range(0, KEYS, batch)))
     began = boot_time()
     status, error = caller.ask("POST", API + "acquire", {"name": "free"}, Idempotency_Key="one more")
     took = boot_time() - began
-    expect(status == 429 and took < 2, f"a key beyond the limit got {status} after {took:.1f} s: {error}")
+    assert status == 429 and took < 2, f"a key beyond the limit got {status} after {took:.1f} s: {error}"
     wait_for(lambda: metrics_of(caller)["leasehold_idempotency_keys"] == KEYS, 5, "the full table in the metrics")
     post(address, "acquire", {"name": "free"}, Library(address).fields())
     say(f"with {KEYS} keys in use, another key got 429 after {milliseconds(took)}, and a request ID got its lease")
@@ -88,6 +99,3 @@ def latency(client):
         client.get("crowd")
         times.append(boot_time() - began)
     return percentile(times, 0.5)
-
-
-http_crowd.seconds = 300

@@ -1,4 +1,5 @@
 """HTTP callers of a cluster with TLS: bearer tokens, certificates and browsers."""
+
 import concurrent.futures
 import json
 import os
@@ -6,16 +7,17 @@ import shutil
 import signal
 import subprocess
 
-import processes
-from cluster import Cluster, free_base
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, say, wait_for
-from scenarios.http import API, Caller, metrics_of, queue_length, reachable
-from scenarios.http_mistakes import refused
-from scenarios.kubernetes import LeaseCaller
-from scenarios.rights import set_rules
-from scenarios.security import add, create, unfinished_handshakes
-from scenarios.tokens import WRONG, new_token
+import pytest
+
+from harness import processes
+from harness.access import WRONG, new_token, set_rules
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import API, Caller, metrics_of, queue_length, reachable, refused
+from harness.kubernetes import LeaseCaller
+from harness.ports import free_base
+from harness.timing import boot_time, say, wait_for
+from harness.tls import add, create, unfinished_handshakes
 
 ORIGIN = "https://ops.example.com"
 RULES = "client/worker* hold jobs/\nclient/worker* read k8s/default/\nclient/worker* read consul/\nclient/reader read jobs/\n"
@@ -23,14 +25,14 @@ RULES = "client/worker* hold jobs/\nclient/worker* read k8s/default/\nclient/wor
 GUESSERS, GUESSES = 100, 100
 
 
-def http_identities(stage):
+@pytest.mark.timeout(120)
+def test_http_identities(stage):
     """Each HTTP request has the rights of its own caller, until that is revoked or blocked."""
     folder = create(stage, "certs")
     trust = f"{stage.directory}/trust"
     os.makedirs(trust)
     shutil.copy(f"{folder}/ca.crt", trust)
-    cluster = Cluster(
-        stage, "https", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}", http_cors=ORIGIN)
+    cluster = Cluster(stage, "https", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}", http_cors=ORIGIN)
     leader = cluster.start()
     node = next(other for other in cluster.running if other is not leader)
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
@@ -68,14 +70,14 @@ def without_rights(address, admin, folder, trust):
         caller = Caller(address, **options)
         caller.get(API + "status")
         caller.post("acquire", 403, name="jobs/a")
-        expect_equal(metrics_of(caller)["leasehold_http_callers"], 0, "callers with connections to the nodes")
+        assert metrics_of(caller)["leasehold_http_callers"] == 0, "callers with connections to the nodes"
     reader = Caller(address, tls=trust, token=new_token(admin, "client/reader")[1])
     reader.get(API + "leases?prefix=jobs/")
     for path in ("leases", "records"):
         refused(reader, "GET", API + path, 403, "denied", "jobs/")
     # An event stream answers 200, and reports errors as events.
     error = json.loads(reader.get(API + "watch"))
-    expect(error["error"] == "denied" and "jobs/" in error["message"], f"a watch of all names has ended with {error}")
+    assert error["error"] == "denied" and "jobs/" in error["message"], f"a watch of all names has ended with {error}"
 
 
 def mixed_callers(address, administrator, secret):
@@ -83,17 +85,26 @@ def mixed_callers(address, administrator, secret):
     proxy, bearer = Caller(address, tls=administrator), f"Bearer {secret}"
     own = proxy.post("acquire", name="jobs/admin", ttl="60s")
     for status, fields in (
-            (403, {"Authorization": bearer}), (200, {}), (403, {"X_Consul_Token": secret}),
-            (401, {"Authorization": f"Bearer {WRONG}"}), (401, {"Authorization": "Bearer"}), (401, {"X_Consul_Token": ""}),
-            (401, {"Authorization": "Basic YTpi"}), (400, {"Authorization": bearer, "X_Consul_Token": WRONG}), (200, {})):
-        expect_equal(proxy.ask("GET", API + "leases", **fields)[0], status, f"status of a list with {list(fields)}")
+        (403, {"Authorization": bearer}),
+        (200, {}),
+        (403, {"X_Consul_Token": secret}),
+        (401, {"Authorization": f"Bearer {WRONG}"}),
+        (401, {"Authorization": "Bearer"}),
+        (401, {"X_Consul_Token": ""}),
+        (401, {"Authorization": "Basic YTpi"}),
+        (400, {"Authorization": bearer, "X_Consul_Token": WRONG}),
+        (200, {}),
+    ):
+        assert proxy.ask("GET", API + "leases", **fields)[0] == status, f"status of a list with {list(fields)}"
     for status, path, body in (
-            (200, "acquire", {"name": "jobs/worker"}), (403, "revoke", {"name": "jobs/admin"}),
-            (404, "release", {"name": "jobs/admin", "claim": own["claim"]})):
-        expect_equal(proxy.ask("POST", API + path, body, Authorization=bearer)[0], status, f"status of {path}")
+        (200, "acquire", {"name": "jobs/worker"}),
+        (403, "revoke", {"name": "jobs/admin"}),
+        (404, "release", {"name": "jobs/admin", "claim": own["claim"]}),
+    ):
+        assert proxy.ask("POST", API + path, body, Authorization=bearer)[0] == status, f"status of {path}"
     proxy.post("revoke", name="jobs/worker", now=True)
     tenure = proxy.get(API + "history/jobs/worker")["tenures"][0]
-    expect_equal((tenure["principal"], tenure["by"]), ("client/worker", "admin/ana"), "holder and administrator")
+    assert (tenure["principal"], tenure["by"]) == ("client/worker", "admin/ana"), "holder and administrator"
     say("callers on one connection keep their own identities")
 
 
@@ -106,19 +117,18 @@ def other_principal(address, trust, *secrets):
 
     lease = acquire(owner, "first", "jobs/keyed")[1]
     status, error = acquire(other, "first", "jobs/keyed")
-    expect_equal((status, error.get("error")), (409, "held"), "the same key and request from another principal")
-    expect_equal(acquire(other, "second", "jobs/keyed-other")[0], 200, "status with a new key")
-    expect_equal(acquire(owner, "second", "jobs/keyed-own")[0], 200, "status with the key of another principal")
+    assert (status, error.get("error")) == (409, "held"), "the same key and request from another principal"
+    assert acquire(other, "second", "jobs/keyed-other")[0] == 200, "status with a new key"
+    assert acquire(owner, "second", "jobs/keyed-own")[0] == 200, "status with the key of another principal"
     waiting = Caller(address, tls=trust, token=secrets[1])
     waiting.send("POST", API + "acquire", {"name": "jobs/keyed", "wait": "forever"})
     [waiter] = wait_for(lambda: other.get(API + "leases/jobs/keyed?details=true")["queue"], 5, "the waiting caller")
     claim = {"name": "jobs/keyed", "claim": lease["claim"]}
-    for path, more in (
-            ("release", {}), ("renew", {}), ("update", {"value": "stolen"}), ("transfer", {"to": waiter["claim"]})):
+    for path, more in (("release", {}), ("renew", {}), ("update", {"value": "stolen"}), ("transfer", {"to": waiter["claim"]})):
         refused(other, "POST", API + path, 404, "claim_unknown", body=claim | more)
-    expect_equal(acquire(owner, "first", "jobs/keyed")[1].get("claim"), lease["claim"], "claim of a repeated acquire")
+    assert acquire(owner, "first", "jobs/keyed")[1].get("claim") == lease["claim"], "claim of a repeated acquire"
     [holder] = owner.get(API + "leases/jobs/keyed")["holders"]
-    expect(holder["claim"] == lease["claim"] and not holder["value"], f"another principal has changed the holder: {holder}")
+    assert holder["claim"] == lease["claim"] and not holder["value"], f"another principal has changed the holder: {holder}"
     say("the claim ID and the Idempotency-Key of another principal have no effect")
 
 
@@ -126,14 +136,18 @@ def browsers(address, identity, secret):
     """A browser adds its certificate to the requests of any page. So other sites need a bearer token."""
     browser, token = Caller(address, tls=identity), {"Authorization": f"Bearer {secret}"}
     for method, origin, fields, expected in (
-            ("OPTIONS", ORIGIN, {}, (200, ORIGIN)), ("OPTIONS", "https://evil.example", {}, (405, None)),
-            ("POST", ORIGIN, {}, (403, None)), ("POST", "https://evil.example", token, (403, None)),
-            ("POST", "https://127.0.0.1:1", {}, (403, None)), ("POST", ORIGIN, token, (200, ORIGIN))):
+        ("OPTIONS", ORIGIN, {}, (200, ORIGIN)),
+        ("OPTIONS", "https://evil.example", {}, (405, None)),
+        ("POST", ORIGIN, {}, (403, None)),
+        ("POST", "https://evil.example", token, (403, None)),
+        ("POST", "https://127.0.0.1:1", {}, (403, None)),
+        ("POST", ORIGIN, token, (200, ORIGIN)),
+    ):
         status, _ = browser.ask(method, API + "acquire", {"name": "jobs/page"}, Origin=origin, **fields)
         allowed = browser.response.getheader("Access-Control-Allow-Origin")
-        expect_equal((status, allowed), expected, f"response to {method} from {origin} with {list(fields)}")
+        assert (status, allowed) == expected, f"response to {method} from {origin} with {list(fields)}"
     _, output, _ = processes.run(["openssl", "s_client", "-connect", address], 10)
-    expect("Acceptable client certificate CA names" in output, "the port does not name its CA")
+    assert "Acceptable client certificate CA names" in output, "the port does not name its CA"
 
 
 def guessing(cluster, trust, secret):
@@ -150,9 +164,12 @@ def guessing(cluster, trust, secret):
         sockets = [guesser.connection.sock for guesser in guessers]
         # Pipelined, because Python is too slow to send so many requests one by one.
         for index, connection in enumerate(sockets):
-            connection.sendall("".join(
-                request.format(index, number, "" if number + 1 < GUESSES else "Connection: close\r\n")
-                for number in range(GUESSES)).encode())
+            connection.sendall(
+                "".join(
+                    request.format(index, number, "" if number + 1 < GUESSES else "Connection: close\r\n")
+                    for number in range(GUESSES)
+                ).encode()
+            )
         return sum(connection.makefile("rb").read().count(b"HTTP/1.1 401 ") for connection in sockets)
 
     worker, began = Caller(leader.http_address, tls=trust, token=secret), boot_time()
@@ -163,9 +180,9 @@ def guessing(cluster, trust, secret):
             worker.post("acquire", name=f"jobs/valid-{rounds}")
             client.value(None, "acquire", f"jobs/native-{rounds}")
     seconds = boot_time() - began
-    expect_equal(refusals.result(), GUESSERS * GUESSES, "number of wrong tokens that got 401")
+    assert refusals.result() == GUESSERS * GUESSES, "number of wrong tokens that got 401"
     status = leader.status(5)
-    expect_equal((status["role"], status["term"]), ("leader", term), "role and term after the wrong tokens")
+    assert (status["role"], status["term"]) == ("leader", term), "role and term after the wrong tokens"
     say(f"{GUESSERS * GUESSES} wrong tokens were refused in {seconds:.1f} s, while two clients acquired {2 * rounds} leases")
 
 
@@ -176,7 +193,7 @@ def greedy_streams(address, trust, greedy, modest):
     for caller in callers:
         caller.send("GET", f"{API}watch?prefix=jobs/")
         responses.append(caller.connection.getresponse())
-    expect_equal([response.status for response in responses], [200] * 750 + [429, 200], "statuses of event streams")
+    assert [response.status for response in responses] == [200] * 750 + [429, 200], "statuses of event streams"
 
 
 def begin_streams(address, name, ttl, **identity):
@@ -186,7 +203,7 @@ def begin_streams(address, name, ttl, **identity):
         watcher = Caller(address, timeout=10, **identity)
         watcher.send("GET", f"{API}watch?name={name}&after=1", Accept=media_type)
         streams.append(watcher.connection.getresponse())
-        expect(any(b'"granted"' in line for line in streams[-1]), f"no first event as {media_type}")
+        assert any(b'"granted"' in line for line in streams[-1]), f"no first event as {media_type}"
     waiter, reader = (Caller(address, timeout=10, **identity) for _ in range(2))
     waiter.send("POST", API + "acquire", {"name": name, "ttl": ttl, "wait": "forever"})
     wait_for(lambda: queue_length(reader, name) == 1, 5, "the waiting caller")
@@ -206,9 +223,9 @@ def rule_removed(stage, address, admin, trust):
     # The wait ends at the next renewal of its claim.
     errors = begin_streams(address, name, "3s", **identity)
     set_rules(stage, admin, RULES, "--force")
-    expect_equal([error.get("error") for error in errors()], ["denied", "denied", "ended"], "codes of two streams and a wait")
+    assert [error.get("error") for error in errors()] == ["denied", "denied", "ended"], "codes of two streams and a wait"
     holder.post("renew", 410, name=name, claim=lease["claim"])
-    expect_equal(admin.value(None, "get", name)["holders"][0]["claim"], lease["claim"], "holder before its deadline")
+    assert admin.value(None, "get", name)["holders"][0]["claim"] == lease["claim"], "holder before its deadline"
     say("the removal of a rule ends streams and waits")
 
 
@@ -223,14 +240,14 @@ def ended(address, admin, command, **identity):
     errors = begin_streams(address, name, "60s", **identity)
     admin.value(None, *command)
     for error in errors():
-        expect(error.get("error") == "unauthenticated" and command[1] in error["message"], f"after {command}: {error}")
+        assert error.get("error") == "unauthenticated" and command[1] in error["message"], f"after {command}: {error}"
     [event], response = kubernetes, consul.connection.getresponse()
-    expect_equal((event["type"], event["object"]["code"], response.status), ("ERROR", 401, 403), "Kubernetes and Consul")
+    assert (event["type"], event["object"]["code"], response.status) == ("ERROR", 401, 403), "Kubernetes and Consul"
     for message in (event["object"]["message"], response.read().decode()):
-        expect(command[1] in message, f"after {command}: {message}")
+        assert command[1] in message, f"after {command}: {message}"
     holder.post("renew", 401, name=name, claim=lease["claim"])
     holder.get("/metrics", 401)
-    expect_equal(admin.value(None, "get", name)["holders"][0]["claim"], lease["claim"], "holder before its deadline")
+    assert admin.value(None, "get", name)["holders"][0]["claim"] == lease["claim"], "holder before its deadline"
     say(f"{' '.join(command[:2])} ends streams and waits with the reason")
 
 
@@ -253,8 +270,8 @@ def lagging(stage, cluster, follower, trust):
     finally:
         os.kill(follower.pid, signal.SIGCONT)
     statuses = [caller.connection.getresponse().status for caller in (old, new)]
-    expect_equal(statuses, [401, 200], "statuses for a revoked and a new token")
-    expect_equal(admin.value(None, "get", "jobs/stolen")["holders"], [], "holders with a revoked token")
+    assert statuses == [401, 200], "statuses for a revoked and a new token"
+    assert admin.value(None, "get", "jobs/stolen")["holders"] == [], "holders with a revoked token"
     say("a lagging follower accepts a new token, and refuses a revoked one")
 
 
@@ -263,8 +280,19 @@ def separate_gateway(stage, cluster, admin, folder, trust):
     address = f"127.0.0.1:{free_base() + 1}"
     identity = add(stage, folder, "client", "gateway", "--host", "127.0.0.1")
     processes.start(
-        ["prlimit", "--nofile=160", stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address,
-         "--tls", identity])
+        [
+            "prlimit",
+            "--nofile=160",
+            stage.binary,
+            "gateway",
+            "--endpoints",
+            cluster.endpoints,
+            "--listen-http",
+            address,
+            "--tls",
+            identity,
+        ]
+    )
     wait_for(lambda: reachable(address, tls=trust), 5, "the gateway")
     Caller(address, tls=cluster.identity).get(API + "leases", 401)
     callers = [Caller(address, tls=trust, token=new_token(admin, f"client/worker{number}")[1]) for number in range(7)]
@@ -272,12 +300,12 @@ def separate_gateway(stage, cluster, admin, folder, trust):
     # Only its owner can renew a claim.
     for caller, lease in zip(callers, leases):
         caller.post("renew", name=lease["name"], claim=lease["claim"])
-    expect_equal(metrics_of(callers[0])["leasehold_http_callers"], 4, "callers with connections to the nodes")
+    assert metrics_of(callers[0])["leasehold_http_callers"] == 4, "callers with connections to the nodes"
     for caller in callers[:4]:
         caller.send("GET", f"{API}watch?prefix=jobs/")
         # The stream ends when its response is dropped.
         caller.response = caller.connection.getresponse()
-        expect_equal(caller.response.status, 200, "status of an event stream")
+        assert caller.response.status == 200, "status of an event stream"
     callers[4].get(API + "leases/jobs/a", 429)
     strangers = [Caller(address, tls=trust) for _ in range(60)]
     for stranger in strangers:
@@ -293,7 +321,7 @@ def without_leader(cluster, node, trust, secret):
             other.kill()
     Caller(node.http_address, tls=trust, token=secret).get("/metrics")
     error = Caller(node.http_address, tls=trust, token=WRONG).get("/metrics", 503)
-    expect_equal(error["error"], "not_ready", "code for an unknown token")
+    assert error["error"] == "not_ready", "code for an unknown token"
 
 
 def without_tls(stage):
@@ -303,7 +331,7 @@ def without_tls(stage):
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS="")
     idle_longest(stage, node, admin)
     caller = Caller(node.http_address, token=new_token(admin)[1])
-    expect_equal(caller.ask("POST", API + "acquire", {"name": "a"}, Host="any.example")[0], 200, "status with a token")
+    assert caller.ask("POST", API + "acquire", {"name": "a"}, Host="any.example")[0] == 200, "status with a token"
     caller.post("revoke", 403, name="a")
 
 
@@ -318,7 +346,8 @@ def idle_longest(stage, node, admin):
     """A gateway with connections for four callers closes those of the caller that has been idle longest."""
     address = f"127.0.0.1:{free_base() + 1}"
     processes.start(
-        ["prlimit", "--nofile=160", stage.binary, "gateway", "--endpoints", node.client_address, "--listen-http", address])
+        ["prlimit", "--nofile=160", stage.binary, "gateway", "--endpoints", node.client_address, "--listen-http", address]
+    )
     wait_for(lambda: reachable(address), 5, "the gateway")
     callers, owned = [Caller(address, token=new_token(admin)[1]) for _ in range(5)], []
     Caller(address).get(API + "leases")
@@ -330,7 +359,4 @@ def idle_longest(stage, node, admin):
         caller.get(API + "leases")
     wait_for(lambda: not all(own & native_connections(node) for own in owned), 5, "the end of a connection")
     is_open = [bool(own & native_connections(node)) for own in owned]
-    expect_equal(is_open, [True, False, True, True], "callers that still have a connection")
-
-
-http_identities.seconds = 120
+    assert is_open == [True, False, True, True], "callers that still have a connection"

@@ -1,36 +1,18 @@
 """What client libraries need from the HTTP interface: request IDs, waiting without blocking, and truthful errors."""
+
 import concurrent.futures
 import contextlib
 import json
-import random
 import select
 import signal
 
-import processes
-from cluster import Cluster
-from command_line import CommandLine
-from proof import Timeout, boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.http import API, Caller, metrics_of, queue_length, start_gateway
+import pytest
 
-
-class Library:
-    """Numbers its requests. `fields` returns the header fields of the next one."""
-
-    def __init__(self, address):
-        self.instance, self.sequence = random.getrandbits(63) | 1, 0
-        self.known = Caller(address).get(API + "cluster")
-
-    def fields(self, lowest=1):
-        self.sequence += 1
-        return {
-            "Leasehold_Request": f"{self.instance:016x}-{self.sequence}", "Leasehold_Lowest_Unanswered": str(lowest),
-            "Leasehold_Cluster": self.known["cluster"], "Leasehold_Log_Time": self.known["log_time"]}
-
-
-def post(address, path, body, fields, status=200):
-    found, value = Caller(address).ask("POST", API + path, body, **fields)
-    expect(found in (status if isinstance(status, tuple) else [status]), f"{path} {body} got {found}, not {status}: {value}")
-    return value
+from harness import processes
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import API, Caller, Library, metrics_of, post, queue_length, start_gateway
+from harness.timing import Timeout, boot_time, milliseconds, say, wait_for
 
 
 @contextlib.contextmanager
@@ -42,7 +24,8 @@ def paused(nodes):
         processes.signal_all([node.process for node in nodes], signal.SIGCONT)
 
 
-def http_libraries(stage):
+@pytest.mark.timeout(90)
+def test_http_libraries(stage):
     """Requests with IDs take effect once, only callers keep their claims alive, and a node without a leader says so."""
     cluster = Cluster(stage, "libraries", http=True)
     leader = cluster.start()
@@ -62,18 +45,18 @@ def request_ids(one, two):
     library, body = Library(one), {"name": "ids", "ttl": "60s"}
     fields = library.fields()
     first, second = (post(address, "acquire", body, fields) for address in (one, two))
-    expect_equal((second["claim"], second["token"]), (first["claim"], first["token"]), "repeated acquire")
-    expect_equal(post(two, "acquire", {"name": "ids/other"}, fields, 422)["error"], "key_reused", "error of other content")
+    assert (second["claim"], second["token"]) == (first["claim"], first["token"]), "repeated acquire"
+    assert post(two, "acquire", {"name": "ids/other"}, fields, 422)["error"] == "key_reused", "error of other content"
     foreign = library.fields() | {"Leasehold_Cluster": "1" * 32}
-    expect_equal(post(one, "acquire", {"name": "ids/other"}, foreign, 409)["error"], "wrong_cluster", "error")
+    assert post(one, "acquire", {"name": "ids/other"}, foreign, 409)["error"] == "wrong_cluster", "error"
     post(one, "acquire", {"name": "ids/other"}, {"Leasehold_Request": library.fields()["Leasehold_Request"]}, 400)
     post(one, "release", {"name": "ids", "claim": first["claim"]}, library.fields(lowest=library.sequence + 1))
     # The acquire is below the lowest unanswered request now. A late copy must not take the lease again.
     post(two, "acquire", body, fields, 410)
     caller = Caller(one)
     for name in ("ids", "ids/other"):
-        expect_equal(caller.get(f"{API}leases/{name}")["holders"], [], f"holders of {name}")
-    expect_equal(metrics_of(caller)["leasehold_idempotency_keys"], 0, "keys in use")
+        assert caller.get(f"{API}leases/{name}")["holders"] == [], f"holders of {name}"
+    assert metrics_of(caller)["leasehold_idempotency_keys"] == 0, "keys in use"
 
 
 def cancellation(one, two):
@@ -85,14 +68,14 @@ def cancellation(one, two):
             post(one, "acquire", body, fields)
         post(two, "cancel", {"name": name, "request": fields["Leasehold_Request"]}, library.fields())
         post(one, "acquire", body, fields, 410)
-        expect_equal(Caller(one).get(f"{API}leases/{name}")["holders"], [], f"holders of {name}")
+        assert Caller(one).get(f"{API}leases/{name}")["holders"] == [], f"holders of {name}"
 
 
 def queue_up(address, name, ttl="60s", wait="forever"):
     """Returns the claims of a holder and of a waiter, as bodies of requests. The waiter's connection is closed."""
     holder = Caller(address).post("acquire", name=name, ttl="60s")
     waiter = post(address, "acquire", {"name": name, "ttl": ttl, "wait": wait, "block": False}, Library(address).fields(), 202)
-    expect_equal(list(waiter), ["name", "claim", "position"], "keys of a waiting claim")
+    assert list(waiter) == ["name", "claim", "position"], "keys of a waiting claim"
     return [{"name": name, "claim": lease["claim"]} for lease in (holder, waiter)]
 
 
@@ -100,13 +83,13 @@ def await_grant(address, holder, waiter):
     """Releases while a renewal waits. Returns the seconds from the release to the waiter's response."""
     caller, sent = Caller(address), boot_time()
     caller.send("POST", API + "renew", waiter | {"wait": "20s"})
-    expect(not select.select([caller.connection.sock], [], [], 0.3)[0], "the renewal of a waiting claim was not held")
+    assert not select.select([caller.connection.sock], [], [], 0.3)[0], "the renewal of a waiting claim was not held"
     released = boot_time()
     Caller(address).post("release", **holder)
     response = caller.connection.getresponse()
     lease, answered = json.load(response), boot_time()
-    expect(response.status == 200 and "record" in lease, f"the waiter got {response.status}: {lease}")
-    expect(50_000 < lease["valid_ms_from_request"] <= 60_000 + (answered - sent) * 1000, f"validity of 60 s: {lease}")
+    assert response.status == 200 and "record" in lease, f"the waiter got {response.status}: {lease}"
+    assert 50_000 < lease["valid_ms_from_request"] <= 60_000 + (answered - sent) * 1000, f"validity of 60 s: {lease}"
     if answered - released > 5:
         raise Timeout(f"the waiter learned of its grant after {answered - released:.1f} s")
     return answered - released
@@ -116,14 +99,14 @@ def held_renewal(one, two):
     """Another node continues the wait, and answers at the grant. A release leaves the queue."""
     holder, waiter = queue_up(one, "held")
     caller = Caller(two)
-    expect_equal(caller.post("renew", 202, **waiter)["claim"], waiter["claim"], "claim that still waits")
+    assert caller.post("renew", 202, **waiter)["claim"] == waiter["claim"], "claim that still waits"
     # One claim holds, so this response is not held.
     results = Caller(two, timeout=10).post("renew", claims=[holder, waiter], wait="20s")["claims"]
-    expect_equal([("token" in result, "position" in result) for result in results], [(True, False), (False, True)], "results")
+    assert [("token" in result, "position" in result) for result in results] == [(True, False), (False, True)], "results"
     await_grant(two, holder, waiter)
     _, leaving = queue_up(one, "leaves")
     caller.post("release", **leaving)
-    expect_equal(queue_length(caller, "leaves"), 0, "waiters after a release")
+    assert queue_length(caller, "leaves") == 0, "waiters after a release"
 
 
 def ghost_waiter(one, two):
@@ -132,13 +115,13 @@ def ghost_waiter(one, two):
     caller = Caller(two, timeout=10)
     caller.post("renew", 202, **waiter, wait="20s")
     wait_for(lambda: queue_length(caller, "ghost") == 0, 10, "the expiration of a waiter that does not renew", 0.1)
-    expect_equal(caller.post("renew", 410, **waiter)["reason"], "expired", "reason")
+    assert caller.post("renew", 410, **waiter)["reason"] == "expired", "reason"
 
 
 def limited_wait(one, two):
     """The cluster ends a claim when its wait has passed, and a held renewal reports that."""
     _, waiter = queue_up(one, "limited", wait="2s")
-    expect_equal(Caller(two, timeout=10).post("renew", 410, **waiter, wait="20s")["reason"], "cancelled", "reason")
+    assert Caller(two, timeout=10).post("renew", 410, **waiter, wait="20s")["reason"] == "cancelled", "reason"
 
 
 def silent_node(cluster):
@@ -174,12 +157,9 @@ def without_leader(stage, cluster, admin):
         for waiter in waiters:
             response = waiter.connection.getresponse()
             error = json.load(response)
-            expect((response.status, error["error"]) in ((503, "unreachable"), (504, "outcome_unknown")), f"error: {error}")
+            assert (response.status, error["error"]) in ((503, "unreachable"), (504, "outcome_unknown")), f"error: {error}"
         ended = boot_time() - began
         caller.get("/livez")
     wait_for(lambda: is_ready(True), 10, "the readiness after the outage", 0.1)
     wait_for(lambda: queue_length(caller, "cut") == 0, 10, "the end of the claims of failed acquires")
     say(f"without a leader, /readyz failed within {unready:.1f} s, and blocking acquires within {ended:.1f} s")
-
-
-http_libraries.seconds = 90

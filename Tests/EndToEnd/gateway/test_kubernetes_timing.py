@@ -1,4 +1,5 @@
 """The rules of the Lease API that depend on time. They take two minutes, so `Tools/nightly` runs this."""
+
 import concurrent.futures
 import json
 import os
@@ -8,14 +9,15 @@ import subprocess
 import sys
 import time
 
-import processes
-from cluster import Cluster
-from command_line import CommandLine
-from packages import install
-from proof import boot_time, expect, expect_equal, say
-from scenarios.http import events_of
-from scenarios.kubernetes import (
-    KUBECTL, PYTHON_PACKAGE, Kubectl, LeaseCaller, holders, new_lease, released, renewed, version_of)
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import events_of
+from harness.kubernetes import KUBECTL, PYTHON_PACKAGE, Kubectl, LeaseCaller, holders, new_lease, released, renewed, version_of
+from harness.packages import install
+from harness.timing import boot_time, say
 
 #: In seconds.
 BOOKMARK_INTERVAL, IDLE_TIME, HEARTBEAT_INTERVAL = 60, 120, 10
@@ -41,7 +43,9 @@ assert second.acquire(blocking=False)
 """
 
 
-def kubernetes_timing(stage):
+@pytest.mark.timeout(400)
+@pytest.mark.nightly
+def test_kubernetes_timing(stage):
     """Watches get a bookmark every minute, idle connections stay open, and nodes wait for a version that they lack."""
     program, modules = install("kubectl", KUBECTL), install("kubernetes-python", PYTHON_PACKAGE)
     modules = os.pathsep.join(map(str, [modules, install("sherlock", ["sherlock==0.4.1"])]))
@@ -53,7 +57,7 @@ def kubernetes_timing(stage):
     kubectl = Kubectl(stage, program, f"http://{follower.http_address}")
     environment = kubectl.environment | {"PYTHONPATH": modules}
     status, _, error = processes.run([sys.executable, "-B", "-c", SHERLOCK], 60, env=environment)
-    expect(status == 0, f"sherlock has exited with {status}: {error}")
+    assert status == 0, f"sherlock has exited with {status}: {error}"
     say("sherlock's lock was free directly after its release")
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         checks = [pool.submit(bookmarks, follower), pool.submit(idle_connection, follower.http_address, admin)]
@@ -68,13 +72,13 @@ def real_watches(address, kubectl, environment):
     caller = LeaseCaller(address, "heartbeats")
     watches = {
         "kubectl": kubectl.start("get", "leases", "-n", "heartbeats", "-w", "--no-headers"),
-        "Python": processes.start(
-            [sys.executable, "-B", "-c", PYTHON_WATCH], env=environment, stdout=subprocess.PIPE, text=True)}
+        "Python": processes.start([sys.executable, "-B", "-c", PYTHON_WATCH], env=environment, stdout=subprocess.PIPE, text=True),
+    }
     for name, silence in (("before", 0), ("after", 2 * HEARTBEAT_INTERVAL + TOLERANCE)):
         time.sleep(silence)
         caller.create(new_lease(name))
         for client, watch in watches.items():
-            expect_equal(watch.stdout.readline().split()[:1], [name], f"event of {client}")
+            assert watch.stdout.readline().split()[:1] == [name], f"event of {client}"
     for watch in watches.values():
         watch.kill()
     say("kubectl and the Python package skipped the heartbeats of a quiet watch")
@@ -97,11 +101,11 @@ def lagging_node(address, follower):
         watcher.send("GET", f"{watcher.leases}?watch=true&{query}")
     finally:
         os.kill(follower.pid, signal.SIGCONT)
-    expect_equal(json.load(getter.connection.getresponse()), lease, "the Lease from a lagging node")
-    expect_equal(json.load(lister.connection.getresponse()).get("items"), [lease], "the list from a lagging node")
+    assert json.load(getter.connection.getresponse()) == lease, "the Lease from a lagging node"
+    assert json.load(lister.connection.getresponse()).get("items") == [lease], "the list from a lagging node"
     events = watcher.connection.getresponse()
     lease = writer.replace(renewed(lease))
-    expect_equal(next(events_of(events)), {"type": "MODIFIED", "object": lease}, "first event from a lagging node")
+    assert next(events_of(events)) == {"type": "MODIFIED", "object": lease}, "first event from a lagging node"
     say("a lagging node answered a get, a list and a watch with the requested version")
 
 
@@ -110,7 +114,7 @@ def future_list(address):
     caller = LeaseCaller(address)
     version = version_of(caller.call("GET", "")) + 1000
     status, value = caller.ask("GET", f"{caller.leases}?resourceVersion={version}&resourceVersionMatch=NotOlderThan")
-    expect_equal(status, 504, f"status of a list that must have the version {version} ({value['metadata']})")
+    assert status == 504, f"status of a list that must have the version {version} ({value['metadata']})"
 
 
 def bookmarks(node):
@@ -118,20 +122,20 @@ def bookmarks(node):
     began, address = boot_time(), node.http_address
     writer = LeaseCaller(address, "elsewhere")
     allowing, other = (
-        LeaseCaller(address, "quiet", timeout=BOOKMARK_INTERVAL + 30).watch(query)
-        for query in ("allowWatchBookmarks=true", ""))
+        LeaseCaller(address, "quiet", timeout=BOOKMARK_INTERVAL + 30).watch(query) for query in ("allowWatchBookmarks=true", "")
+    )
     for number in (1, 2):
         written = version_of(writer.create(new_lease(f"lease-{number}")))
         event = next(allowing)
         seconds, bookmark = boot_time() - began, event["object"]
-        expect_equal((event["type"], bookmark["kind"]), ("BOOKMARK", "Lease"), f"event {number} of a quiet watch")
-        expect(abs(seconds - number * BOOKMARK_INTERVAL) < TOLERANCE, f"bookmark {number} came after {seconds:.1f} s")
+        assert (event["type"], bookmark["kind"]) == ("BOOKMARK", "Lease"), f"event {number} of a quiet watch"
+        assert abs(seconds - number * BOOKMARK_INTERVAL) < TOLERANCE, f"bookmark {number} came after {seconds:.1f} s"
         applied = node.status(5)["applied"]
-        expect(written <= version_of(bookmark) <= applied, f"{bookmark} is not between the indexes {written} and {applied}")
+        assert written <= version_of(bookmark) <= applied, f"{bookmark} is not between the indexes {written} and {applied}"
     resumed = LeaseCaller(address, "quiet").watch(f"resourceVersion={version_of(bookmark)}")
     lease = LeaseCaller(address, "quiet").create(new_lease("last"))
     for events in (allowing, other, resumed):
-        expect_equal(next(events), {"type": "ADDED", "object": lease}, "first event after the bookmarks")
+        assert next(events) == {"type": "ADDED", "object": lease}, "first event after the bookmarks"
     say("a watch got a bookmark each minute, and another one continued from it")
 
 
@@ -141,11 +145,8 @@ def idle_connection(address, admin):
     lease = caller.create(new_lease("idle", "a"))
     began = boot_time()
     is_closed = select.select([caller.connection.sock], [], [], IDLE_TIME)[0]
-    expect(not is_closed, f"an idle connection was closed after {boot_time() - began:.0f} s")
-    expect_equal(len(holders(admin, "idle")), 1, "holders before the release")
+    assert not is_closed, f"an idle connection was closed after {boot_time() - began:.0f} s"
+    assert len(holders(admin, "idle")) == 1, "holders before the release"
     caller.replace(released(lease))
-    expect_equal(holders(admin, "idle"), [], "holders after the release")
+    assert holders(admin, "idle") == [], "holders after the release"
     say(f"a connection was idle for {IDLE_TIME} s, and then released its Lease at once")
-
-
-kubernetes_timing.seconds = 400

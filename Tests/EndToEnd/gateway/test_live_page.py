@@ -1,30 +1,37 @@
 """The live page in a real browser. It needs Chromium, and packages from PyPI, so `Tools/nightly` runs it."""
+
 import functools
 import shutil
 import site
 import time
 
-from cluster import Cluster, free_base
-from command_line import CommandLine
-from packages import install
-from proof import Timeout, expect, expect_equal, say, wait_for
-from scenarios import browser_security
-from scenarios.http import API, Caller
-from scenarios.proxies import PREFIX, Proxy
-from scenarios.security import create
-from scenarios.tokens import new_token
+import pytest
+
+from harness import browser_security
+from harness.access import new_token
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import API, Caller
+from harness.packages import install
+from harness.ports import free_base
+from harness.proxy import PREFIX, Proxy
+from harness.timing import Timeout, say, wait_for
+from harness.tls import create
 
 PACKAGES = ["playwright==1.66.1", "axe-playwright-python==0.1.8"]
 #: A name that is HTML, and one that reverses the text after it.
 HOSTILE = ("jobs/<img src=x onerror=alert(1)>", "jobs/\u202egnp.exe")
 
 
-def live_page(stage):
+@pytest.mark.timeout(180)
+@pytest.mark.nightly
+def test_live_page(stage):
     """A person reads leases, breaks one, and loses the leader and the node, without a reload."""
     site.addsitedir(str(install("browser", PACKAGES)))
     from playwright.sync_api import sync_playwright
+
     chromium = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
-    expect(chromium, "a browser: install chromium")
+    assert chromium, "a browser: install chromium"
     cluster = Cluster(stage, "page", http=True)
     cluster.start()
     client = cluster.client()
@@ -39,7 +46,7 @@ def live_page(stage):
         page.on("dialog", lambda dialog: errors.append(f"a dialog: {dialog.message}"))
         look(cluster, client, page)
         outages(cluster, page)
-        expect_equal(errors, [], "errors of the script")
+        assert errors == [], "errors of the script"
         accessible(cluster, browser)
         behind_proxy(stage, cluster, browser)
         hostile_text(cluster, browser)
@@ -66,10 +73,10 @@ def login(stage, browser):
     shows(page, "#events", "jobs/secure")
     shows(page, "#rows", "secure")
     stored = page.evaluate("JSON.stringify([localStorage, sessionStorage, document.cookie, location.href])")
-    expect(secret not in stored, "the page has stored the bearer token")
+    assert secret not in stored, "the page has stored the bearer token"
     page.reload()
     page.wait_for_selector("#login")
-    expect("jobs/" not in text(page, "body"), "the page shows leases before the login")
+    assert "jobs/" not in text(page, "body"), "the page shows leases before the login"
     say("with TLS, the page shows events after a login, and asks again after a reload")
 
 
@@ -98,7 +105,7 @@ def look(cluster, client, page):
     page.goto(address(cluster, 1))
     shows(page, "#health", "Healthy")
     shows(page, "#rows", HOSTILE[0].removeprefix("jobs/"))
-    expect("\u202e" not in text(page, "#rows"), "a character that reverses text is replaced")
+    assert "\u202e" not in text(page, "#rows"), "a character that reverses text is replaced"
     client.acquire("jobs/new", 3600.0, holder="somebody")
     shows(page, "#events", "jobs/new")
     shows(page, "#rows", "somebody")
@@ -114,7 +121,7 @@ def look(cluster, client, page):
     page.locator("#now").check()
     page.locator("#ending-confirm").click()
     shows(page, "#detail-body", "a <b>reason</b>")
-    expect_equal(client.get("jobs/nightly")["holders"], [], "holders after revoke")
+    assert client.get("jobs/nightly")["holders"] == [], "holders after revoke"
     say("leases and events appear as they happen, and a lease was revoked with a reason")
 
 
@@ -140,7 +147,8 @@ def behind_proxy(stage, cluster, browser):
 def hostile_text(cluster, browser):
     """Scripts in a name, label, value, note and record are text, even without the Content Security Policy."""
     name, label, value, note, record = (
-        f"<img src=x onerror=alert('{kind}')>" for kind in ("name", "label", "value", "note", "record"))
+        f"<img src=x onerror=alert('{kind}')>" for kind in ("name", "label", "value", "note", "record")
+    )
     caller, page, dialogs = Caller(cluster.nodes[1].http_address), new_page(browser, bypass_csp=True), []
     page.on("dialog", lambda dialog: (dialogs.append(dialog.message), dialog.dismiss()))
     caller.post("acquire", name="hostile/first")
@@ -159,13 +167,13 @@ def hostile_text(cluster, browser):
     page.get_by_text("Break…").click()
     for part in (name, label):
         shows(page, "#ending", part)
-    expect_equal(page.locator("img").count(), 0, "elements made from stored text")
+    assert page.locator("img").count() == 0, "elements made from stored text"
     path = API + "records/hostile/a.html"
     caller.ask("PUT", path, record, If_None_Match="*", Content_Type="text/html")
     with page.expect_download() as download:
         page.evaluate("path => { location.href = path; }", path)
-    expect(record in download.value.path().read_text(), "the downloaded record has another content")
-    expect_equal(dialogs, [], "scripts that were executed")
+    assert record in download.value.path().read_text(), "the downloaded record has another content"
+    assert dialogs == [], "scripts that were executed"
     page.close()
     say("scripts in a name, a label, a value and a note were shown as text, and a record was only downloaded")
 
@@ -189,7 +197,7 @@ def outages(cluster, page):
     shows(page, "#health", "Healthy", 20)
     cluster.nodes[1].kill()
     shows(page, "#health", "Disconnected")
-    expect_equal(page.locator("#notice a").count(), 2, "links to the other nodes")
+    assert page.locator("#notice a").count() == 2, "links to the other nodes"
     cluster.nodes[1].start()
     shows(page, "#health", "Healthy", 20)
     client = cluster.client()
@@ -210,19 +218,16 @@ def move_leader(cluster):
 def accessible(cluster, browser):
     """An automatic check of accessibility finds nothing, on any screen."""
     from axe_playwright_python.sync_playwright import Axe
+
     for size in ((1280, 800), (390, 844)):
         for scheme in ("light", "dark"):
             # The check adds a script of its own.
-            page = new_page(
-                browser, viewport={"width": size[0], "height": size[1]}, color_scheme=scheme, bypass_csp=True)
+            page = new_page(browser, viewport={"width": size[0], "height": size[1]}, color_scheme=scheme, bypass_csp=True)
             page.goto(address(cluster, 2))
             shows(page, "#rows", "somebody")
             page.locator(".row:visible").first.click()
             time.sleep(0.5)
             found = [violation["id"] for violation in Axe().run(page).response["violations"]]
-            expect_equal(found, [], f"violations at {size} {scheme}")
+            assert found == [], f"violations at {size} {scheme}"
             page.close()
     say("axe found no problem, on a phone and a desktop, light and dark")
-
-
-live_page.seconds = 180

@@ -1,14 +1,16 @@
 """Schemathesis generates requests from the OpenAPI description, and checks the responses against it."""
+
 import os
 import pathlib
 import re
 import sys
 
-import packages
-import processes
-from cluster import Cluster
-from proof import expect, say
-from scenarios.http import API, Caller
+import pytest
+
+from harness import packages, processes
+from harness.cluster import Cluster
+from harness.gateway import API, Caller
+from harness.timing import say
 
 PACKAGES = ["schemathesis==4.32.5"]
 
@@ -44,14 +46,18 @@ expected-statuses = [400, 401, 403, 404, 405, 406, 409, 413, 415, 422, 428, 429]
 
 EXCLUSIONS = [
     # The response never ends.
-    "--exclude-operation-id", "watch",
+    "--exclude-operation-id",
+    "watch",
     # JSON Schema cannot express all rules for requests: limits in bytes, ranges of durations such as "15s", and
     # conditions between header and query. So some requests that fit the schema rightly get 400, 410, 412 or 428.
-    "--exclude-checks", "positive_data_acceptance",
+    "--exclude-checks",
+    "positive_data_acceptance",
 ]
 
 
-def openapi(stage):
+@pytest.mark.timeout(900)
+@pytest.mark.nightly
+def test_openapi(stage):
     """Schemathesis finds no difference between the HTTP interface and its description."""
     folder = packages.install("schemathesis", PACKAGES)
     cluster = Cluster(stage, "openapi", http=True)
@@ -63,14 +69,25 @@ def openapi(stage):
     pathlib.Path(stage.directory, "hooks.py").write_text(HOOKS)
     pathlib.Path(stage.directory, "schemathesis.toml").write_text(CONFIGURATION % claim)
     status, output, error = processes.run(
-        [sys.executable, f"{folder}/bin/schemathesis", "run", f"http://{address}{API}openapi.json", "--checks", "all",
-         "--max-examples", "100", "--continue-on-failure", "--no-color", *EXCLUSIONS],
-        800, cwd=stage.directory, env=dict(os.environ, PYTHONPATH=str(folder), SCHEMATHESIS_HOOKS="hooks"))
+        [
+            sys.executable,
+            f"{folder}/bin/schemathesis",
+            "run",
+            f"http://{address}{API}openapi.json",
+            "--checks",
+            "all",
+            "--max-examples",
+            "100",
+            "--continue-on-failure",
+            "--no-color",
+            *EXCLUSIONS,
+        ],
+        800,
+        cwd=stage.directory,
+        env=dict(os.environ, PYTHONPATH=str(folder), SCHEMATHESIS_HOOKS="hooks"),
+    )
     report = "\n".join(line[:400] for line in (output + error).splitlines() if line)
-    expect(status == 0, f"Schemathesis has exited with {status}:\n{report}")
+    assert status == 0, f"Schemathesis has exited with {status}:\n{report}"
     count = int(re.search(r"(\d+) generated", output)[1])
-    expect(count > 1_000, f"Schemathesis has generated only {count} requests")
+    assert count > 1_000, f"Schemathesis has generated only {count} requests"
     say(f"Schemathesis found nothing in {count} requests")
-
-
-openapi.seconds = 900

@@ -1,4 +1,5 @@
 """Patroni with its Consul store and two PostgreSQL servers. It takes minutes, so `Tools/nightly` runs this."""
+
 import contextlib
 import glob
 import json
@@ -10,13 +11,12 @@ import sys
 import threading
 import time
 
-import network
-import packages
-import processes
-from cluster import Cluster
-from proof import boot_time, expect, say, wait_for
-from scenarios import consul
-from scenarios.http import API, Caller
+import pytest
+
+from harness import consul, network, packages, processes
+from harness.cluster import Cluster
+from harness.gateway import API, Caller
+from harness.timing import boot_time, say, wait_for
 
 PACKAGES = [*consul.PACKAGES, "patroni==4.1.5", "psycopg==3.3.11", "psycopg-binary==3.3.11"]
 #: Patroni's defaults, in seconds.
@@ -24,8 +24,14 @@ TIMING = {"ttl": 30, "loop_wait": 10, "retry_timeout": 10}
 #: For each run: what the primary loses, how its Patroni reaches Leasehold, and the seconds from a renewal to the fault.
 #: A fault directly after a renewal is the worst case: Patroni notices it only with the next one.
 RUNS = [
-    ("everything", "gateway", 0), ("everything", "gateway", 4), ("everything", "gateway", 8), ("everything", "node", 0),
-    ("everything", "node", 8), ("Leasehold", "gateway", 0), ("Leasehold", "node", 0)]
+    ("everything", "gateway", 0),
+    ("everything", "gateway", 4),
+    ("everything", "gateway", 8),
+    ("everything", "node", 0),
+    ("everything", "node", 8),
+    ("Leasehold", "gateway", 0),
+    ("Leasehold", "node", 0),
+]
 #: Seconds from the last renewal to the first commit of the new primary: the TTL, one loop, and the promotion.
 FAILOVER_LIMIT = 50
 #: PostgreSQL refuses to run as root. In a user namespace, it has another user ID and can still read all files.
@@ -42,32 +48,58 @@ class Member:
         modules, postgres = programs
         store = cluster.nodes[1].http_address if route == "node" else "127.0.0.1:8500"
         rest, database = f"{self.machine.address}:8008", f"{self.machine.address}:5432"
-        (self.home / "patroni.yml").write_text(json.dumps({
-            "scope": scope, "name": name, "restapi": {"listen": rest, "connect_address": rest},
-            "consul": {"url": f"http://{store}"}, "bootstrap": {"dcs": TIMING, "initdb": ["no-sync"]},
-            "postgresql": {
-                "listen": database, "connect_address": database, "data_dir": f"{self.home}/data", "bin_dir": postgres,
-                "pgpass": f"{self.home}/pgpass", "basebackup": {"checkpoint": "fast"},
-                "pg_hba": ["local all all trust", "host all all 10.0.0.0/24 trust", "host replication all 10.0.0.0/24 trust"],
-                "authentication": {"superuser": {"username": "postgres"}, "replication": {"username": "replicator"}},
-                "parameters": {"unix_socket_directories": str(self.home), "shared_buffers": "16MB", "fsync": "off"}},
-            "watchdog": {"mode": "off"}}))
+        (self.home / "patroni.yml").write_text(
+            json.dumps(
+                {
+                    "scope": scope,
+                    "name": name,
+                    "restapi": {"listen": rest, "connect_address": rest},
+                    "consul": {"url": f"http://{store}"},
+                    "bootstrap": {"dcs": TIMING, "initdb": ["no-sync"]},
+                    "postgresql": {
+                        "listen": database,
+                        "connect_address": database,
+                        "data_dir": f"{self.home}/data",
+                        "bin_dir": postgres,
+                        "pgpass": f"{self.home}/pgpass",
+                        "basebackup": {"checkpoint": "fast"},
+                        "pg_hba": [
+                            "local all all trust",
+                            "host all all 10.0.0.0/24 trust",
+                            "host replication all 10.0.0.0/24 trust",
+                        ],
+                        "authentication": {"superuser": {"username": "postgres"}, "replication": {"username": "replicator"}},
+                        "parameters": {"unix_socket_directories": str(self.home), "shared_buffers": "16MB", "fsync": "off"},
+                    },
+                    "watchdog": {"mode": "off"},
+                }
+            )
+        )
         with open(f"{self.home}.log", "ab") as log:
             if route == "gateway":
                 processes.start(
                     [*self.machine.prefix, cluster.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", store],
-                    stdout=log, stderr=log)
+                    stdout=log,
+                    stderr=log,
+                )
             self.process = processes.start(
                 [*self.machine.prefix, *AS_NOBODY, sys.executable, "-B", "-m", "patroni", self.home / "patroni.yml"],
-                stdout=log, stderr=log, cwd=self.home, env=os.environ | {"PYTHONPATH": str(modules)})
+                stdout=log,
+                stderr=log,
+                cwd=self.home,
+                env=os.environ | {"PYTHONPATH": str(modules)},
+            )
         #: When each committed write was sent, and when it was acknowledged.
         self.commits = []
 
     def sql(self, text):
         """Runs a statement through the Unix socket, which no fault affects. Returns a false value if it fails."""
         import psycopg
-        with contextlib.suppress(psycopg.Error), psycopg.connect(
-                host=str(self.home), user="postgres", autocommit=True, connect_timeout=2) as connection:
+
+        with (
+            contextlib.suppress(psycopg.Error),
+            psycopg.connect(host=str(self.home), user="postgres", autocommit=True, connect_timeout=2) as connection,
+        ):
             cursor = connection.execute(text)
             return cursor.fetchone()[0] if cursor.description else True
         return None
@@ -86,11 +118,13 @@ class Member:
             os.kill(int((self.home / "data/postmaster.pid").read_text().split("\n")[0]), signal.SIGQUIT)
 
 
-def patroni(stage):
+@pytest.mark.timeout(600)
+@pytest.mark.nightly
+def test_patroni(stage):
     """A primary of Patroni that is cut off commits nothing after its successor's first commit."""
-    expect(network.LAN.is_available(), "this scenario needs nftables, and the right to create network namespaces")
+    assert network.LAN.is_available(), "this scenario needs nftables, and the right to create network namespaces"
     postgres = glob.glob("/usr/lib/postgresql/*/bin/initdb")
-    expect(postgres, "PostgreSQL is missing: install the package postgresql")
+    assert postgres, "PostgreSQL is missing: install the package postgresql"
     programs = packages.install("patroni", PACKAGES), os.path.dirname(max(postgres))
     site.addsitedir(str(programs[0]))
     with network.isolated(), contextlib.ExitStack() as stack:
@@ -121,13 +155,15 @@ def patroni(stage):
             thread.start()
         for thread in threads:
             thread.join()
-        expect(len(results) == len(RUNS), "a run was aborted")
+        assert len(results) == len(RUNS), "a run was aborted"
         for number, (lost, route, delay) in enumerate(RUNS):
             last, first = results[number]
-            say(f"the primary lost {lost} {delay} s after a renewal through a {route}: it committed until {last:.1f} s, "
-                f"and its successor from {first:.1f} s after the renewal")
-        expect(all(last < first for last, first in results.values()), "two primaries committed at the same time")
-        expect(all(first < FAILOVER_LIMIT for _, first in results.values()), f"no failover within {FAILOVER_LIMIT} s")
+            say(
+                f"the primary lost {lost} {delay} s after a renewal through a {route}: it committed until {last:.1f} s, "
+                f"and its successor from {first:.1f} s after the renewal"
+            )
+        assert all(last < first for last, first in results.values()), "two primaries committed at the same time"
+        assert all(first < FAILOVER_LIMIT for _, first in results.values()), f"no failover within {FAILOVER_LIMIT} s"
         cluster.stop()
 
 
@@ -156,8 +192,5 @@ def cut_off(cluster, scope, primary, replica, run, done):
     cluster.lan.separate([primary.machine], nodes + [replica.machine] if lost == "everything" else nodes)
     cut_at = boot_time()
     time.sleep(renewed_at + FAILOVER_LIMIT + 5 - cut_at)
-    expect(primary.commits and primary.commits[-1][1] > cut_at, f"the primary of {scope} stopped before the fault")
+    assert primary.commits and primary.commits[-1][1] > cut_at, f"the primary of {scope} stopped before the fault"
     return primary.commits[-1][1] - renewed_at, replica.commits[0][0] - renewed_at if replica.commits else float("inf")
-
-
-patroni.seconds = 600

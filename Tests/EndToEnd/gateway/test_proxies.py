@@ -1,84 +1,33 @@
 """The configurations of the page "Behind a proxy", with HAProxy and nginx."""
+
 import concurrent.futures
 import contextlib
 import http.client
 import http.server
 import os
 import pathlib
-import re
 import shlex
 import shutil
 import sys
 import threading
 import urllib.parse
 
-import network
-import processes
-from cluster import Cluster
-from command_line import CommandLine
-from packages import system_program
-from proof import boot_time, expect, expect_equal, say, wait_for
-from scenarios.commands import TOP
-from scenarios.http import API, Caller, queue_length, reachable
-from scenarios.kubernetes import GROUP, LONG, LeaseCaller, new_lease, released, renewed
-from scenarios.security import add, create
-from scenarios.tokens import new_token
+import pytest
 
-PAGE = TOP / "Tools/manual/deploy/behind-a-proxy.md"
-HOST, PREFIX = "leases.example.com", "/locks"
-#: What `nginx.conf` has around the block of the page. It keeps all files in one folder.
-NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
-http { access_log off; client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp;
-scgi_temp_path temp; %s }"""
+from harness import network, processes
+from harness.access import new_token
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import API, queue_length, reachable
+from harness.kubernetes import GROUP, LONG, LeaseCaller, new_lease, released, renewed
+from harness.paths import TOP
+from harness.proxy import HOST, PREFIX, Proxy, block
+from harness.timing import boot_time, say, wait_for
+from harness.tls import add, create
 
 
-def block(language):
-    """The first block of the page in a language."""
-    return re.search(rf"```{language}\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL)[1]
-
-
-class Proxy:
-    """HAProxy or nginx with the configuration of the page, at a port of its own.
-
-    `folder` stands for /etc/leasehold. Without it, the proxy uses no TLS. `changes` replaces parts of the configuration.
-    """
-
-    def __init__(self, stage, program, port, folder=None, token=None, changes=None):
-        self.program, self.address, self.folder, self.token = program, f"127.0.0.1:{port}", folder, token
-        text = re.sub(r"(bind :|listen )443", lambda found: found[1].rstrip(":") + self.address, block(program))
-        if folder:
-            text = text.replace("/etc/leasehold", folder)
-        else:
-            text = re.sub(r"(?m)^ *(ssl_|proxy_ssl_|default-server ssl).*\n| ssl( crt \S+)?", "", text).replace("https:", "http:")
-        for old, new in (changes or {}).items():
-            expect(old in text, f"the configuration of {program} lacks {old!r}")
-            text = text.replace(old, new)
-        home = pathlib.Path(stage.directory, f"{program}-{port}")
-        home.mkdir()
-        (home / "configuration").write_text(NGINX % text if program == "nginx" else text)
-        command = (
-            [system_program("nginx", "nginx-light"), "-e", "stderr", "-p", home, "-c"] if program == "nginx"
-            else [system_program("haproxy", "haproxy"), "-db", "-f"])
-        with open(f"{home}.log", "ab") as log:
-            processes.start([*command, home / "configuration"], stdout=log, stderr=log)
-        wait_for(lambda: self.status("GET", "/readyz") == 200, 10, f"the start of {program}")
-
-    def connect(self, kind=Caller):
-        """Returns a caller whose requests have the host name and the path prefix of the page."""
-        caller = kind(self.address, timeout=15, tls=self.folder, token=self.token)
-        caller.fields["Host"], caller.prefix = HOST, PREFIX
-        return caller
-
-    def status(self, method, path, body=None, **fields):
-        """The status of a request on a new connection; None without a response."""
-        caller = self.connect()
-        with contextlib.closing(caller.connection), contextlib.suppress(OSError, http.client.HTTPException):
-            caller.send(method, path, body, **fields)
-            return caller.connection.getresponse().status
-        return None
-
-
-def proxies(stage):
+@pytest.mark.timeout(90)
+def test_proxies(stage):
     """HAProxy and nginx work with the configurations of the guide, also while a node is cut off."""
     if not network.LAN.is_available():
         say("not checked: this scenario needs nftables, and the right to create network namespaces")
@@ -87,8 +36,15 @@ def proxies(stage):
         certificates = create(stage, "certs", "--host", "10.0.0.1,10.0.0.2,10.0.0.3")
         # The flag is the mistake against which the configurations must protect.
         cluster = Cluster(
-            stage, "proxied", identity=f"{certificates}/admin-ana", http=True, lan=network.LAN(), http_direct=True,
-            tls=f"{certificates}/node-{{id}}", listen_http="10.0.0.{id}:7601")
+            stage,
+            "proxied",
+            identity=f"{certificates}/admin-ana",
+            http=True,
+            lan=network.LAN(),
+            http_direct=True,
+            tls=f"{certificates}/node-{{id}}",
+            listen_http="10.0.0.{id}:7601",
+        )
         cluster.start()
         admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
         folder, token = proxy_folder(stage, certificates), new_token(admin)[1]
@@ -119,7 +75,7 @@ def proxy_folder(stage, certificates):
 
 def start_gateway_of_page(stage, cluster, trust):
     certify, serve = ([stage.binary, *shlex.split(line)[1:]] for line in block("sh").splitlines())
-    expect_equal(processes.run(certify, 10, cwd=stage.directory)[0], 0, f"exit status of {certify}")
+    assert processes.run(certify, 10, cwd=stage.directory)[0] == 0, f"exit status of {certify}"
     serve[serve.index("--endpoints") + 1] = cluster.endpoints
     processes.start([*serve, "--http-direct"], cwd=stage.directory)
     wait_for(lambda: reachable("localhost:7700", tls=trust), 10, "the gateway")
@@ -130,24 +86,26 @@ def names(proxy):
     caller = proxy.connect()
     for name in (f"{proxy.program}/https://example.com/a", f"/{proxy.program}/../a b+c"):
         lease, query = caller.post("acquire", name=name, ttl="60s"), "?name=" + urllib.parse.quote(name, safe="")
-        expect_equal(caller.response.getheader("Leasehold-API"), "1", "marker of a response")
+        assert caller.response.getheader("Leasehold-API") == "1", "marker of a response"
         holders = caller.get(f"{API}leases{query}")["holders"]
-        expect_equal([holder["claim"] for holder in holders], [lease["claim"]], f"holders of {name}")
+        assert [holder["claim"] for holder in holders] == [lease["claim"]], f"holders of {name}"
 
 
 def streams(proxy):
     """Events arrive at once, in every format."""
     name, responses = f"stream-{proxy.program}", []
     for path, fields in (
-            (f"{API}watch?name={name}", {}), (f"{API}watch?name={name}", {"Accept": "text/event-stream"}),
-            (f"{GROUP}/namespaces/{name}/leases?watch=true", {})):
+        (f"{API}watch?name={name}", {}),
+        (f"{API}watch?name={name}", {"Accept": "text/event-stream"}),
+        (f"{GROUP}/namespaces/{name}/leases?watch=true", {}),
+    ):
         watcher = proxy.connect()
         watcher.send("GET", path, **fields)
         responses.append(watcher.connection.getresponse())
     proxy.connect().post("acquire", name=name)
-    expect_equal(proxy.status("POST", f"{GROUP}/namespaces/{name}/leases", new_lease(name, "a")), 201, "status of a Lease")
+    assert proxy.status("POST", f"{GROUP}/namespaces/{name}/leases", new_lease(name, "a")) == 201, "status of a Lease"
     for response in responses:
-        expect(any(name.encode() in line for line in response), f"a stream through {proxy.program} ended without its event")
+        assert any(name.encode() in line for line in response), f"a stream through {proxy.program} ended without its event"
 
 
 def queue_up(proxy, name):
@@ -171,7 +129,7 @@ def slow_waiter(proxy):
     """At the proxy's timeout, the client gets an error that is not Leasehold's, and leaves the queue."""
     name = f"slow/{proxy.program}"
     response = queue_up(proxy, name)[0].connection.getresponse()
-    expect_equal((response.status, response.getheader("Leasehold-API")), (504, None), "status and marker at the timeout")
+    assert (response.status, response.getheader("Leasehold-API")) == (504, None), "status and marker at the timeout"
     caller = proxy.connect()
     wait_for(lambda: queue_length(caller, name) == 0, 5, f"the end of the claim behind {proxy.program}")
 
@@ -201,12 +159,13 @@ def no_repetition(stage, program, port):
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
         address = f"127.0.0.1:{port + 1}"
         changes = (
-            {"server 127.0.0.1:7700;": f"server {address};" * 3} if program == "nginx"
-            else {f"10.0.0.{number}:7601": address for number in (1, 2, 3)})
+            {"server 127.0.0.1:7700;": f"server {address};" * 3}
+            if program == "nginx"
+            else {f"10.0.0.{number}:7601": address for number in (1, 2, 3)}
+        )
         status = Proxy(stage, program, port, changes=changes).status("PUT", API + "records/a")
         server.shutdown()
-    expect_equal(
-        (status, received), (502, [(API + "records/a", "127.0.0.1")]), f"status and attempts of a write through {program}")
+    assert (status, received) == (502, [(API + "records/a", "127.0.0.1")]), f"status and attempts of a write through {program}"
 
 
 def python_client(stage, proxy):
@@ -220,9 +179,12 @@ with client.lease("python/https://example.com") as lease:
     assert len(client.get(lease.name)["holders"]) == 1
 """
     status, _, error = processes.run(
-        [sys.executable, "-B", "-c", program], 30, cwd=stage.directory,
-        env=os.environ | {"PYTHONPATH": str(TOP / "Tools/clients/python")})
-    expect_equal((status, error), (0, ""), "exit status and errors of the Python client")
+        [sys.executable, "-B", "-c", program],
+        30,
+        cwd=stage.directory,
+        env=os.environ | {"PYTHONPATH": str(TOP / "Tools/clients/python")},
+    )
+    assert (status, error) == (0, ""), "exit status and errors of the Python client"
 
 
 def cut_off_node(cluster, both):
@@ -241,8 +203,10 @@ def cut_off_node(cluster, both):
     wait_for(lambda: any(end.done() for end in ends), 10, "the end of the stream from the node that is cut off")
     for proxy in both:
         wait_for(
-            lambda: all(proxy.status("GET", f"{API}leases/a") == 200 for _ in range(6)), 5,
-            f"six reads in a row through {proxy.program}")
+            lambda: all(proxy.status("GET", f"{API}leases/a") == 200 for _ in range(6)),
+            5,
+            f"six reads in a row through {proxy.program}",
+        )
     say(f"{boot_time() - began:.1f} s after the leader was cut off, both proxies used only the other nodes")
     cluster.lan.heal()
 
@@ -257,12 +221,10 @@ def without_tls(stage):
     cluster = Cluster(stage, "plain", nodes=1, http=True, http_host=HOST)
     address = cluster.start().http_address
     for proxy in (
-            Proxy(stage, "nginx", 8480, changes={"127.0.0.1:7700": address}),
-            Proxy(stage, "haproxy", 8481, changes={f"10.0.0.{number}:7601": address for number in (1, 2, 3)})):
+        Proxy(stage, "nginx", 8480, changes={"127.0.0.1:7700": address}),
+        Proxy(stage, "haproxy", 8481, changes={f"10.0.0.{number}:7601": address for number in (1, 2, 3)}),
+    ):
         status = proxy.status("POST", API + "acquire", {"name": proxy.program}, Origin=f"http://{HOST}")
-        expect_equal(status, 200, f"status of a change through {proxy.program}")
-        expect_equal(proxy.status("GET", API + "leases", Host="other.example"), 421, "status with another host name")
+        assert status == 200, f"status of a change through {proxy.program}"
+        assert proxy.status("GET", API + "leases", Host="other.example") == 421, "status with another host name"
     cluster.stop()
-
-
-proxies.seconds = 90

@@ -1,6 +1,12 @@
 """Builds certificates that no CA would issue."""
+
 import itertools
+import pathlib
+import shutil
 import ssl
+
+from harness import processes
+from harness.client import Connection, ConnectionRefusedByNode
 
 
 def der(tag, *parts):
@@ -32,3 +38,60 @@ def slow_certificate():
     algorithm, validity = der(0x30, identifier("040302")), der(0x30, der(0x17, b"260101000000Z") * 2)
     content = der(0x30, integer(1), algorithm, der(0x30), validity, der(0x30), key)
     return ssl.DER_cert_to_PEM_cert(der(0x30, content, algorithm, der(3, b"\0")))
+
+
+AUTHORITY = "basicConstraints=critical,CA:TRUE"
+
+
+def uris(*names):
+    """The extension with these alternative names. In DER, because OpenSSL's own syntax has no zero bytes."""
+    return "subjectAltName=DER:" + der(0x30, *(der(0x86, name) for name in names)).hex()
+
+
+def issue(stage, name, issuer, *extensions, subject=None):
+    """Creates the folder of an identity that trusts the cluster. Without an issuer, it signs itself."""
+    identity = pathlib.Path(stage.directory, name)
+    identity.mkdir()
+    (identity / "extensions").write_text("\n".join(["subjectKeyIdentifier=hash", *extensions, ""]))
+    signature = ["-CA", issuer[0], "-CAkey", issuer[1]] if issuer else ["-signkey", "tls.key"]
+    for words in (
+        [
+            "req",
+            "-new",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-keyout",
+            "tls.key",
+            "-out",
+            "request",
+            "-subj",
+            f"/CN={subject or name}",
+        ],
+        ["x509", "-req", "-in", "request", *signature, "-days", "90", "-extfile", "extensions", "-out", "tls.crt"],
+    ):
+        status, _, error = processes.run(["openssl", *words], 10, cwd=identity)
+        assert status == 0, f"exit status of openssl {words[0]} ({error})"
+    shutil.copy(f"{stage.directory}/certs/ca.crt", identity)
+    return str(identity)
+
+
+def signer(identity):
+    """The certificate and the key of a CA."""
+    return f"{identity}/tls.crt", f"{identity}/tls.key"
+
+
+def concatenate(target, *sources):
+    pathlib.Path(target).write_text("".join(pathlib.Path(source).read_text() for source in sources))
+
+
+def reason(node, identity):
+    """Why a node refuses an identity."""
+    try:
+        Connection(node.client_address, tls=identity).close()
+    except ConnectionRefusedByNode as refusal:
+        assert refusal.code == "authentication", f"code of the refusal of {identity}"
+        return str(refusal)
+    raise AssertionError(f"the node accepts {identity}")

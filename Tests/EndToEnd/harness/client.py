@@ -1,11 +1,12 @@
 """A client of the binary protocol: a single connection, and a client that finds the leader and retries."""
+
 import os
 import random
 import socket
 import ssl
 
-import wire
-from proof import Contradiction, boot_time
+from harness import wire
+from harness.timing import boot_time
 
 
 class Closed(Exception):
@@ -50,8 +51,8 @@ class Connection:
     """
 
     def __init__(
-            self, address, instance=None, greet=True, timeout=2.0, tls=None, protocol="leasehold-client", token=None,
-            source=None):
+        self, address, instance=None, greet=True, timeout=2.0, tls=None, protocol="leasehold-client", token=None, source=None
+    ):
         self.instance = instance or random.getrandbits(63) | 1
         self.received = bytearray()
         self.correlation = 0
@@ -104,7 +105,7 @@ class Connection:
         if kind == wire.CONNECTION_ERROR:
             raise ConnectionRefusedByNode(wire.read_connection_error(body))
         if kind != wire.WELCOME:
-            raise Contradiction(f"expected a welcome, received a frame of kind {kind}")
+            raise AssertionError(f"expected a welcome, received a frame of kind {kind}")
         self.welcome = wire.read_welcome(body)
 
     def next_correlation(self):
@@ -242,8 +243,16 @@ class Client:
         """Acquires a lease. Returns the claim, the token and how long it is valid."""
         answer = self._command(
             lambda: wire.acquire(
-                self.instance, self.sequence, self.newest_seen, name.encode(), int(ttl * 1e9), holder.encode(), value,
-                principal=self.principal))
+                self.instance,
+                self.sequence,
+                self.newest_seen,
+                name.encode(),
+                int(ttl * 1e9),
+                holder.encode(),
+                value,
+                principal=self.principal,
+            )
+        )
         status = answer["status"]
         if status["state"] != "holding":
             raise Refused(status["state"], answer)
@@ -261,13 +270,15 @@ class Client:
     def release(self, claim, name):
         """Releases a claim. Returns why it ended."""
         answer = self._command(
-            lambda: wire.release(self.instance, self.sequence, self.newest_seen, claim, name.encode(), self.principal))
+            lambda: wire.release(self.instance, self.sequence, self.newest_seen, claim, name.encode(), self.principal)
+        )
         return answer["reason"]
 
     def update(self, claim, name, value):
         """Changes the value of a claim."""
         self._command(
-            lambda: wire.update(self.instance, self.sequence, self.newest_seen, claim, name.encode(), value, self.principal))
+            lambda: wire.update(self.instance, self.sequence, self.newest_seen, claim, name.encode(), value, self.principal)
+        )
 
     def get(self, name):
         """Reads a lease from the leader."""

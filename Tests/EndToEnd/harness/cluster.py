@@ -1,44 +1,20 @@
 """Clusters of real processes, whose nodes are started and stopped one by one."""
+
 import os
 import re
 import shutil
 import signal
-import socket
 
-import processes
-import wire
-from client import Client, Closed, Connection, ConnectionRefusedByNode, Late
-from network import Machine
-from proof import Contradiction, boot_time, expect, expect_equal, wait_for
+from harness import processes, wire
+from harness.client import Client, Closed, Connection, ConnectionRefusedByNode, Late
+from harness.network import Machine
+from harness.ports import free_base
+from harness.timing import boot_time, wait_for
 
 #: The format of a node's log lines: time, level, event, message.
 LOG_LINE = re.compile(r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z (debug|info|notice|warning|error) \w+( .*)?$")
 #: The format of the last line of a command that fails.
 FAILURE_LINE = re.compile(r'^leasehold: .* \(\w+\)$|^\{"error": "\w+", "message": ".*\}$')
-
-#: Runs at the same time use different ports: each has 1,000 from here on.
-FIRST_PORT = int(os.environ.get("END_TO_END_PORTS", "9000"))
-#: Base ports. Clients connect at the base plus the node's ID, other nodes at 100 more, and HTTP clients at 200 more, which a
-#: later cluster may use too.
-_bases = iter([hundred + ten for hundred in range(FIRST_PORT, FIRST_PORT + 1000, 200) for ten in range(0, 100, 10)])
-
-
-def free_base():
-    """Returns an unused base port. Returns each one only once."""
-    for base in _bases:
-        if all(_is_free(base + offset + node) for offset in (0, 100, 200) for node in range(1, 10)):
-            return base
-    raise Contradiction(f"no free ports between {FIRST_PORT} and {FIRST_PORT + 1000}")
-
-
-def _is_free(port):
-    with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            probe.bind(("127.0.0.1", port))
-        except OSError:
-            return False
-        return True
 
 
 class Node:
@@ -61,7 +37,10 @@ class Node:
     def arguments(self, **other):
         """The command that runs the node. Keyword arguments replace flags."""
         words = {
-            "id": self.id, "data": self.data, "listen-client": self.client_address, "listen-peer": self.peer_address,
+            "id": self.id,
+            "data": self.data,
+            "listen-client": self.client_address,
+            "listen-peer": self.peer_address,
             "cluster": self.cluster.members,
         }
         if self.join:
@@ -80,11 +59,12 @@ class Node:
 
     def start(self, before=(), **other):
         """Starts the node, without waiting until it is ready."""
-        expect(not self.is_running, f"node {self.id} is already running")
+        assert not self.is_running, f"node {self.id} is already running"
         with open(self.log, "ab") as log:
             self._log_end = log.tell()
             self.process = processes.start(
-                [*self.machine.prefix, *before, *self.arguments(**other)], stdout=log, stderr=log, start_new_session=True)
+                [*self.machine.prefix, *before, *self.arguments(**other)], stdout=log, stderr=log, start_new_session=True
+            )
         self.starts += 1
 
     @property
@@ -189,7 +169,7 @@ class Cluster:
     def forget(self, node):
         """Stops a node that was removed from the cluster."""
         node.process.send_signal(signal.SIGTERM)
-        expect_equal(node.exit_within(5), 0, f"exit status of the removed node {node.id}")
+        assert node.exit_within(5) == 0, f"exit status of the removed node {node.id}"
         del self.nodes[node.id]
 
     def statuses(self, timeout=0.5):
@@ -226,7 +206,7 @@ class Cluster:
 
         Fails if two nodes have different digests at the same index.
         """
-        expect_equal(len(self.running), len(self.nodes), "number of running nodes")
+        assert len(self.running) == len(self.nodes), "number of running nodes"
         goal = max(status["commit"] for status in wait_for(self.statuses, seconds, "an answer of a node").values())
         digests = {}
 
@@ -234,7 +214,7 @@ class Cluster:
             statuses = self.statuses()
             for status in statuses.values():
                 known = digests.setdefault(status["applied"], status["digest"])
-                expect_equal(status["digest"], known, f"digest of node {status['id']} at index {status['applied']}")
+                assert status["digest"] == known, f"digest of node {status['id']} at index {status['applied']}"
             places = {status["applied"] for status in statuses.values()}
             if len(statuses) == len(self.nodes) and len(places) == 1 and min(places) >= goal:
                 return min(places), digests[min(places)]
@@ -250,27 +230,29 @@ class Cluster:
             with open(node.log, encoding="utf-8", errors="replace") as log:
                 for line in log.read().splitlines():
                     # strace shares the standard error of its process.
-                    expect(
-                        LOG_LINE.match(line) or FAILURE_LINE.match(line) or line.startswith("strace: "),
-                        f"node {node.id} wrote an invalid log line: {line[:300]!r}")
+                    assert LOG_LINE.match(line) or FAILURE_LINE.match(line) or line.startswith("strace: "), (
+                        f"node {node.id} wrote an invalid log line: {line[:300]!r}"
+                    )
+
+    def close_clients(self):
+        for client in self._clients:
+            client.close()
 
     def stop(self):
         """Sends SIGTERM to all nodes. Each must exit with 0 within 5 s."""
-        for client in self._clients:
-            client.close()
+        self.close_clients()
         stopping = self.running
         began = boot_time()
         for node in stopping:
             node.process.send_signal(signal.SIGTERM)
         for node in stopping:
             status = node.exit_within(max(5 - (boot_time() - began), 0.1))
-            expect_equal(status, 0, f"exit status of node {node.id} after SIGTERM")
+            assert status == 0, f"exit status of node {node.id} after SIGTERM"
         self.check_logs()
 
     def destroy(self):
         """Kills the remaining nodes and deletes the data."""
-        for client in self._clients:
-            client.close()
+        self.close_clients()
         for node in self.running:
             node.kill()
         shutil.rmtree(self.directory, ignore_errors=True)

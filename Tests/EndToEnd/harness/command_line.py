@@ -1,10 +1,15 @@
 """The command line as scripts use it: exit status, JSON result and error code."""
+
 import json
 import os
 import re
+import signal
+import subprocess
+import threading
 
-import processes
-from proof import Contradiction, expect, expect_equal
+from harness import processes
+from harness.paths import TOP
+from harness.timing import boot_time, wait_for
 
 TENURE = ["name", "claim", "token", "holder", "ttl_ms", "valid_for_ms"]
 GRANT = TENURE + ["record"]
@@ -15,12 +20,42 @@ LEASE = ["name", "capacity", "holders", "waiter_count", "record_version", "index
 HOLDER = ["claim", "token", "holder", "value", "remaining_ms"]
 STATUS = ["cluster", "quorum", "leader", "nodes", "quarantine_ms"]
 NODE = [
-    "id", "role", "term", "leader", "last", "commit", "applied", "pid", "client_address", "peer_address", "digest", "clock",
-    "level", "level_known", "staleness_ms", "heartbeat_ms", "election_timeout_ms",
-    "protection", "certificate_days", "certificate_expires_soon", "certificate_rejected", "plaintext_connections", "disk",
+    "id",
+    "role",
+    "term",
+    "leader",
+    "last",
+    "commit",
+    "applied",
+    "pid",
+    "client_address",
+    "peer_address",
+    "digest",
+    "clock",
+    "level",
+    "level_known",
+    "staleness_ms",
+    "heartbeat_ms",
+    "election_timeout_ms",
+    "protection",
+    "certificate_days",
+    "certificate_expires_soon",
+    "certificate_rejected",
+    "plaintext_connections",
+    "disk",
 ]
 BENCH = [
-    "workload", "connections", "depth", "ops", "errors", "unknown", "seconds", "per_s", "p50_us", "p99_us", "p999_us",
+    "workload",
+    "connections",
+    "depth",
+    "ops",
+    "errors",
+    "unknown",
+    "seconds",
+    "per_s",
+    "p50_us",
+    "p99_us",
+    "p999_us",
     "gap_ms_max",
 ]
 #: Keys whose values are numbers in strings, because many JSON readers lose digits of large numbers.
@@ -43,7 +78,7 @@ class CommandLine:
     def value(self, keys, *words, seconds=30):
         """Returns the JSON result of a command, which must succeed and have exactly these keys in this order."""
         status, output, error = self.run(*words, "-o", "json", seconds=seconds)
-        expect(status == 0, f"{' '.join(words)!r} failed with exit status {status}: {error.strip()}")
+        assert status == 0, f"{' '.join(words)!r} failed with exit status {status}: {error.strip()}"
         value = parsed(output, words)
         if keys is not None:
             check_keys(value, keys, words)
@@ -52,22 +87,22 @@ class CommandLine:
     def table(self, *words):
         """Returns the text output of a command, which must succeed."""
         status, output, error = self.run(*words)
-        expect(status == 0, f"{' '.join(words)!r} failed with exit status {status}: {error.strip()}")
-        expect(output.strip() != "" and not output.startswith("{"), f"{' '.join(words)!r} printed no table: {output!r}")
+        assert status == 0, f"{' '.join(words)!r} failed with exit status {status}: {error.strip()}"
+        assert output.strip() != "" and not output.startswith("{"), f"{' '.join(words)!r} printed no table: {output!r}"
         return output
 
     def failure(self, status, code, *words, keys=(), seconds=30):
         """Runs a command that must fail with this status and code. Returns the JSON error."""
         shown = " ".join(word if len(word) < 60 else word[:50] + "…" for word in words)
         found, output, error = self.run(*words, "-o", "json", seconds=seconds)
-        expect_equal((found, output), (status, ""), f"exit status and output of {shown!r} ({error.strip()[:300]})")
+        assert (found, output) == (status, ""), f"exit status and output of {shown!r} ({error.strip()[:300]})"
         value = parsed(error.splitlines()[-1] if error else "", words)
-        expect_equal(value.get("error"), code, f"error code of {shown!r}")
+        assert value.get("error") == code, f"error code of {shown!r}"
         check_keys(value, ["error", "message", *keys], words)
-        expect(value["message"].strip() != "", f"the error of {shown!r} has no message")
+        assert value["message"].strip() != "", f"the error of {shown!r} has no message"
         found, output, error = self.run(*words, seconds=seconds)
-        expect_equal((found, output), (status, ""), f"exit status and output of {shown!r} as a table")
-        expect(f"({code})" in error, f"the text error of {shown!r} does not contain its code: {error!r}")
+        assert (found, output) == (status, ""), f"exit status and output of {shown!r} as a table"
+        assert f"({code})" in error, f"the text error of {shown!r} does not contain its code: {error!r}"
         return value
 
 
@@ -75,19 +110,19 @@ def parsed(text, words):
     try:
         return json.loads(text)
     except ValueError as error:
-        raise Contradiction(f"{' '.join(words)!r} printed no JSON: {text[:300]!r}") from error
+        raise AssertionError(f"{' '.join(words)!r} printed no JSON: {text[:300]!r}") from error
 
 
 def check_keys(value, keys, words):
     """Checks that an object has exactly these keys in this order, with the documented types."""
     what = " ".join(words)
-    expect(isinstance(value, dict), f"{what!r} printed no object: {value!r}")
-    expect_equal(list(value), list(keys), f"keys of {what!r}")
+    assert isinstance(value, dict), f"{what!r} printed no object: {value!r}"
+    assert list(value) == list(keys), f"keys of {what!r}"
     for key, member in value.items():
         if key in DIGITS:
-            expect(isinstance(member, str) and re.fullmatch(r"\d+", member), f"{key} of {what!r} is {member!r}")
+            assert isinstance(member, str) and re.fullmatch(r"\d+", member), f"{key} of {what!r} is {member!r}"
         elif isinstance(member, float):
-            expect(key in DECIMALS, f"{key} of {what!r} is {member!r}")
+            assert key in DECIMALS, f"{key} of {what!r} is {member!r}"
 
 
 def check_lease(lease, words, stale=False):
@@ -95,3 +130,85 @@ def check_lease(lease, words, stale=False):
     for holder in lease["holders"]:
         extra = ["value_base64"] if "value_base64" in holder else []
         check_keys(holder, HOLDER + extra, words)
+
+
+NODE_LINE = re.compile(r"^node (\d+) pid (\d+) client (127\.0\.0\.1:\d+) peer (127\.0\.0\.1:\d+)$")
+READY_LINE = re.compile(r"^ready leader=(\d+) endpoints=(\S+)")
+
+
+class Dev:
+    """A running `leasehold dev` and its output."""
+
+    def __init__(self, binary, nodes, base, home, *words):
+        self.lines = []
+        arguments = [binary, "dev", *words]
+        began = boot_time()
+        self.environment = dict(os.environ, HOME=home)
+        self.process = processes.start(
+            arguments, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=self.environment
+        )
+        threading.Thread(target=self._read, daemon=True).start()
+        ready = wait_for(lambda: self.find(READY_LINE), 30, f"ready line of dev (output: {self.lines})")
+        self.ready_after = boot_time() - began
+        found = [NODE_LINE.match(line) for line in self.lines[:nodes]]
+        assert all(found), f"unexpected first lines of dev: {self.lines[:nodes]}"
+        self.pids = {int(line[1]): int(line[2]) for line in found}
+        assert list(self.pids) == list(range(1, nodes + 1)), "nodes in the output of dev"
+        for line in found:
+            assert line[3] == f"127.0.0.1:{base + int(line[1])}", "client address"
+            assert line[4] == f"127.0.0.1:{base + 100 + int(line[1])}", "peer address"
+        self.endpoints = ready[2]
+        self.leader = int(ready[1])
+        assert self.endpoints == ",".join(line[3] for line in found), "endpoints in the ready line"
+
+    def _read(self):
+        for line in self.process.stdout:
+            self.lines.append(line.rstrip("\n"))
+
+    def find(self, pattern, start=0):
+        for line in list(self.lines[start:]):
+            found = re.search(pattern, line)
+            if found:
+                return found
+        return None
+
+    def stop(self):
+        """Sends SIGINT. The command must exit with 0 within 5 s, and leave no child behind."""
+        began = boot_time()
+        self.process.send_signal(signal.SIGINT)
+        status = self.process.wait(timeout=10)
+        processes.forget(self.process)
+        took = boot_time() - began
+        assert status == 0, "exit status of dev after SIGINT"
+        assert took <= 5, f"dev took {took:.1f} s to exit after SIGINT"
+        left = [pid for pid in self.pids.values() if os.path.exists(f"/proc/{pid}/exe")]
+        assert not left, f"dev left the nodes {left} running"
+        return took
+
+
+def documented_keys():
+    """The JSON keys of each command in the documentation."""
+    page = open(f"{TOP}/Tools/manual/reference/json-output.md", encoding="utf-8").read()
+    keys_of = {}
+    for row in re.findall(r"^\| `.*$", page[: page.index("\n## Values\n")], re.MULTILINE):
+        _, names, keys, *_ = row.split("|")
+        for name in re.findall(r"`([a-z -]+)`", names):
+            keys_of[name] = set(re.findall(r"`([a-z0-9_]+)`", keys))
+    return keys_of
+
+
+def check_documented(line, name, *words):
+    """Runs a command that must write exactly the documented JSON keys. Returns its result."""
+
+    def found(value):
+        if isinstance(value, list):
+            return set().union(*map(found, value))
+        if isinstance(value, dict):
+            return set(value).union(*map(found, value.values()))
+        return set()
+
+    status, output, error = line.run(*name.split(), *words, "-o", "json")
+    assert status == 0, f"exit status of {name} {words} ({error.strip()})"
+    value = json.loads(output.splitlines()[0] if name in ("watch", "lead observe") else output)
+    assert sorted(found(value)) == sorted(documented_keys()[name]), f"keys of {name} and in the documentation"
+    return value

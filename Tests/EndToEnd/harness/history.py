@@ -1,10 +1,10 @@
 """Clients that record what the cluster acknowledged, and a check of these records that shares no code with the product."""
+
 import collections
 import random
 import threading
 
-from client import Refused, UnknownOutcome
-from proof import Contradiction, expect
+from harness.client import Refused, UnknownOutcome
 
 #: The TTL of leases that must not expire before they are checked.
 LONG = 3600.0
@@ -36,7 +36,7 @@ class Writer(threading.Thread):
         self.join(15)
         if self.failure:
             raise self.failure
-        expect(not self.is_alive(), "a load client did not stop")
+        assert not self.is_alive(), "a load client did not stop"
 
     def run(self):
         number = 0
@@ -74,9 +74,9 @@ class Writer(threading.Thread):
         self._done()
         self.renewals += 1
         for grant, status in zip(grants, statuses):
-            expect(
-                status["state"] == "holding" and status["token"] == grant.token,
-                f"{grant.name} was granted under token {grant.token}, but a renewal returned {status}")
+            assert status["state"] == "holding" and status["token"] == grant.token, (
+                f"{grant.name} was granted under token {grant.token}, but a renewal returned {status}"
+            )
 
     def fight(self, name):
         try:
@@ -85,7 +85,7 @@ class Writer(threading.Thread):
             self.unknown_count += 1
             return
         except Refused as refused:
-            expect(refused.code == "held", f"an acquire of {name} was refused with {refused.code}")
+            assert refused.code == "held", f"an acquire of {name} was refused with {refused.code}"
             return
         grant = Grant(name, claim, token, self.client.first_sent, self.client.replied)
         self._done()
@@ -94,7 +94,7 @@ class Writer(threading.Thread):
             reason = self.client.release(claim, name)
             released = self.client.first_sent
             self._done()
-            expect(reason in ("released", "expired"), f"a release of {name} returned {reason}")
+            assert reason in ("released", "expired"), f"a release of {name} returned {reason}"
         except UnknownOutcome:
             self.unknown_count += 1
         self.shared.append((grant, released))
@@ -106,11 +106,11 @@ def verify(writers, leases):
     for grant in grants:
         holders = leases.get(grant.name, {"holders": []})["holders"]
         found = [(holder["claim"], holder["token"]) for holder in holders]
-        expect(
-            found == [(grant.claim, grant.token)],
-            f"{grant.name} was granted as claim {grant.claim} under token {grant.token}, but the cluster has {found}")
+        assert found == [(grant.claim, grant.token)], (
+            f"{grant.name} was granted as claim {grant.claim} under token {grant.token}, but the cluster has {found}"
+        )
     tokens = collections.Counter(grant.token for grant in grants)
-    expect(not tokens or max(tokens.values()) == 1, "a token was issued twice")
+    assert not tokens or max(tokens.values()) == 1, "a token was issued twice"
     for name in {grant.name for writer in writers for grant, _ in writer.shared}:
         verify_order([entry for writer in writers for entry in writer.shared if entry[0].name == name])
     return len(grants)
@@ -124,7 +124,7 @@ def verify_order(entries):
     entries.sort(key=lambda entry: entry[0].replied)
     for (first, released), (second, _) in zip(entries, entries[1:]):
         if second.sent >= first.replied and second.token <= first.token:
-            raise Contradiction(f"{first.name}: token {second.token} was granted after token {first.token}")
+            raise AssertionError(f"{first.name}: token {second.token} was granted after token {first.token}")
         if released is not None and second.sent >= first.replied:
             end = min(released, first.sent + SHORT)
-            expect(second.replied >= end, f"{first.name} was granted to two clients at once: {first}, {second}")
+            assert second.replied >= end, f"{first.name} was granted to two clients at once: {first}, {second}"

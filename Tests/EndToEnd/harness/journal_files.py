@@ -1,9 +1,9 @@
 """Reads journal segments from disk, without code of the product."""
+
 import glob
 import struct
 
-from proof import Contradiction
-from wire import crc32c
+from harness.wire import crc32c
 
 SEGMENT_HEADER_BYTES = 128
 BATCH_HEADER_BYTES = 96
@@ -50,11 +50,11 @@ def batches(path):
             if len(header) < BATCH_HEADER_BYTES or header[:4] != BATCH_MAGIC:
                 return found
             if crc32c(header[8:]) != struct.unpack_from("<I", header, 4)[0]:
-                raise Contradiction(f"{path}: the header at {offset} has a bad checksum")
+                raise AssertionError(f"{path}: the header at {offset} has a bad checksum")
             batch = Batch(offset, header)
             payload = file.read(batch.payload_count)
             if crc32c(payload) != batch.payload_checksum:
-                raise Contradiction(f"{path}: the batch at {offset} has a bad checksum")
+                raise AssertionError(f"{path}: the batch at {offset} has a bad checksum")
             found.append(batch)
 
 

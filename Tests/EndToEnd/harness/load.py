@@ -1,11 +1,12 @@
 """Load from many connections, each with one request in flight, in one thread."""
+
 import random
 import selectors
 import socket
 import struct
 
-import wire
-from proof import Contradiction, Timeout, boot_time, expect
+from harness import wire
+from harness.timing import Timeout, boot_time
 
 
 class Worker:
@@ -54,7 +55,7 @@ class Worker:
                 else:
                     answer = wire.read_answer(body)
                     # A leader that gets too little processor time is replaced.
-                    kind = Timeout if answer["kind"] == "notLeader" else Contradiction
+                    kind = Timeout if answer["kind"] == "notLeader" else AssertionError
                     raise kind(f"unexpected answer to the load: {answer}")
                 self.send()
 
@@ -73,5 +74,5 @@ def run(address, connections, seconds):
     for worker in workers:
         worker.socket.close()
     selector.close()
-    expect(answers > 0, "the load received no answer")
+    assert answers > 0, "the load received no answer"
     return answers, took

@@ -1,11 +1,12 @@
 """A network namespace for scenarios that need addresses beyond loopback, or packet loss. No packet leaves it."""
+
 import contextlib
 import ctypes
 import os
 import shutil
 
-import processes
-from proof import expect, wait_for
+from harness import processes
+from harness.timing import wait_for
 
 #: An address of the namespace that is not a loopback address (RFC 5737).
 ADDRESS = "192.0.2.1"
@@ -24,7 +25,7 @@ def isolated():
     """Moves this thread into a new network namespace, together with the threads and processes that it starts."""
     original = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
     try:
-        expect(_library.unshare(_CLONE_NEWNET) == 0, f"no network namespace: {os.strerror(ctypes.get_errno())}")
+        assert _library.unshare(_CLONE_NEWNET) == 0, f"no network namespace: {os.strerror(ctypes.get_errno())}"
         configure("ip", "link", "set", "lo", "up")
         configure("ip", "address", "add", f"{ADDRESS}/32", "dev", "lo")
         yield
@@ -36,7 +37,7 @@ def isolated():
 def configure(*command):
     """Runs a command that changes the network."""
     status, _, error = processes.run(list(command), 10)
-    expect(status == 0, f"{' '.join(command)} failed: {error}")
+    assert status == 0, f"{' '.join(command)} failed: {error}"
 
 
 class Machine:

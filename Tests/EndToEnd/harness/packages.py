@@ -1,12 +1,21 @@
-"""Installs the foreign clients that scenarios run."""
-import pathlib
+"""Installs the foreign clients that tests run."""
+
+import contextlib
+import fcntl
 import shutil
 import subprocess
 import sys
 
-from proof import expect
+from harness.paths import BUILD
 
-BUILD = pathlib.Path(__file__).resolve().parents[2] / ".build"
+
+@contextlib.contextmanager
+def exclusive_access(name):
+    """Keeps other workers out of `.build/NAME` while this one installs into it."""
+    BUILD.mkdir(exist_ok=True)
+    with open(BUILD / f"{name}.lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 def install(name, packages):
@@ -16,19 +25,33 @@ def install(name, packages):
     """
     folder, wanted = BUILD / name, "\n".join([sys.version, *packages])
     ready = folder / "ready"
-    if not ready.exists() or ready.read_text() != wanted:
-        shutil.rmtree(folder, ignore_errors=True)
-        subprocess.run(
-            [sys.executable, "-m", "pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check",
-             "--root-user-action=ignore", "--target", folder, *packages], check=True)
-        ready.write_text(wanted)
+    with exclusive_access(name):
+        if not ready.exists() or ready.read_text() != wanted:
+            shutil.rmtree(folder, ignore_errors=True)
+            subprocess.run(
+                [
+                    sys.executable,
+                    "-m",
+                    "pip",
+                    "install",
+                    "--quiet",
+                    "--no-compile",
+                    "--disable-pip-version-check",
+                    "--root-user-action=ignore",
+                    "--target",
+                    folder,
+                    *packages,
+                ],
+                check=True,
+            )
+            ready.write_text(wanted)
     return folder
 
 
 def system_program(name, package):
     """Returns the path of a program from a package of Debian. It must be installed."""
     path = shutil.which(name) or shutil.which(name, path="/usr/sbin")
-    expect(path, f"the program {name} is missing: install the package {package}")
+    assert path, f"the program {name} is missing: install the package {package}"
     return path
 
 
@@ -38,6 +61,6 @@ def consul_program():
     path = shutil.which("consul") or shutil.which("consul", path=folder / "bin")
     if path:
         return path
-    expect(shutil.which("micromamba"), "the program consul is missing: add it to PATH, or install micromamba")
+    assert shutil.which("micromamba"), "the program consul is missing: add it to PATH, or install micromamba"
     subprocess.run(["micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", "consul=1.7.3"], check=True)
     return str(folder / "bin/consul")

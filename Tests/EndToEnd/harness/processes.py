@@ -1,4 +1,5 @@
 """Starts processes, and ends them by their IDs."""
+
 import ctypes
 import os
 import signal
@@ -76,9 +77,14 @@ def children_of(pid):
     return found
 
 
-def end_all():
-    """Ends all processes that are still running."""
-    for process in list(_started):
+def started():
+    """The processes that were started and not yet forgotten."""
+    return frozenset(_started)
+
+
+def end_all(keep=frozenset()):
+    """Ends all processes that are still running, except those in `keep`."""
+    for process in started() - keep:
         if process.poll() is None:
             # A traced process continues without its tracer, so it is killed first.
             for child in children_of(process.pid):
@@ -89,3 +95,9 @@ def end_all():
             process.kill()
             process.wait()
         forget(process)
+
+
+def peak_memory(node):
+    """The most memory that a node has used, in KiB."""
+    with open(f"/proc/{node.pid}/status", encoding="utf-8") as file:
+        return next(int(line.split()[1]) for line in file if line.startswith("VmHWM"))

@@ -1,4 +1,5 @@
 """A TCP relay that simulates a firewall, a load balancer or a long distance."""
+
 import queue
 import socket
 import threading
@@ -8,7 +9,7 @@ import time
 def _connect(address):
     if address.startswith("unix:"):
         connection = socket.socket(socket.AF_UNIX)
-        connection.connect(address[len("unix:"):])
+        connection.connect(address[len("unix:") :])
         return connection
     host, port = address.rsplit(":", 1)
     return socket.create_connection((host, int(port)), timeout=5)

@@ -1,12 +1,12 @@
 """Builds the server of the documentation with the real packages, in a folder of its own."""
+
 import os
 import pathlib
 import shutil
 import subprocess
 
-from proof import Contradiction
+from harness.paths import TOP
 
-TOP = pathlib.Path(__file__).resolve().parent.parent.parent
 SOURCES = TOP / "Tools/examples/server"
 
 PACKAGE = """// swift-tools-version: 6.2
@@ -49,8 +49,7 @@ def build(folder):
         shutil.copy2(source, folder / "Sources" / target / "main.swift")
         shutil.copy2(SOURCES / "LeaseAdapters.swift", folder / "Sources" / target)
     (folder / "Package.swift").write_text(PACKAGE.replace("LEASEHOLD", str(TOP)))
-    done = subprocess.run(
-        ["swift", "build", "--package-path", folder], capture_output=True, text=True, check=False)
+    done = subprocess.run(["swift", "build", "--package-path", folder], capture_output=True, text=True, check=False)
     if done.returncode != 0:
-        raise Contradiction(f"the server does not build:\n{done.stdout[-4000:]}{done.stderr[-2000:]}")
+        raise AssertionError(f"the server does not build:\n{done.stdout[-4000:]}{done.stderr[-2000:]}")
     return folder / ".build/debug"

@@ -5,11 +5,14 @@ A line of `strace -f -xx` is `PID call(arguments) = result`. If another thread i
 start and end of each call and writes the lines in this order. So if the end of call A stands before the start of call B,
 A ended before B started.
 """
-import re
-import struct
 
-import wire
-from proof import expect
+import re
+import shutil
+import struct
+import subprocess
+
+from harness import wire
+from harness.timing import say
 
 #: All calls that write, sync or send. strace shows enough of each buffer for the headers.
 CALLS = "pwrite64,pwritev,pwritev2,write,writev,fdatasync,fsync,sync_file_range,sendto,sendmsg,recvfrom,openat"
@@ -23,8 +26,7 @@ _OFFSET = re.compile(r", (\d+)\) += ")
 
 def strace(path):
     """The command prefix that traces a command."""
-    return ["strace", "-f", "-ttt", "-xx", "-s", str(SHOWN_BYTES), "-e", f"trace={CALLS}", "-e", "signal=none", "-o",
-            path]
+    return ["strace", "-f", "-ttt", "-xx", "-s", str(SHOWN_BYTES), "-e", f"trace={CALLS}", "-e", "signal=none", "-o", path]
 
 
 class Call:
@@ -64,7 +66,7 @@ def calls(path):
             else:
                 call = Call(name, thread, index, rest, float(time))
                 if rest.rstrip().endswith("<unfinished ...>"):
-                    call.text = rest.rstrip()[:-len("<unfinished ...>")]
+                    call.text = rest.rstrip()[: -len("<unfinished ...>")]
                     in_flight[thread] = call
                     continue
             result = _RESULT.search(call.text)
@@ -107,9 +109,9 @@ class Journal:
             return
         number, last = struct.unpack_from("<Q", data, 24)[0], struct.unpack_from("<Q", data, 64)[0]
         # A batch is written only after the sync of the previous one has ended.
-        expect(
-            number == self.synced_number + 1 or self.batches == 0,
-            f"batch {number} was written when the last synced batch was {self.synced_number}")
+        assert number == self.synced_number + 1 or self.batches == 0, (
+            f"batch {number} was written when the last synced batch was {self.synced_number}"
+        )
         self.batches += 1
         self.files.add(call.file)
         self.written.setdefault(call.file, []).append((call.ended, last, number, hard_state_term(data)))
@@ -133,3 +135,18 @@ def hard_state_term(data):
     if len(payload) >= 24 and struct.unpack_from("<II", payload) == (1, 16):
         return struct.unpack_from("<Q", payload, 8)[0]
     return 0
+
+
+def need_strace():
+    """Installs strace if it is missing."""
+    if shutil.which("strace"):
+        return
+    say("strace is missing; installing it with apt-get")
+    for command in (["apt-get", "update", "-qq"], ["apt-get", "install", "-y", "-qq", "strace"]):
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, f"{' '.join(command)} failed: {done.stderr[-300:]}"
+
+
+def is_traced(pid):
+    with open(f"/proc/{pid}/status", encoding="ascii", errors="replace") as status:
+        return any(line.startswith("TracerPid:") and line.split()[1] != "0" for line in status)

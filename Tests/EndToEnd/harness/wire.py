@@ -2,6 +2,7 @@
 
 Shares no code with the product. So a mistake on either side makes a scenario fail.
 """
+
 import struct
 
 CONNECTION_ERROR, PEER_HELLO, PEER_HELLO_ANSWER, RAFT, RAFT_APPEND, BIRTH, SNAPSHOT = 1, 2, 3, 4, 5, 6, 7
@@ -20,22 +21,58 @@ FRAME_BYTES_MAX = 1 << 20
 HEADER_BYTES = 16
 
 CONNECTION_ERRORS = {
-    1: "frame_length", 2: "checksum", 3: "format_unknown", 4: "kind_unknown", 5: "malformed", 6: "handshake_expected",
-    7: "handshake_timeout", 8: "frame_timeout", 9: "protocol_unsupported", 10: "wrong_cluster", 11: "wrong_node",
-    12: "disk_rolled_back", 13: "too_many_connections", 14: "slow_reader", 15: "shutting_down", 16: "authentication",
-    17: "group_unknown", 18: "level_unsupported", 19: "tls_required", 20: "tls_unavailable", 21: "not_ready",
+    1: "frame_length",
+    2: "checksum",
+    3: "format_unknown",
+    4: "kind_unknown",
+    5: "malformed",
+    6: "handshake_expected",
+    7: "handshake_timeout",
+    8: "frame_timeout",
+    9: "protocol_unsupported",
+    10: "wrong_cluster",
+    11: "wrong_node",
+    12: "disk_rolled_back",
+    13: "too_many_connections",
+    14: "slow_reader",
+    15: "shutting_down",
+    16: "authentication",
+    17: "group_unknown",
+    18: "level_unsupported",
+    19: "tls_required",
+    20: "tls_unavailable",
+    21: "not_ready",
 }
 REFUSALS = {
-    1: "overloaded", 2: "disk_low", 3: "not_ready", 4: "shutting_down", 5: "deadline_passed", 6: "denied",
-    7: "not_supported", 8: "malformed", 9: "internal", 19: "too_many_watches", 20: "unauthenticated",
+    1: "overloaded",
+    2: "disk_low",
+    3: "not_ready",
+    4: "shutting_down",
+    5: "deadline_passed",
+    6: "denied",
+    7: "not_supported",
+    8: "malformed",
+    9: "internal",
+    19: "too_many_watches",
+    20: "unauthenticated",
 }
-REASONS = {
-    1: "released", 2: "expired", 3: "cancelled", 4: "revoked", 5: "broken", 6: "transferred", 7: "restored",
-}
+REASONS = {1: "released", 2: "expired", 3: "cancelled", 4: "revoked", 5: "broken", 6: "transferred", 7: "restored"}
 ERRORS = {
-    1: "name_invalid", 2: "holder_invalid", 3: "value_too_long", 4: "ttl_out_of_range", 5: "capacity_mismatch",
-    6: "not_supported", 7: "held", 8: "claim_unknown", 9: "ended", 10: "request_expired", 11: "request_reused",
-    12: "overloaded", 13: "malformed", 14: "setting_invalid", 21: "denied",
+    1: "name_invalid",
+    2: "holder_invalid",
+    3: "value_too_long",
+    4: "ttl_out_of_range",
+    5: "capacity_mismatch",
+    6: "not_supported",
+    7: "held",
+    8: "claim_unknown",
+    9: "ended",
+    10: "request_expired",
+    11: "request_reused",
+    12: "overloaded",
+    13: "malformed",
+    14: "setting_invalid",
+    21: "denied",
 }
 ROLES = {1: "leader", 2: "follower", 3: "candidate", 4: "learner"}
 
@@ -63,6 +100,7 @@ def crc32c(data, crc=0):
 
 
 # Frames
+
 
 def frame(kind, body=b"", group=0, format_number=1, zero=0, length=None, checksum=None):
     """Encodes a frame. The optional arguments make it invalid on purpose."""
@@ -101,13 +139,14 @@ class Reader:
         if self.offset + count > len(self.data):
             raise ValueError("the answer is too short")
         self.offset += count
-        return bytes(self.data[self.offset - count:self.offset])
+        return bytes(self.data[self.offset - count : self.offset])
 
     def text(self, width):
         return self.slice(self.number(width)).decode()
 
 
 # Messages of clients
+
 
 def client_hello(instance, oldest=2, newest=2, cluster=bytes(16), method=0, credentials=b""):
     body = struct.pack("<HH", oldest, newest) + cluster + struct.pack("<QBH", instance, method, len(credentials))
@@ -128,8 +167,12 @@ def get_body(name, stale=False):
 
 def list_body(prefix=b"", after=b"", limit=0, stale=False):
     return (
-        struct.pack("<BH", stale, len(prefix)) + prefix + struct.pack("<H", len(after)) + after
-        + struct.pack("<I?", limit, False) + bytes(2)
+        struct.pack("<BH", stale, len(prefix))
+        + prefix
+        + struct.pack("<H", len(after))
+        + after
+        + struct.pack("<I?", limit, False)
+        + bytes(2)
     )
 
 
@@ -152,14 +195,31 @@ def _head(kind, instance, sequence, newest_seen, format_number=1, lowest=None, p
     return fields + principal
 
 
-def acquire(instance, sequence, newest_seen, name, ttl_ns, holder=b"end-to-end", value=b"", capacity=1, wait=0,
-            lock_delay=0, format_number=1, kind=1, principal=b"", budget=None):
+def acquire(
+    instance,
+    sequence,
+    newest_seen,
+    name,
+    ttl_ns,
+    holder=b"end-to-end",
+    value=b"",
+    capacity=1,
+    wait=0,
+    lock_delay=0,
+    format_number=1,
+    kind=1,
+    principal=b"",
+    budget=None,
+):
     """Encodes an acquire. A budget is its kind, its amount, the claim of a member or zero, and the name of the service."""
     budget_kind, amount, member, service = budget or (0, 0, 0, b"")
     return (
         _head(kind, instance, sequence, newest_seen, format_number, principal=principal)
         + struct.pack("<QQQIBHHI", ttl_ns, wait, lock_delay, capacity, budget_kind, len(name), len(holder), len(value))
-        + name + holder + value + (struct.pack("<IQH", amount, member, len(service)) + service if budget else b"")
+        + name
+        + holder
+        + value
+        + (struct.pack("<IQH", amount, member, len(service)) + service if budget else b"")
     )
 
 
@@ -179,7 +239,9 @@ def release(instance, sequence, newest_seen, claim, name=b"", principal=b""):
 def update(instance, sequence, newest_seen, claim, name, value, principal=b""):
     return (
         _head(5, instance, sequence, newest_seen, principal=principal)
-        + struct.pack("<QHI", claim, len(name), len(value)) + name + value
+        + struct.pack("<QHI", claim, len(name), len(value))
+        + name
+        + value
     )
 
 
@@ -205,19 +267,28 @@ def set_rules(instance, sequence, newest_seen, version, rules, principal):
 
 def create_token(instance, sequence, newest_seen, secret_hash, owner, principal):
     return (
-        _head(14, instance, sequence, newest_seen, principal=principal) + b"\x01" + secret_hash
-        + struct.pack("<HH", len(owner), 0) + owner
+        _head(14, instance, sequence, newest_seen, principal=principal)
+        + b"\x01"
+        + secret_hash
+        + struct.pack("<HH", len(owner), 0)
+        + owner
     )
 
 
 # Messages of nodes
 
+
 def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, batch=0, levels=(1, 1)):
     """Encodes the handshake of a node. The levels are the supported command level and the level in force."""
     return frame(
         PEER_HELLO,
-        struct.pack("<HH", oldest, newest) + cluster + struct.pack("<QQQQQ", sender, incarnation, receiver, meant, batch)
-        + b"\x0b127.0.0.1:1" * 2 + struct.pack("<QQB", *levels, 0) + bytes(2))
+        struct.pack("<HH", oldest, newest)
+        + cluster
+        + struct.pack("<QQQQQ", sender, incarnation, receiver, meant, batch)
+        + b"\x0b127.0.0.1:1" * 2
+        + struct.pack("<QQB", *levels, 0)
+        + bytes(2),
+    )
 
 
 def peer_ping(correlation):
@@ -329,8 +400,15 @@ def read_answer(body):
     reader.slice(4)
     kind = reader.number(1)
     answer["kind"] = {
-        OUTCOME: "outcome", LEASE: "lease", PAGE: "page", STATUS_ANSWER: "status", SETTINGS_ANSWER: "settings",
-        NOT_LEADER: "notLeader", REFUSED: "refused", UNKNOWN: "unknown", DECLINED: "declined",
+        OUTCOME: "outcome",
+        LEASE: "lease",
+        PAGE: "page",
+        STATUS_ANSWER: "status",
+        SETTINGS_ANSWER: "settings",
+        NOT_LEADER: "notLeader",
+        REFUSED: "refused",
+        UNKNOWN: "unknown",
+        DECLINED: "declined",
     }.get(kind, kind)
     if kind == OUTCOME:
         answer.update(_outcome(reader))

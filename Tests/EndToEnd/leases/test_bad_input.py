@@ -1,14 +1,16 @@
 """Invalid input of all kinds. Each gets an error with its code, and disturbs nothing else."""
+
 import random
 import struct
 import threading
 
-import processes
-import wire
-from client import Closed, Connection, ConnectionRefusedByNode, Late
-from cluster import Cluster
-from command_line import CommandLine
-from proof import Contradiction, boot_time, expect, expect_equal, milliseconds, say
+import pytest
+
+from harness import processes, wire
+from harness.client import Closed, Connection, ConnectionRefusedByNode, Late
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import boot_time, milliseconds, say
 
 NAME = b"bad/name"
 SECOND = 10**9
@@ -18,7 +20,8 @@ MUTATIONS = 600
 LONGEST = 86_400 * SECOND
 
 
-def bad_input(stage):
+@pytest.mark.timeout(90)
+def test_bad_input(stage):
     """Sends invalid frames, requests and command lines. Leases, digests and nodes stay the same."""
     seed = random.randrange(1 << 32)
     chance = random.Random(seed)
@@ -41,15 +44,17 @@ def bad_input(stage):
             break
         say("the leader was replaced meanwhile; retrying")
     else:
-        expect(False, "the leader was replaced in all three attempts")
+        assert False, "the leader was replaced in all three attempts"
     say(f"seed {seed}")
     for one in slow:
         one.finish()
     say("slow connections: " + ", ".join(f"{one.kind} was closed after {one.took:.1f} s" for one in slow))
     watch.finish()
     check_after(cluster, held, before)
-    say(f"meanwhile {watch.renewals} renewals of {LEASES} leases, the slowest in {milliseconds(watch.slowest)}; all leases are "
-        "held under their tokens, and no node was restarted")
+    say(
+        f"meanwhile {watch.renewals} renewals of {LEASES} leases, the slowest in {milliseconds(watch.slowest)}; all leases are "
+        "held under their tokens, and no node was restarted"
+    )
 
 
 def send_everything(stage, cluster, leader, chance):
@@ -58,8 +63,9 @@ def send_everything(stage, cluster, leader, chance):
     peers = sum(bad_peers(cluster, node, chance) for node in cluster.nodes.values())
     requests = bad_requests(leader.client_address)
     say(f"{frames} invalid frames to client ports, {peers} to peer ports, and {requests} invalid requests: each got its code")
-    noise = sum(make_noise(address, chance) for node in cluster.nodes.values()
-                for address in (node.client_address, node.peer_address))
+    noise = sum(
+        make_noise(address, chance) for node in cluster.nodes.values() for address in (node.client_address, node.peer_address)
+    )
     mutated = mutate(leader.client_address, chance)
     say(f"{noise} connections with random bytes, {MUTATIONS} mutated requests ({mutated})")
     words = bad_words(CommandLine(stage.binary, cluster.endpoints))
@@ -71,12 +77,12 @@ def check_after(cluster, held, before):
     leases = cluster.client().list("held/")
     for name, (claim, token) in held.items():
         found = [(holder["claim"], holder["token"]) for holder in leases[name]["holders"]]
-        expect_equal(found, [(claim, token)], f"holder of {name} after the invalid input")
+        assert found == [(claim, token)], f"holder of {name} after the invalid input"
     cluster.agree()
     after = {number: status["pid"] for number, status in cluster.statuses().items()}
-    expect_equal(after, before, "processes of the nodes after the invalid input")
+    assert after == before, "processes of the nodes after the invalid input"
     for node in cluster.nodes.values():
-        expect_equal((node.is_running, node.starts), (True, 1), f"whether node {node.id} is running, and its number of starts")
+        assert (node.is_running, node.starts) == (True, 1), f"whether node {node.id} is running, and its number of starts"
 
 
 class Watch(threading.Thread):
@@ -97,9 +103,7 @@ class Watch(threading.Thread):
                 self.slowest = max(self.slowest, self.client.replied - self.client.first_sent)
                 self.renewals += 1
                 for (name, (_, token)), status in zip(self.held.items(), statuses):
-                    expect(
-                        status["state"] == "holding" and status["token"] == token,
-                        f"a renewal of {name} returned {status}")
+                    assert status["state"] == "holding" and status["token"] == token, f"a renewal of {name} returned {status}"
         except Exception as failure:  # Raised again by finish().
             self.failure = failure
 
@@ -111,6 +115,7 @@ class Watch(threading.Thread):
 
 
 # Connections
+
 
 def ended_with(connection, timeout=3.0):
     """The error code with which the node closes a connection. Ignores answers before it."""
@@ -130,9 +135,9 @@ def check_end(address, data, code, what, greet=True):
     try:
         connection.send(data)
         try:
-            expect_equal(ended_with(connection), code, f"error code after {what}")
+            assert ended_with(connection) == code, f"error code after {what}"
         except Late as late:
-            raise Contradiction(f"the connection was not closed after {what}") from late
+            raise AssertionError(f"the connection was not closed after {what}") from late
     finally:
         connection.close()
 
@@ -143,7 +148,7 @@ def bad_frames(address):
     flipped = bytearray(ping)
     flipped[-1] ^= 1
     hello = wire.client_hello(7)
-    body = hello[wire.HEADER_BYTES:]
+    body = hello[wire.HEADER_BYTES :]
     cases = [
         (wire.frame(wire.PING, bytes(8), length=0), "frame_length", "a length of 0"),
         (wire.frame(wire.PING, bytes(8), length=15), "frame_length", "a length below the header's"),
@@ -184,9 +189,9 @@ def bad_frames(address):
     # A frame of the maximum length is valid.
     connection = Connection(address)
     request = wire.request(1, wire.COMMAND, bytes(wire.FRAME_BYTES_MAX - wire.HEADER_BYTES - 13))
-    expect_equal(len(request), wire.FRAME_BYTES_MAX, "length of the longest frame")
+    assert len(request) == wire.FRAME_BYTES_MAX, "length of the longest frame"
     connection.send(request)
-    expect(connection.answer(1, 5)["kind"] in ("refused", "notLeader"), "unexpected answer to a frame of 1 MiB")
+    assert connection.answer(1, 5)["kind"] in ("refused", "notLeader"), "unexpected answer to a frame of 1 MiB"
     connection.close()
     return len(cases) + len(greetings) + 1
 
@@ -199,7 +204,7 @@ def check_http(address):
         answer = b""
         while data := connection.socket.recv(1 << 16):
             answer += data
-        expect(answer.startswith(b"HTTP/1.1 400 "), f"unexpected answer to an HTTP request: {answer[:200]!r}")
+        assert answer.startswith(b"HTTP/1.1 400 "), f"unexpected answer to an HTTP request: {answer[:200]!r}"
     finally:
         connection.close()
 
@@ -229,14 +234,15 @@ def bad_peers(cluster, node, chance):
             connection = Connection(address, greet=False)
             connection.send(wire.peer_hello(99, node.id, own))
             greeting, _ = connection.receive(3)
-            expect_equal(greeting, wire.PEER_HELLO_ANSWER, "answer to a node that is not a member")
+            assert greeting == wire.PEER_HELLO_ANSWER, "answer to a node that is not a member"
             connection.send(wire.frame(kind, chance.randbytes(chance.randrange(0, 39))))
-            expect_equal(ended_with(connection), "malformed", "error code for random bytes from a peer")
+            assert ended_with(connection) == "malformed", "error code for random bytes from a peer"
             connection.close()
     return len(cases) + 15
 
 
 # Requests
+
 
 def bad_requests(address):
     """Sends invalid requests in valid frames. Each is answered, and the connection stays open."""
@@ -248,9 +254,17 @@ def bad_requests(address):
         return wire.acquire(instance, sequence, log_time, name, ttl, **other)
 
     texts = {
-        "nothing": b"", "256 bytes": b"x" * 256, "65,535 bytes": b"x" * 65_535, "a line feed": b"a\nb",
-        "a zero": b"a\0b", "a delete": b"a\x7f", "U+0085": "a\u0085".encode(), "no UTF-8": b"a\xff",
-        "half a character": "ä".encode()[:1], "a surrogate": b"\xed\xa0\x80", "an overlong slash": b"\xc0\xaf",
+        "nothing": b"",
+        "256 bytes": b"x" * 256,
+        "65,535 bytes": b"x" * 65_535,
+        "a line feed": b"a\nb",
+        "a zero": b"a\0b",
+        "a delete": b"a\x7f",
+        "U+0085": "a\u0085".encode(),
+        "no UTF-8": b"a\xff",
+        "half a character": "ä".encode()[:1],
+        "a surrogate": b"\xed\xa0\x80",
+        "an overlong slash": b"\xc0\xaf",
     }
     cases = []
     for what, text in texts.items():
@@ -259,8 +273,7 @@ def bad_requests(address):
         cases.append((wire.GET, wire.get_body(text), "name_invalid", f"a get of {what}"))
         if what in ("256 bytes", "65,535 bytes"):
             cases.append((wire.LIST, wire.list_body(text), "name_invalid", f"a list of {what}"))
-            cases.append(
-                (wire.COMMAND, wire.release(instance, 100, log_time, 1, text), "name_invalid", f"a release of {what}"))
+            cases.append((wire.COMMAND, wire.release(instance, 100, log_time, 1, text), "name_invalid", f"a release of {what}"))
     for ttl in (0, 1, SECOND // 2 - 1, LONGEST + 1, 1 << 63, (1 << 64) - 1):
         cases.append((wire.COMMAND, acquire(100, ttl=ttl), "ttl_out_of_range", f"a TTL of {ttl} ns"))
     for size in (4097, 60_000):
@@ -285,20 +298,30 @@ def bad_requests(address):
         (wire.COMMAND, wire.renew(renewals), "malformed", "a renewal of 1,001 claims"),
         (wire.COMMAND, wire.renew(renewals)[:-1], "malformed", "a truncated renewal"),
         # A message to a peer has slightly less room than one from a client. In the log, this command would block replication.
-        (wire.COMMAND, wire.renew([(1 + number, b"x" * 65_520) for number in range(16)]), "malformed",
-         "the longest renewal that a frame takes"),
-        (wire.GET, b"", "malformed", "an empty get"), (wire.GET, b"\2\0\0\0\0", "malformed", "a get with a bad flag"),
-        (wire.LIST, b"\0", "malformed", "a truncated list"), (99, b"", "not_supported", "an unknown operation"),
+        (
+            wire.COMMAND,
+            wire.renew([(1 + number, b"x" * 65_520) for number in range(16)]),
+            "malformed",
+            "the longest renewal that a frame takes",
+        ),
+        (wire.GET, b"", "malformed", "an empty get"),
+        (wire.GET, b"\2\0\0\0\0", "malformed", "a get with a bad flag"),
+        (wire.LIST, b"\0", "malformed", "a truncated list"),
+        (99, b"", "not_supported", "an unknown operation"),
         (wire.COMMAND, wire.release(instance, 101, log_time, 1 << 60, NAME), "claim_unknown", "a claim that never was"),
-        (wire.COMMAND, wire.update(instance, 102, log_time, 1 << 60, NAME, b"v"), "claim_unknown",
-         "an update of a claim that never was"),
+        (
+            wire.COMMAND,
+            wire.update(instance, 102, log_time, 1 << 60, NAME, b"v"),
+            "claim_unknown",
+            "an update of a claim that never was",
+        ),
     ]
     for operation, body, code, what in cases:
-        expect_equal(wire.code_of(connection.ask(operation, body)), code, f"error code of {what}")
+        assert wire.code_of(connection.ask(operation, body)) == code, f"error code of {what}"
         connection.send(wire.ping(1))
-        expect_equal(connection.receive(2)[0], wire.PONG, f"answer to a ping after {what}")
+        assert connection.receive(2)[0] == wire.PONG, f"answer to a ping after {what}"
     statuses = connection.ask(wire.COMMAND, wire.renew([(1 << 60, NAME), (0, b"")]))["statuses"]
-    expect_equal([status["state"] for status in statuses], ["unknown"] * 2, "renewal of unknown claims")
+    assert [status["state"] for status in statuses] == ["unknown"] * 2, "renewal of unknown claims"
     once_only(connection, instance, log_time)
     limits_hold(connection, instance, log_time)
     connection.close()
@@ -309,30 +332,33 @@ def once_only(connection, instance, log_time):
     """A repeated request gets its first answer. It is refused with other content, or with a number that was released."""
     first = wire.acquire(instance, 200, log_time, b"bad/once", SECOND)
     claim = connection.ask(wire.COMMAND, first)["claim"]
-    expect_equal(connection.ask(wire.COMMAND, first)["claim"], claim, "claim of a repeated acquire")
+    assert connection.ask(wire.COMMAND, first)["claim"] == claim, "claim of a repeated acquire"
     other = wire.acquire(instance, 200, log_time, b"bad/other", SECOND)
-    expect_equal(wire.code_of(connection.ask(wire.COMMAND, other)), "request_reused", "error code of changed content")
+    assert wire.code_of(connection.ask(wire.COMMAND, other)) == "request_reused", "error code of changed content"
     old = wire.acquire(instance, 199, log_time, b"bad/old", SECOND)
-    expect_equal(wire.code_of(connection.ask(wire.COMMAND, old)), "request_expired", "error code of an old request")
+    assert wire.code_of(connection.ask(wire.COMMAND, old)) == "request_expired", "error code of an old request"
 
 
 def limits_hold(connection, instance, log_time):
     """Requests at the limits are accepted."""
     sequence = 300
     for name, ttl, holder, value in (
-        (b"n" * 255, SECOND, b"h", b""), (b"bad/label", SECOND, b"h" * 255, b""),
-        (b"bad/value", SECOND, b"h", bytes(4096)), (b"bad/short", SECOND // 2, b"h", b""),
-        (b"bad/long", LONGEST, b"h", b""), ("bad/ä/😀".encode(), SECOND, "ü".encode(), b"\xff\0"),
+        (b"n" * 255, SECOND, b"h", b""),
+        (b"bad/label", SECOND, b"h" * 255, b""),
+        (b"bad/value", SECOND, b"h", bytes(4096)),
+        (b"bad/short", SECOND // 2, b"h", b""),
+        (b"bad/long", LONGEST, b"h", b""),
+        ("bad/ä/😀".encode(), SECOND, "ü".encode(), b"\xff\0"),
     ):
         sequence += 1
-        answer = connection.ask(
-            wire.COMMAND, wire.acquire(instance, sequence, log_time, name, ttl, holder=holder, value=value))
-        expect_equal(wire.code_of(answer), None, f"error code of an acquire of {name[:20]!r}")
+        answer = connection.ask(wire.COMMAND, wire.acquire(instance, sequence, log_time, name, ttl, holder=holder, value=value))
+        assert wire.code_of(answer) is None, f"error code of an acquire of {name[:20]!r}"
     answer = connection.ask(wire.COMMAND, wire.renew([(1 << 60, b"x" * 255)] * 1000))
-    expect_equal(len(answer.get("statuses", [])), 1000, "statuses of a renewal of 1,000 claims")
+    assert len(answer.get("statuses", [])) == 1000, "statuses of a renewal of 1,000 claims"
 
 
 # Random bytes
+
 
 def make_noise(address, chance):
     """Sends random bytes. The node may answer only with an error."""
@@ -346,7 +372,7 @@ def make_noise(address, chance):
             connection.send(data)
             connection.socket.shutdown(1)
             code = ended_with(connection)
-            expect(code is None or code in wire.CONNECTION_ERRORS.values(), f"random bytes were answered with {code}")
+            assert code is None or code in wire.CONNECTION_ERRORS.values(), f"random bytes were answered with {code}"
         except (Closed, OSError):
             pass
         finally:
@@ -367,7 +393,8 @@ def mutate(address, chance):
             (wire.COMMAND, wire.renew([(claim, b"mutated"), (claim + 1, b"")])),
             (wire.COMMAND, wire.release(instance, 1 + number, log_time, claim, b"mutated")),
             (wire.COMMAND, wire.update(instance, 1 + number, log_time, claim, b"mutated", b"value")),
-            (wire.GET, wire.get_body(b"mutated")), (wire.LIST, wire.list_body(b"mut", b"mutated", 5)),
+            (wire.GET, wire.get_body(b"mutated")),
+            (wire.LIST, wire.list_body(b"mut", b"mutated", 5)),
         ]
         operation, body = chance.choice(bodies)
         body = mutated(body, chance)
@@ -378,9 +405,9 @@ def mutate(address, chance):
             ended += 1
             connection = Connection(address, instance)
         except Late as late:
-            raise Contradiction(f"no answer to a mutated request: operation {operation}, {body.hex()}") from late
+            raise AssertionError(f"no answer to a mutated request: operation {operation}, {body.hex()}") from late
     connection.close()
-    expect(ended == 0, f"{ended} connections were closed because of invalid requests in valid frames")
+    assert ended == 0, f"{ended} connections were closed because of invalid requests in valid frames"
     return f"{answered} answered, on one connection"
 
 
@@ -395,7 +422,7 @@ def mutated(body, chance):
         elif change == 1 and index < len(data):
             data[index] ^= 1 << chance.randrange(8)
         elif change == 2:
-            del data[index:index + chance.randrange(1, 6)]
+            del data[index : index + chance.randrange(1, 6)]
         else:
             data[index:index] = chance.randbytes(chance.randrange(1, 6))
     return bytes(data)
@@ -436,18 +463,22 @@ class Slow(threading.Thread):
 
     def finish(self):
         self.join(20)
-        expect_equal(self.found, self.code, f"error code for {self.kind}")
-        expect(self.took >= self.seconds - 0.05, f"{self.kind} was closed after only {self.took:.2f} s")
+        assert self.found == self.code, f"error code for {self.kind}"
+        assert self.took >= self.seconds - 0.05, f"{self.kind} was closed after only {self.took:.2f} s"
 
 
 # Command lines
 
+
 def bad_words(line):
     """Runs command lines that the client or the cluster refuses."""
     cases = [
-        (64, "name_invalid", ["acquire", ""]), (64, "name_invalid", ["acquire", "x" * 256]),
-        (64, "name_invalid", ["acquire", "a\nb"]), (64, "name_invalid", ["get", "a\tb"]),
-        (64, "name_invalid", ["get", ""]), (64, "name_invalid", ["list", "x" * 256]),
+        (64, "name_invalid", ["acquire", ""]),
+        (64, "name_invalid", ["acquire", "x" * 256]),
+        (64, "name_invalid", ["acquire", "a\nb"]),
+        (64, "name_invalid", ["get", "a\tb"]),
+        (64, "name_invalid", ["get", ""]),
+        (64, "name_invalid", ["list", "x" * 256]),
         (64, "holder_invalid", ["acquire", "x", "--holder", ""]),
         (64, "holder_invalid", ["acquire", "x", "--holder", "y" * 256]),
         (64, "holder_invalid", ["acquire", "x", "--holder", "a\x1bb"]),
@@ -456,25 +487,43 @@ def bad_words(line):
         (64, "ttl_out_of_range", ["acquire", "x", "--ttl", "499ms"]),
         (64, "ttl_out_of_range", ["acquire", "x", "--ttl", "25h"]),
         (64, "ttl_out_of_range", ["acquire", "x", "--ttl", "0s"]),
-        (64, "usage", ["acquire", "x", "--ttl", "15"]), (64, "usage", ["acquire", "x", "--ttl", "-5s"]),
-        (64, "usage", ["acquire", "x", "--ttl", "99999999999999999999h"]), (64, "usage", ["acquire"]),
-        (64, "usage", ["acquire", "x", "y"]), (64, "usage", ["acquire", "x", "--ttl"]),
-        (64, "usage", ["acquire", "x", "--frobnicate", "1"]), (64, "usage", ["frobnicate"]), (64, "usage", []),
-        (64, "usage", ["renew", "x"]), (64, "usage", ["renew", "x", "--claim", "abc"]),
-        (64, "usage", ["release", "x", "--claim", "-1"]), (64, "usage", ["cancel", "x", "--request", "nonsense"]),
-        (64, "usage", ["get", "x", "--endpoints", "nonsense"]), (64, "usage", ["get", "x", "--timeout", "soon"]),
-        (64, "usage", ["serve", "--id", "1"]), (64, "usage", ["serve", "--id", "0"]),
-        (64, "usage", ["dev", "--nodes", "0"]), (64, "usage", ["dev", "--base-port", "99999"]),
-        (64, "usage", ["bench", "--workload", "nonsense"]), (64, "usage", ["bench"]),
-        (64, "usage", ["acquire", "x", "--capacity", "0"]), (64, "usage", ["acquire", "x", "--wait", "soon"]),
-        (64, "usage", ["acquire", "x", "--max-unavailable", "1"]), (64, "usage", ["acquire", "x", "--budget-of", "s"]),
+        (64, "usage", ["acquire", "x", "--ttl", "15"]),
+        (64, "usage", ["acquire", "x", "--ttl", "-5s"]),
+        (64, "usage", ["acquire", "x", "--ttl", "99999999999999999999h"]),
+        (64, "usage", ["acquire"]),
+        (64, "usage", ["acquire", "x", "y"]),
+        (64, "usage", ["acquire", "x", "--ttl"]),
+        (64, "usage", ["acquire", "x", "--frobnicate", "1"]),
+        (64, "usage", ["frobnicate"]),
+        (64, "usage", []),
+        (64, "usage", ["renew", "x"]),
+        (64, "usage", ["renew", "x", "--claim", "abc"]),
+        (64, "usage", ["release", "x", "--claim", "-1"]),
+        (64, "usage", ["cancel", "x", "--request", "nonsense"]),
+        (64, "usage", ["get", "x", "--endpoints", "nonsense"]),
+        (64, "usage", ["get", "x", "--timeout", "soon"]),
+        (64, "usage", ["serve", "--id", "1"]),
+        (64, "usage", ["serve", "--id", "0"]),
+        (64, "usage", ["dev", "--nodes", "0"]),
+        (64, "usage", ["dev", "--base-port", "99999"]),
+        (64, "usage", ["bench", "--workload", "nonsense"]),
+        (64, "usage", ["bench"]),
+        (64, "usage", ["acquire", "x", "--capacity", "0"]),
+        (64, "usage", ["acquire", "x", "--wait", "soon"]),
+        (64, "usage", ["acquire", "x", "--max-unavailable", "1"]),
+        (64, "usage", ["acquire", "x", "--budget-of", "s"]),
         (64, "usage", ["acquire", "x", "--budget-of", "s", "--max-unavailable", "1", "--min-available", "1"]),
         (64, "budget_invalid", ["acquire", "x", "--budget-of", "x", "--max-unavailable", "1"]),
         (64, "budget_invalid", ["acquire", "x", "--budget-of", "s", "--min-available", "100%"]),
-        (64, "usage", ["run", "x"]), (64, "usage", ["check", "x"]), (64, "usage", ["check", "x", "--token", "0"]),
-        (64, "usage", ["transfer", "x", "--claim", "1"]), (64, "usage", ["quota", "set", "x", "many"]),
-        (64, "usage", ["service", "register", "s"]), (64, "usage", ["watch", "x", "--from", "nonsense"]),
-        (64, "usage", ["settings", "set", "nonsense", "1"]), (64, "name_invalid", ["history", ""]),
+        (64, "usage", ["run", "x"]),
+        (64, "usage", ["check", "x"]),
+        (64, "usage", ["check", "x", "--token", "0"]),
+        (64, "usage", ["transfer", "x", "--claim", "1"]),
+        (64, "usage", ["quota", "set", "x", "many"]),
+        (64, "usage", ["service", "register", "s"]),
+        (64, "usage", ["watch", "x", "--from", "nonsense"]),
+        (64, "usage", ["settings", "set", "nonsense", "1"]),
+        (64, "name_invalid", ["history", ""]),
         (64, "name_invalid", ["service", "lookup", ""]),
         (79, "claim_unknown", ["break", "x", "--claim", "999999"]),
         (79, "claim_unknown", ["revoke", "x", "--claim", "999999"]),
@@ -486,11 +535,7 @@ def bad_words(line):
     for status, code, words in cases:
         line.failure(status, code, *words)
     status, output, error = line.run("get", "x", "-o", "yaml")
-    expect_equal((status, output), (64, ""), f"exit status and output with an unknown format ({error})")
-    status, _, error = processes.run(
-        ["sh", "-c", 'exec "$@" >&-', "sh", line.binary, "get", "x"], 30, env=line.environment)
-    expect_equal(status, 74, f"exit status with standard output closed ({error.strip()})")
+    assert (status, output) == (64, ""), f"exit status and output with an unknown format ({error})"
+    status, _, error = processes.run(["sh", "-c", 'exec "$@" >&-', "sh", line.binary, "get", "x"], 30, env=line.environment)
+    assert status == 74, f"exit status with standard output closed ({error.strip()})"
     return len(cases) + 2
-
-
-bad_input.seconds = 90

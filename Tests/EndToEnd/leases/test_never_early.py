@@ -1,11 +1,14 @@
 """A lease is never granted to another client before its TTL has passed."""
+
 import random
 import threading
 import time
 
-from client import Refused, UnknownOutcome
-from cluster import Cluster
-from proof import boot_time, expect, expect_equal, percentile, say, wait_for
+import pytest
+
+from harness.client import Refused, UnknownOutcome
+from harness.cluster import Cluster
+from harness.timing import boot_time, percentile, say, wait_for
 
 TTLS = [0.5, 0.7, 1.0, 1.5, 2.5, 4.0]
 NAMES_EACH = 12
@@ -49,15 +52,15 @@ class Contender(threading.Thread):
         try:
             _, token, _ = self.client.acquire(tenure.name, 60, holder="contender")
         except Refused as refused:
-            expect(refused.code == "held", f"an acquire of {tenure.name} was refused with {refused.code}")
-            expect_equal(refused.answer["error"]["token"], tenure.token, f"token of the holder of {tenure.name}")
+            assert refused.code == "held", f"an acquire of {tenure.name} was refused with {refused.code}"
+            assert refused.answer["error"]["token"] == tenure.token, f"token of the holder of {tenure.name}"
             return
         except UnknownOutcome:
             return
         tenure.granted_again = self.client.replied
         early = tenure.sent + tenure.ttl - tenure.granted_again
-        expect(early <= 0, f"{tenure.name} was granted again {early * 1000:.3f} ms before its TTL of {tenure.ttl} s")
-        expect(token > tenure.token, f"{tenure.name} was granted under token {token} after token {tenure.token}")
+        assert early <= 0, f"{tenure.name} was granted again {early * 1000:.3f} ms before its TTL of {tenure.ttl} s"
+        assert token > tenure.token, f"{tenure.name} was granted under token {token} after token {tenure.token}"
         self.open.remove(tenure)
 
 
@@ -69,14 +72,14 @@ def hold(cluster, label, ttls):
         for ttl in ttls:
             name = f"{label}/{ttl}/{number:02}"
             claim, token, valid_for = holder.acquire(name, ttl)
-            expect(valid_for <= ttl, f"an acquire with a TTL of {ttl} s is valid for {valid_for} s")
+            assert valid_for <= ttl, f"an acquire with a TTL of {ttl} s is valid for {valid_for} s"
             tenures.append(Tenure(name, ttl, claim, token, holder.sent))
     for _ in range(random.randrange(1, 4)):
         time.sleep(0.05)
         for tenure in tenures[::2]:
             status = holder.renew([(tenure.claim, tenure.name)])[0]
             if status["state"] == "holding":
-                expect(status["valid_for"] <= tenure.ttl, f"a renewal is valid for {status['valid_for']} s")
+                assert status["valid_for"] <= tenure.ttl, f"a renewal is valid for {status['valid_for']} s"
                 tenure.sent = holder.sent
     return tenures
 
@@ -100,7 +103,8 @@ def contend(cluster, tenures, disturb=None):
     return late, sum(contender.polls for contender in contenders)
 
 
-def never_early(stage):
+@pytest.mark.timeout(75)
+def test_never_early(stage):
     """No lease is granted again before its TTL has passed, even if the leader is killed meanwhile."""
     cluster = Cluster(stage, "never-early")
     cluster.start()
@@ -127,9 +131,8 @@ def never_early(stage):
 
 
 def report(how, tenures, late, polls):
-    say(f"{how}: {len(tenures)} leases with TTLs of {min(t.ttl for t in tenures)} to {max(t.ttl for t in tenures)} s, "
+    say(
+        f"{how}: {len(tenures)} leases with TTLs of {min(t.ttl for t in tenures)} to {max(t.ttl for t in tenures)} s, "
         f"{polls} attempts: none granted early; delay {min(late) * 1000:.0f} / {percentile(late, 0.5) * 1000:.0f} / "
-        f"{max(late) * 1000:.0f} ms (min, median, max; goal {GOAL * 1000:.0f})")
-
-
-never_early.seconds = 75
+        f"{max(late) * 1000:.0f} ms (min, median, max; goal {GOAL * 1000:.0f})"
+    )

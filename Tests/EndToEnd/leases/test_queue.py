@@ -1,11 +1,14 @@
 """A long queue for one lease, with a change of leader in between."""
+
 import select
 import struct
 
-import wire
-from client import Connection
-from cluster import Cluster
-from proof import boot_time, expect, expect_equal, percentile, say
+import pytest
+
+from harness import wire
+from harness.client import Connection
+from harness.cluster import Cluster
+from harness.timing import boot_time, percentile, say
 
 NAME = "jobs/wanted"
 WAITERS = 1000
@@ -34,34 +37,35 @@ class Waiter:
         """Sends a command to the connected node, which must answer it."""
         self.sequence += 1
         answer = self.connection.ask(wire.COMMAND, make(self.instance, self.sequence, 0), timeout=10)
-        expect_equal((answer["kind"], wire.code_of(answer)), ("outcome", None), f"answer to waiter {self.number}")
+        assert (answer["kind"], wire.code_of(answer)) == ("outcome", None), f"answer to waiter {self.number}"
         return answer
 
     def queue(self):
         """Enters the queue. Returns the position."""
         answer = self.ask(lambda *header: wire.acquire(*header, NAME.encode(), int(TTL * 1e9), wait=FOREVER))
         self.claim = answer["claim"]
-        expect_equal(answer["status"]["state"], "waiting", f"state of waiter {self.number}")
+        assert answer["status"]["state"] == "waiting", f"state of waiter {self.number}"
         return answer["status"]["position"]
 
     def receive_grant(self):
         """Waits for the message that reports the grant."""
         kind, body = self.connection.receive(5)
-        expect_equal((kind, body[0]), (wire.PUSH, GRANTED), f"message to waiter {self.number}")
-        expect_equal(struct.unpack_from("<Q", body, 1)[0], self.claim, "claim in the message")
+        assert (kind, body[0]) == (wire.PUSH, GRANTED), f"message to waiter {self.number}"
+        assert struct.unpack_from("<Q", body, 1)[0] == self.claim, "claim in the message"
 
     def confirm(self):
         """Renews the claim. Returns the token."""
         answer = self.connection.ask(wire.COMMAND, wire.renew([(self.claim, NAME.encode())]), timeout=5)
         status = answer["statuses"][0]
-        expect_equal(status["state"], "holding", f"state of waiter {self.number} after the message")
+        assert status["state"] == "holding", f"state of waiter {self.number} after the message"
         return status["token"]
 
     def release(self):
         self.ask(lambda *header: wire.release(*header, self.claim, NAME.encode()))
 
 
-def queue(stage):
+@pytest.mark.timeout(120)
+def test_queue(stage):
     """1,000 clients wait for one lease. Each gets it in turn with a single message, and the others get none."""
     cluster = Cluster(stage, "queue")
     leader = cluster.start()
@@ -70,7 +74,7 @@ def queue(stage):
     waiters = [Waiter(number) for number in range(1, WAITERS + 1)]
     for waiter in waiters:
         waiter.connect(leader.client_address)
-        expect_equal(waiter.queue(), waiter.number, "queue position")
+        assert waiter.queue() == waiter.number, "queue position"
     client.release(claim, NAME)
 
     delays = []
@@ -79,7 +83,7 @@ def queue(stage):
         waiter.receive_grant()
         delays.append(boot_time() - began)
         latest = waiter.confirm()
-        expect(latest > token, f"token {latest} was granted after {token}")
+        assert latest > token, f"token {latest} was granted after {token}"
         token = latest
         if index % 50 == 0:
             expect_no_messages(waiters[index:])
@@ -89,11 +93,13 @@ def queue(stage):
             for other in waiters[index:]:
                 other.connect(leader.client_address)
         waiter.release()
-    expect_equal(client.get(NAME)["holders"], [], "holders at the end")
+    assert client.get(NAME)["holders"] == [], "holders at the end"
     for waiter in waiters:
         waiter.connection.close()
-    say(f"{WAITERS} waiters got the lease in order, with a new leader in between; from release to the next grant "
-        f"{percentile(delays, 0.5) * 1000:.1f} ms (median), at most {max(delays) * 1000:.0f} ms")
+    say(
+        f"{WAITERS} waiters got the lease in order, with a new leader in between; from release to the next grant "
+        f"{percentile(delays, 0.5) * 1000:.1f} ms (median), at most {max(delays) * 1000:.0f} ms"
+    )
 
 
 def expect_no_messages(waiters):
@@ -101,7 +107,4 @@ def expect_no_messages(waiters):
     poller = select.poll()
     for waiter in waiters:
         poller.register(waiter.connection.socket, select.POLLIN)
-    expect_equal(len(poller.poll(20)), 0, "waiters that received a message out of turn")
-
-
-queue.seconds = 120
+    assert len(poller.poll(20)) == 0, "waiters that received a message out of turn"

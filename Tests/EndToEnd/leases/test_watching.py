@@ -1,12 +1,15 @@
 """`leasehold watch`: events are complete, in order and without duplicates, for many watchers and during failovers."""
+
 import json
 import signal
 import threading
 
-import processes
-from cluster import Cluster
-from command_line import BENCH, CommandLine
-from proof import boot_time, expect, expect_equal, say, wait_for
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.command_line import BENCH, CommandLine
+from harness.timing import boot_time, say, wait_for
 
 WATCHERS = 1000
 CHANGES = 1000
@@ -16,9 +19,7 @@ TTL = 2.0
 #: More updates than nodes keep.
 UPDATES = 4500
 FILLING = b"." * 4080
-EVENT = [
-    "position", "event", "name", "claim", "token", "holder", "value", "by", "note", "successor", "succeeded", "time_ms",
-]
+EVENT = ["position", "event", "name", "claim", "token", "holder", "value", "by", "note", "successor", "succeeded", "time_ms"]
 
 
 class Watch:
@@ -27,10 +28,23 @@ class Watch:
     def __init__(self, cluster, name, position, number):
         self.path = f"{cluster.directory}/watch-{number}"
         # Each watcher starts at another node.
-        addresses = cluster.addresses[number % 3:] + cluster.addresses[:number % 3]
+        addresses = cluster.addresses[number % 3 :] + cluster.addresses[: number % 3]
         self.process = processes.start(
-            [cluster.binary, "watch", name, "--exact", "--from", str(position), "-o", "jsonl", "--endpoints",
-             ",".join(addresses)], stdout=open(self.path, "wb"), stderr=open(f"{self.path}.log", "wb"))
+            [
+                cluster.binary,
+                "watch",
+                name,
+                "--exact",
+                "--from",
+                str(position),
+                "-o",
+                "jsonl",
+                "--endpoints",
+                ",".join(addresses),
+            ],
+            stdout=open(self.path, "wb"),
+            stderr=open(f"{self.path}.log", "wb"),
+        )
 
     def events(self):
         """The events so far: position, event, and the number at the start of the value."""
@@ -39,7 +53,7 @@ class Watch:
             for line in file:
                 if line.endswith("\n"):
                     event = json.loads(line)
-                    expect_equal(list(event), EVENT, "keys of an event")
+                    assert list(event) == EVENT, "keys of an event"
                     place = tuple(int(part) for part in event["position"].split("."))
                     value = event["value"] and int(event["value"].split(".")[0])
                     found.append((place, event["event"], value))
@@ -64,8 +78,7 @@ class Renewals(threading.Thread):
     def __init__(self, cluster, count=50):
         super().__init__(daemon=True)
         self.client = cluster.client(timeout=TTL, attempt=0.5)
-        self.claims = [
-            (self.client.acquire(f"renewed/{number}", TTL)[0], f"renewed/{number}") for number in range(count)]
+        self.claims = [(self.client.acquire(f"renewed/{number}", TTL)[0], f"renewed/{number}") for number in range(count)]
         self.longest, self.rounds = 0.0, 0
         self.failure = None
         self._over = threading.Event()
@@ -74,7 +87,7 @@ class Renewals(threading.Thread):
         try:
             while not self._over.wait(TTL / 3):
                 states = {status["state"] for status in self.client.renew(self.claims)}
-                expect_equal(states, {"holding"}, "statuses of renewed leases")
+                assert states == {"holding"}, "statuses of renewed leases"
                 self.longest = max(self.longest, self.client.replied - self.client.first_sent)
                 self.rounds += 1
         except BaseException as failure:  # Raised again by finish().
@@ -85,18 +98,21 @@ class Renewals(threading.Thread):
         self.join(10)
         if self.failure:
             raise self.failure
-        expect(self.rounds > 0 and not self.is_alive(), "the renewals did not stop")
+        assert self.rounds > 0 and not self.is_alive(), "the renewals did not stop"
 
 
-def watching(stage):
+@pytest.mark.timeout(100)
+def test_watching(stage):
     """1,000 watchers receive 1,000 events a second each, without losses or duplicates. A stopped one must resynchronize."""
     cluster = Cluster(stage, "watching")
     cluster.start()
     renewals = Renewals(cluster)
     renewals.start()
     many(cluster)
-    say(f"meanwhile {len(renewals.claims)} leases with a TTL of {TTL:g} s were renewed, each within "
-        f"{renewals.longest * 1000:.0f} ms")
+    say(
+        f"meanwhile {len(renewals.claims)} leases with a TTL of {TTL:g} s were renewed, each within "
+        f"{renewals.longest * 1000:.0f} ms"
+    )
     sleeper(cluster)
     renewals.finish()
 
@@ -105,13 +121,27 @@ def many(cluster):
     """Every watcher receives every event once and in order. bench counts violations as errors."""
     line = CommandLine(cluster.binary, cluster.endpoints)
     found = line.value(
-        BENCH, "bench", "--workload", "watch", "--connections", str(WATCHERS), "--changes", str(CHANGES), "--seconds",
-        str(SECONDS), "--prefix", "many/", seconds=50)
-    expect_equal((found["errors"], found["unknown"]), (0, 0), "wrong events, and watchers that had to resynchronize")
-    expect(found["ops"] >= WATCHERS * CHANGES, f"only {found['ops']} events were received")
-    expect_equal(found["ops"] % WATCHERS, 0, "events beyond the same number for each watcher")
-    say(f"{WATCHERS} watchers received {found['ops'] // WATCHERS} events each in {found['seconds']:.0f} s, with a delay of "
-        f"{found['p50_us'] / 1000:.0f} ms (median) and {found['p99_us'] / 1000:.0f} ms (p99)")
+        BENCH,
+        "bench",
+        "--workload",
+        "watch",
+        "--connections",
+        str(WATCHERS),
+        "--changes",
+        str(CHANGES),
+        "--seconds",
+        str(SECONDS),
+        "--prefix",
+        "many/",
+        seconds=50,
+    )
+    assert (found["errors"], found["unknown"]) == (0, 0), "wrong events, and watchers that had to resynchronize"
+    assert found["ops"] >= WATCHERS * CHANGES, f"only {found['ops']} events were received"
+    assert found["ops"] % WATCHERS == 0, "events beyond the same number for each watcher"
+    say(
+        f"{WATCHERS} watchers received {found['ops'] // WATCHERS} events each in {found['seconds']:.0f} s, with a delay of "
+        f"{found['p50_us'] / 1000:.0f} ms (median) and {found['p99_us'] / 1000:.0f} ms (p99)"
+    )
 
 
 def sleeper(cluster):
@@ -133,7 +163,9 @@ def sleeper(cluster):
     took = boot_time() - began
     wait_for(lambda: all(watch.has_heard(UPDATES) for watch in watches), 10, "the last event at all watchers")
     asleep.process.send_signal(signal.SIGCONT)
-    wait_for(lambda: "resync_required" in {event for _, event, _ in asleep.events()}, 15, "resync_required at the resumed watcher")
+    wait_for(
+        lambda: "resync_required" in {event for _, event, _ in asleep.events()}, 15, "resync_required at the resumed watcher"
+    )
     client.update(claim, "counted", b"%d." % (UPDATES + 1))
     client.release(claim, "counted")
     everything = [(None, "updated", number) for number in range(UPDATES + 2)] + [(None, "released", None)]
@@ -141,22 +173,23 @@ def sleeper(cluster):
         wait_for(lambda: watch.events()[-1][1] == "released", 10, "the release at a watcher")
         watch.stop()
     first, second = (watch.events() for watch in watches)
-    expect_equal([(None, *event[1:]) for event in first], everything, "events of the lease")
-    expect(first == second, "two watchers received different events")
-    expect_equal(sorted({place for place, _, _ in first}), [place for place, _, _ in first], "order of the positions")
+    assert [(None, *event[1:]) for event in first] == everything, "events of the lease"
+    assert first == second, "two watchers received different events"
+    assert sorted({place for place, _, _ in first}) == [place for place, _, _ in first], "order of the positions"
     check_resumed_watcher(asleep.events(), first)
-    say(f"{UPDATES} updates of 4 KiB in {took:.1f} s with a failover: received once and in order; the resumed watcher had to "
-        "resynchronize")
+    say(
+        f"{UPDATES} updates of 4 KiB in {took:.1f} s with a failover: received once and in order; the resumed watcher had to "
+        "resynchronize"
+    )
 
 
 def check_resumed_watcher(received, everything):
     """Expects the events before the stop, then resync_required, then all events after that position."""
     index = [event for _, event, _ in received].index("resync_required")
     resync_position = received[index][0]
-    expect(received[:index] == everything[:index], "the watcher received wrong events before it was stopped")
+    assert received[:index] == everything[:index], "the watcher received wrong events before it was stopped"
     rest = [event for event in everything if event[0] > resync_position + (1 << 32,) * (2 - len(resync_position))]
-    expect(received[index + 1:] == rest, f"wrong events after {resync_position}: {received[index + 1:][:5]} …, expected {len(rest)}")
-    expect(len(rest) < len(everything) - index, "no events were discarded, but resync_required was reported")
-
-
-watching.seconds = 100
+    assert received[index + 1 :] == rest, (
+        f"wrong events after {resync_position}: {received[index + 1 :][:5]} …, expected {len(rest)}"
+    )
+    assert len(rest) < len(everything) - index, "no events were discarded, but resync_required was reported"

@@ -1,15 +1,19 @@
 """Backups of a lost cluster, and new clusters that are restored from them."""
+
 import shutil
 import time
 
-from cluster import Cluster
-from command_line import CommandLine
-from proof import expect, expect_equal, say
+import pytest
+
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import say
 
 LEASES = 200
 
 
-def backups(stage):
+@pytest.mark.timeout(120)
+def test_backups(stage):
     """Saves, destroys and restores a cluster, twice. All leases are there, and no token is issued twice."""
     cluster = Cluster(stage, "lost")
     cluster.start()
@@ -34,7 +38,7 @@ def backups(stage):
         # New tokens depend on the clock's second, so two restores within a second would share tokens.
         time.sleep(1.1)
     shared = set(tokens[1]) & set(tokens[2])
-    expect_equal(shared, set(), "tokens that both restored clusters issued")
+    assert shared == set(), "tokens that both restored clusters issued"
     say(f"restored twice: {len(tokens[1])} and {len(tokens[2])} new tokens, all above {last}, none issued twice")
 
 
@@ -46,8 +50,19 @@ def damaged(line, file):
     with open(f"{file}.damaged", "wb") as flipped:
         flipped.write(data)
     value = line.failure(65, "snapshot_corrupt", "snapshot", "inspect", f"{file}.damaged")
-    line.failure(65, "snapshot_corrupt", "snapshot", "restore", f"{file}.damaged", "--data", f"{file}.nowhere", "--id", "1",
-                 "--cluster", "1=127.0.0.1:1/127.0.0.1:2")
+    line.failure(
+        65,
+        "snapshot_corrupt",
+        "snapshot",
+        "restore",
+        f"{file}.damaged",
+        "--data",
+        f"{file}.nowhere",
+        "--id",
+        "1",
+        "--cluster",
+        "1=127.0.0.1:1/127.0.0.1:2",
+    )
     say(f"a damaged backup is refused: {value['message']}")
 
 
@@ -55,21 +70,34 @@ def restored(stage, line, file, number, held, last):
     """Restores a cluster from the backup. Returns the tokens that it issues."""
     cluster = Cluster(stage, f"restored-{number}", nodes=1)
     node = cluster.nodes[1]
-    line.value(None, "snapshot", "restore", file, "--data", node.data, "--id", "1", "--cluster", cluster.members,
-               "--no-quarantine", "--block", "client/stolen")
+    line.value(
+        None,
+        "snapshot",
+        "restore",
+        file,
+        "--data",
+        node.data,
+        "--id",
+        "1",
+        "--cluster",
+        cluster.members,
+        "--no-quarantine",
+        "--block",
+        "client/stolen",
+    )
     node.start()
     cluster.ready()
     blocked = CommandLine(stage.binary, cluster.endpoints).value(None, "rights", "show")["blocked"]
-    expect_equal(blocked, ["client/stolen"], "principals that the restore has blocked")
+    assert blocked == ["client/stolen"], "principals that the restore has blocked"
     client = cluster.client()
     name, (claim, _) = next(iter(held.items()))
     statuses = client.renew([(claim, name)])
-    expect_equal((statuses[0]["state"], statuses[0].get("reason")), ("ended", "restored"), "renewal of an old claim")
+    assert (statuses[0]["state"], statuses[0].get("reason")) == ("ended", "restored"), "renewal of an old claim"
     for other in (2, 3):
         cluster.join(other)
         end = time.monotonic() + 20
         while line.run("member", "promote", str(other), "--endpoints", cluster.endpoints)[0] != 0:
-            expect(time.monotonic() < end, f"node {other} of the restored cluster was not promoted")
+            assert time.monotonic() < end, f"node {other} of the restored cluster was not promoted"
             time.sleep(0.2)
     cluster.ready()
     # Any of the three nodes may lead by now.
@@ -78,12 +106,9 @@ def restored(stage, line, file, number, held, last):
     for name in list(held)[:50]:
         # Other names than in the backup, because those are still held until their TTL has passed.
         tokens.append(client.acquire(f"new/{name}", 600)[1])
-    expect(min(tokens) > last, f"the restored cluster issued token {min(tokens)}, but {last} was issued before")
+    assert min(tokens) > last, f"the restored cluster issued token {min(tokens)}, but {last} was issued before"
     leases = client.list("kept/")
-    expect_equal(len(leases), len(held), "number of leases in the restored cluster")
+    assert len(leases) == len(held), "number of leases in the restored cluster"
     cluster.agree()
     cluster.stop()
     return tokens
-
-
-backups.seconds = 120

@@ -1,11 +1,14 @@
 """Membership changes under load."""
+
 import time
 
-import history
-from cluster import Cluster
-from command_line import STATUS, CommandLine
-from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.kills import Bench, report_benches, report_writers
+import pytest
+
+from harness import history
+from harness.cluster import Cluster
+from harness.command_line import STATUS, CommandLine
+from harness.timing import boot_time, milliseconds, say, wait_for
+from harness.workload import Bench, report_benches, report_writers
 
 WRITERS = 2
 PAUSE = 0.3
@@ -26,8 +29,7 @@ def change(line, *words):
         if status == 0:
             return
         is_transient = any(code in error for code in ('"not_caught_up"', '"change_in_progress"', '"overloaded"'))
-        expect(
-            is_transient and boot_time() < end, f"member {' '.join(words)} failed with {status}: {error.strip()[-300:]}")
+        assert is_transient and boot_time() < end, f"member {' '.join(words)} failed with {status}: {error.strip()[-300:]}"
         time.sleep(0.2)
 
 
@@ -35,12 +37,15 @@ def joined(cluster, line, number):
     """Starts a node with an empty directory, and waits until it is a learner."""
     node = cluster.join(number)
     wait_for(
-        lambda: number in [member["id"] for member in line.value(["members"], "member", "list")["members"]], 20,
-        f"node {number} to join")
+        lambda: number in [member["id"] for member in line.value(["members"], "member", "list")["members"]],
+        20,
+        f"node {number} to join",
+    )
     return node
 
 
-def members(stage):
+@pytest.mark.timeout(300)
+def test_members(stage):
     """Changes a cluster from three to five nodes, replaces the first three, and removes two, under load.
 
     Then moves nodes to other addresses, and tries to add a node of another cluster.
@@ -60,7 +65,7 @@ def members(stage):
     for number in (4, 5):
         joined(cluster, line, number)
         change(line, "promote", str(number))
-    expect_equal(voters(line), [1, 2, 3, 4, 5], "voters after two promotions")
+    assert voters(line) == [1, 2, 3, 4, 5], "voters after two promotions"
     say(f"two nodes were added in {milliseconds(boot_time() - began)}")
     for old, new in ((1, 6), (2, 7), (3, 8)):
         joined(cluster, line, new)
@@ -69,14 +74,14 @@ def members(stage):
         change_is_known(cluster, old)
         cluster.forget(cluster.nodes[old])
         time.sleep(PAUSE)
-    expect_equal(voters(line), [4, 5, 6, 7, 8], "voters after the replacement of the first three")
+    assert voters(line) == [4, 5, 6, 7, 8], "voters after the replacement of the first three"
     # One of them is the leader, which transfers leadership first.
     for number in (cluster.leader().id, next(iter(sorted(set(voters(line)) - {cluster.leader().id})))):
         change(line, "remove", str(number))
         change_is_known(cluster, number)
         cluster.forget(cluster.nodes[number])
         time.sleep(PAUSE)
-    expect_equal(len(voters(line)), 3, "number of voters at the end")
+    assert len(voters(line)) == 3, "number of voters at the end"
     took = boot_time() - began
     for load in writers + benches:
         load.finish()
@@ -103,7 +108,7 @@ def check_history(cluster, writers):
     leases = client.list("own/")
     grants = history.verify(writers, leases)
     renewals = sum(writer.renewals for writer in writers)
-    expect(grants > 0 and renewals > 0, "the writers did nothing")
+    assert grants > 0 and renewals > 0, "the writers did nothing"
     say(f"independent check: {grants} grants are held under their tokens on new nodes, after {renewals} renewals")
 
 
@@ -132,7 +137,7 @@ def moved(cluster, line, node, ask=None):
     cluster.ready()
     cluster.agree()
     shown = {status["id"]: status for status in line.value(STATUS, "status")["nodes"]}
-    expect_equal((shown[node.id]["peer_address"], shown[node.id]["client_address"]), own, "addresses in the status")
+    assert (shown[node.id]["peer_address"], shown[node.id]["client_address"]) == own, "addresses in the status"
     return took
 
 
@@ -159,10 +164,11 @@ def moves(stage):
     leader.start()
     wait_for(lambda: leader.status() is not None, 10, "an answer of the moved node")
     first.failure(69, "unreachable", "member", "add", f"127.0.0.1:{cluster.base + 9}", "--timeout", "2s")
-    took.append(moved(
-        cluster, first, leader, lambda: first.value(["members"], "member", "add", leader.client_address)))
-    expect_equal(first.value(["members"], "member", "add", leader.client_address)["members"],
-                 first.value(["members"], "member", "list")["members"], "result of member add without a change")
+    took.append(moved(cluster, first, leader, lambda: first.value(["members"], "member", "add", leader.client_address)))
+    assert (
+        first.value(["members"], "member", "add", leader.client_address)["members"]
+        == first.value(["members"], "member", "list")["members"]
+    ), "result of member add without a change"
     # The last node, whose --join names an address where no node is any more. It asks the members that it knows.
     line = CommandLine(stage.binary, f"{follower.client_address},{leader.client_address}")
     move(cluster, last)
@@ -175,10 +181,12 @@ def moves(stage):
     last.start()
     cluster.ready()
     cluster.agree()
-    expect_equal(known(line), before, "addresses after another start")
+    assert known(line) == before, "addresses after another start"
     line.value(None, "renew", "stays", "--claim", lease["claim"])
-    say("a follower, the leader, and a node with an outdated --join have moved; the cluster knew them after "
-        + ", ".join(milliseconds(time_taken) for time_taken in took))
+    say(
+        "a follower, the leader, and a node with an outdated --join have moved; the cluster knew them after "
+        + ", ".join(milliseconds(time_taken) for time_taken in took)
+    )
 
 
 def foreign(stage, cluster, line):
@@ -187,10 +195,22 @@ def foreign(stage, cluster, line):
     other.start()
     before = known(line)
     line.failure(78, "wrong_identity", "member", "add", other.nodes[1].client_address)
-    expect_equal(known(line), before, "members after the refusal")
+    assert known(line) == before, "members after the refusal"
     line.failure(
-        64, "usage", "serve", "--id", "99", "--data", f"{cluster.directory}/99", "--listen-client",
-        f"0.0.0.0:{other.base + 9}", "--listen-peer", f"127.0.0.1:{other.base + 109}", "--join", cluster.endpoints)
+        64,
+        "usage",
+        "serve",
+        "--id",
+        "99",
+        "--data",
+        f"{cluster.directory}/99",
+        "--listen-client",
+        f"0.0.0.0:{other.base + 9}",
+        "--listen-peer",
+        f"127.0.0.1:{other.base + 109}",
+        "--join",
+        cluster.endpoints,
+    )
     say("a node of another cluster is refused with exit 78, and a wildcard address with exit 64")
 
 
@@ -206,11 +226,8 @@ def refused(line, cluster):
         if '"loses_quorum"' in error or boot_time() >= end:
             break
         time.sleep(0.2)
-    expect(status == 69 and '"loses_quorum"' in error, f"the removal of a required voter was not refused: {error}")
+    assert status == 69 and '"loses_quorum"' in error, f"the removal of a required voter was not refused: {error}"
     line.failure(64, "member_unknown", "member", "remove", "77")
     cluster.nodes[left[0]].start()
     cluster.ready()
     say("the removal of a required voter is refused with exit 69")
-
-
-members.seconds = 300

@@ -1,7 +1,10 @@
 """Nodes that return with other addresses, and a cluster that grows by a longer list."""
-from cluster import Cluster
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
+
+import pytest
+
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import boot_time, milliseconds, say, wait_for
 
 
 def known(line):
@@ -19,8 +22,7 @@ def all_moved(cluster, line, how):
         host = "127.0.0." + str(int(client[0].rsplit(".", 1)[1]) + 10)
         # The first move changes the ports too, so that the nodes find each other only by the list.
         shift = 4 if how == "--cluster" else 0
-        node.client_address, node.peer_address = (
-            f"{host}:{int(client[1]) + shift}", f"{host}:{int(peer[1]) + shift}")
+        node.client_address, node.peer_address = (f"{host}:{int(client[1]) + shift}", f"{host}:{int(peer[1]) + shift}")
     for node in cluster.nodes.values():
         node.join = cluster.endpoints if how == "--join" else None
         node.start()
@@ -28,7 +30,7 @@ def all_moved(cluster, line, how):
     cluster.leader(seconds=10)
     took = boot_time() - began
     line = CommandLine(line.binary, cluster.endpoints)
-    expect(line.value(None, "get", "moved/lease")["holders"], "the lease was lost during the move")
+    assert line.value(None, "get", "moved/lease")["holders"], "the lease was lost during the move"
     wanted = {node.id: (node.peer_address, node.client_address) for node in cluster.nodes.values()}
     wait_for(lambda: known(line) == wanted, 10, "the new addresses in the membership")
     say(f"all nodes moved, started with {how}: new leader after {milliseconds(took)}")
@@ -52,14 +54,15 @@ def scaled(stage):
     began = boot_time()
     line = CommandLine(stage.binary, cluster.endpoints)
     wait_for(lambda: sorted(known(line)) == [1, 2, 3, 4, 5], 15, "both new nodes to join")
-    expect_equal(
-        [member["id"] for member in line.value(["members"], "member", "list")["members"] if member["voter"]], [1, 2, 3],
-        "voters before the promotion of the new nodes")
+    assert [member["id"] for member in line.value(["members"], "member", "list")["members"] if member["voter"]] == [1, 2, 3], (
+        "voters before the promotion of the new nodes"
+    )
     cluster.ready()
     say(f"two nodes of a longer list were learners after {milliseconds(boot_time() - began)}")
 
 
-def moving(stage):
+@pytest.mark.timeout(90)
+def test_moving(stage):
     """Moves all nodes to new addresses twice, and adds nodes by listing them."""
     cluster = Cluster(stage, "moving", snapshot_log=2 << 20)
     cluster.start()
@@ -68,6 +71,3 @@ def moving(stage):
     for how in ("--cluster", "--join"):
         line = all_moved(cluster, line, how)
     scaled(stage)
-
-
-moving.seconds = 90

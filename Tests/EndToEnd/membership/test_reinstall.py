@@ -1,12 +1,16 @@
 """Clusters whose data directories are all deleted."""
+
 import shutil
 
-from cluster import Cluster
-from command_line import CommandLine
-from proof import expect, expect_equal, say, wait_for
+import pytest
+
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import say, wait_for
 
 
-def reinstall(stage):
+@pytest.mark.timeout(90)
+def test_reinstall(stage):
     """A reinstalled cluster continues above the old tokens. --expect-cluster forbids the bootstrap."""
     cluster = Cluster(stage, "reinstall")
     founders = list(cluster.nodes.values())
@@ -20,28 +24,25 @@ def reinstall(stage):
     for node in founders:
         node.start(expect_cluster=old)
     refusing = wait_for(lambda: [node for node in founders if not node.is_running], 10, "exit of an empty node")[0]
-    expect_equal(refusing.gone(), 78, "exit status of an empty node that expects a cluster")
-    expect(not any(" bootstrapped " in node.said() for node in founders), "a cluster was bootstrapped")
+    assert refusing.gone() == 78, "exit status of an empty node that expects a cluster"
+    assert not any(" bootstrapped " in node.said() for node in founders), "a cluster was bootstrapped"
 
     delete_data(cluster)
     cluster.start()
     after = cluster.client().acquire("db/19", 60)[1]
-    expect(before < after < 1 << 53, f"token {after} after the reinstall, {before} before")
+    assert before < after < 1 << 53, f"token {after} after the reinstall, {before} before"
 
     new = line.value(None, "status")["cluster"]
     founders[2].kill()
     founders[2].start(expect_cluster=old)
-    expect_equal(founders[2].exit_within(10), 78, "exit status with the directory of another cluster")
+    assert founders[2].exit_within(10) == 78, "exit status with the directory of another cluster"
     founders[2].start(expect_cluster=new)
     cluster.options["expect-cluster"] = new
     learner = cluster.join(4)
     cluster.ready()
     cluster.agree()
-    expect(" snapshot_installed " not in learner.said(), "the new member did not get the log from its first entry")
+    assert " snapshot_installed " not in learner.said(), "the new member did not get the log from its first entry"
     say(f"token {after} follows {before}; with --expect-cluster, empty nodes exit with 78, and a new member joins")
-
-
-reinstall.seconds = 90
 
 
 def delete_data(cluster):

@@ -1,11 +1,14 @@
 """Snapshots keep the log short, and bring back nodes that were down."""
+
 import os
 import pathlib
 
-from cluster import Cluster
-from command_line import BENCH, CommandLine
-from proof import expect, expect_equal, milliseconds, boot_time, say, wait_for
-from scenarios.audit import check_gaps
+import pytest
+
+from harness.access import check_gaps
+from harness.cluster import Cluster
+from harness.command_line import BENCH, CommandLine
+from harness.timing import boot_time, milliseconds, say, wait_for
 
 LOG = 1 << 20
 #: The state remembers ended claims, so it grows with each operation. These write 7 MB of log, and leave 0.8 MB of state.
@@ -32,11 +35,15 @@ def wait_until_small(nodes):
     snapshot files of less than `LOG` each.
     """
     for node in nodes:
-        wait_for(lambda: size(node.data, "**/*.seg") <= 2.25 * LOG and size(node.data) <= 4.5 * LOG, 20,
-                 f"a small data directory of node {node.id}")
+        wait_for(
+            lambda: size(node.data, "**/*.seg") <= 2.25 * LOG and size(node.data) <= 4.5 * LOG,
+            20,
+            f"a small data directory of node {node.id}",
+        )
 
 
-def snapshots(stage):
+@pytest.mark.timeout(120)
+def test_snapshots(stage):
     """Data directories stay small under load. A node that was down catches up by a snapshot."""
     cluster = Cluster(stage, "snapshots", snapshot_log=LOG, audit=f"{stage.directory}/{{id}}.audit")
     cluster.start()
@@ -50,19 +57,20 @@ def snapshots(stage):
     line = CommandLine(stage.binary, cluster.endpoints)
     results = []
     for _ in range(ROUNDS):
-        results.append(
-            line.value(BENCH, "bench", "--workload", "cycle", "--connections", "32", "--count", str(OPERATIONS)))
+        results.append(line.value(BENCH, "bench", "--workload", "cycle", "--connections", "32", "--count", str(OPERATIONS)))
         wait_until_small(others)
-    expect_equal(sum(result["errors"] for result in results), 0, "errors under load")
+    assert sum(result["errors"] for result in results) == 0, "errors under load"
     operations, gap = sum(result["ops"] for result in results), max(result["gap_ms_max"] for result in results)
     taken = sorted(node.said().count(" snapshot_taken ") for node in others)
-    say(f"{operations} operations, longest gap {gap} ms; snapshots {taken}, largest directory afterwards "
-        f"{max(size(node.data) for node in others) / 1e6:.1f} MB with a snapshot every {LOG / 1e6:.1f} MB of log")
+    say(
+        f"{operations} operations, longest gap {gap} ms; snapshots {taken}, largest directory afterwards "
+        f"{max(size(node.data) for node in others) / 1e6:.1f} MB with a snapshot every {LOG / 1e6:.1f} MB of log"
+    )
 
     began = boot_time()
     away.start()
     cluster.agree()
-    expect(" snapshot_installed " in away.said(), f"node {away.id} installed no snapshot: {away.said()[-500:]}")
+    assert " snapshot_installed " in away.said(), f"node {away.id} installed no snapshot: {away.said()[-500:]}"
     say(f"node {away.id} was down meanwhile, and caught up by a snapshot in {milliseconds(boot_time() - began)}")
     audited_gap(stage, cluster, away, others[0])
 
@@ -74,7 +82,7 @@ def snapshots(stage):
     leases = cluster.client().list("kept/")
     for name, pair in held.items():
         holders = [(holder["claim"], holder["token"]) for holder in leases.get(name, {"holders": []})["holders"]]
-        expect_equal(holders, [pair], f"holder of {name} after a restart of all nodes from snapshots")
+        assert holders == [pair], f"holder of {name} after a restart of all nodes from snapshots"
     cluster.agree()
     say(f"all nodes were killed and restarted from snapshots: all {len(held)} leases are held under their tokens")
     wait_until_small(cluster.nodes.values())
@@ -86,6 +94,3 @@ def audited_gap(stage, cluster, away, other):
     cluster.client().acquire("audited", 3600)
     wait_for(lambda: all(b'"audited"' in path.read_bytes() for path in paths), 10, "a new grant in the audit logs")
     check_gaps(*paths)
-
-
-snapshots.seconds = 120

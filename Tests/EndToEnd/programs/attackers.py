@@ -7,6 +7,7 @@ TARGET is a `Target` as JSON. Prints a line when the attacks begin, and at the e
 The attackers share the processors with the nodes. So they build their bytes only once where they can, and pause after each
 batch.
 """
+
 import asyncio
 import collections
 import contextlib
@@ -20,9 +21,9 @@ import struct
 import sys
 from typing import NamedTuple
 
-import wire
-from certificates import slow_certificate
-from client import tls_context
+from harness import wire
+from harness.certificates import slow_certificate
+from harness.client import tls_context
 
 SECOND = 10**9
 #: Strangers use several addresses, and so several shares of a node. No victim uses one of these.
@@ -103,7 +104,8 @@ class Attacker:
                 await asyncio.get_running_loop().sock_connect(plain, (host, int(port)))
                 self.counts["connections"] += 1
                 reader, writer = await asyncio.open_connection(
-                    sock=plain, ssl=context or None, server_hostname=host if context else None)
+                    sock=plain, ssl=context or None, server_hostname=host if context else None
+                )
                 try:
                     session = await self._greet(reader, writer) if greets else None
                     await self._exchange(reader, writer, batches(session), pause, reads, greets)
@@ -169,7 +171,8 @@ def repeatedly(batch):
 def commands(count, encode, kind=wire.REQUEST):
     """Sends batches of new commands. `encode` returns one for a session."""
     return lambda session: (
-        b"".join(wire.request(1, wire.COMMAND, encode(session), kind=kind) for _ in range(count)) for _ in itertools.count())
+        b"".join(wire.request(1, wire.COMMAND, encode(session), kind=kind) for _ in range(count)) for _ in itertools.count()
+    )
 
 
 def http(method, path, body=b""):
@@ -181,6 +184,7 @@ def body_with_marks():
 
 
 # Strangers
+
 
 def expensive_certificates(attacker):
     """Chains of few and of many certificates that take long to decode."""
@@ -227,6 +231,7 @@ def combining_marks(attacker):
 
 # A client without rights
 
+
 def extensions(attacker):
     """Releases, cancels and renewals, which every client may send, with the largest extension."""
     padding, frames = bytes(65_535), []
@@ -235,8 +240,10 @@ def extensions(attacker):
         # All connections send the bytes of the first one. Their checksums take long in Python.
         if not frames:
             for command in (
-                    session.command(wire.release, 1), session.command(wire.cancel, (1, 1), b"a"),
-                    wire.renew([(1, b"a", attacker.principal)])):
+                session.command(wire.release, 1),
+                session.command(wire.cancel, (1, 1), b"a"),
+                wire.renew([(1, b"a", attacker.principal)]),
+            ):
                 extended = command[:2] + struct.pack("<H", len(padding)) + command[4:] + padding
                 frames.append(wire.request(1, wire.COMMAND, extended) * 5)
         return itertools.cycle(frames)
@@ -259,8 +266,8 @@ def forwarding(attacker):
     renewal = wire.renew([(claim, b"a", attacker.principal) for claim in range(1, 17)])
     followers = slice(1, None)
     attacker.flood(
-        "client", repeatedly(wire.request(1, wire.COMMAND, renewal, kind=wire.FORWARDABLE_REQUEST) * 2_000), 4,
-        nodes=followers)
+        "client", repeatedly(wire.request(1, wire.COMMAND, renewal, kind=wire.FORWARDABLE_REQUEST) * 2_000), 4, nodes=followers
+    )
     releases = commands(1_000, lambda session: session.command(wire.release, 1), wire.FORWARDABLE_REQUEST)
     attacker.flood("client", releases, 4, pause=0.5, nodes=followers)
 
@@ -268,14 +275,19 @@ def forwarding(attacker):
 def denied_reads(attacker):
     """Reads and watches of the victims' leases, at every port that takes them."""
     requests = [
-        (wire.GET, wire.get_body(b"victim/native")), (wire.LIST, wire.list_body()), (wire.WATCH, wire.watch_body(b"victim/")),
-        (wire.SETTINGS, b""), (wire.MEMBERS, b"")]
+        (wire.GET, wire.get_body(b"victim/native")),
+        (wire.LIST, wire.list_body()),
+        (wire.WATCH, wire.watch_body(b"victim/")),
+        (wire.SETTINGS, b""),
+        (wire.MEMBERS, b""),
+    ]
     batch = b"".join(wire.request(1, *request, kind=wire.FORWARDABLE_REQUEST) for request in requests)
     attacker.flood("client", repeatedly(batch * 500), 4)
     attacker.flood("http", repeatedly(http("GET", "/leasehold/v1/leases") * 100), 20)
 
 
 # A tenant
+
 
 def transfers(attacker):
     """Transfers that a budget refuses, after it has counted the lock-delays of its service."""
@@ -295,8 +307,10 @@ def acquires(attacker):
 def reads(attacker):
     """Token checks, reads and lists of a lease with many holders."""
     for request, count in (
-            ((wire.TOKEN, wire.token_body(CROWD, 1)), 6_000), ((wire.GET, wire.get_body(CROWD)), 100),
-            ((wire.LIST, wire.list_body(b"tenant/")), 100)):
+        ((wire.TOKEN, wire.token_body(CROWD, 1)), 6_000),
+        ((wire.GET, wire.get_body(CROWD)), 100),
+        ((wire.LIST, wire.list_body(b"tenant/")), 100),
+    ):
         attacker.flood("client", repeatedly(wire.request(1, *request, kind=wire.FORWARDABLE_REQUEST) * count), 2, pause=0.3)
 
 
@@ -321,11 +335,13 @@ def http_requests(attacker):
     """Cheap and expensive requests to all three HTTP interfaces, on many connections."""
     lease = {"metadata": {"name": "a"}, "spec": {"holderIdentity": "a", "leaseDurationSeconds": 1}}
     for batch in (
-            http("GET", "/leasehold/v1/leases/" + CROWD.decode()) * 10, http("GET", "/leasehold/v1/leases?prefix=tenant/") * 10,
-            http("POST", "/leasehold/v1/acquire", b'{"name": "tenant/http", "ttl": "1s"}') * 100,
-            (http("POST", LEASES, json.dumps(lease).encode()) + http("GET", LEASES + "/a") + http("GET", LEASES)) * 30,
-            (http("PUT", "/v1/session/create", b'{"TTL": "1s"}') + http("GET", "/v1/kv/tenant/?recurse")) * 50,
-            http("POST", LEASES, body_with_marks())):
+        http("GET", "/leasehold/v1/leases/" + CROWD.decode()) * 10,
+        http("GET", "/leasehold/v1/leases?prefix=tenant/") * 10,
+        http("POST", "/leasehold/v1/acquire", b'{"name": "tenant/http", "ttl": "1s"}') * 100,
+        (http("POST", LEASES, json.dumps(lease).encode()) + http("GET", LEASES + "/a") + http("GET", LEASES)) * 30,
+        (http("PUT", "/v1/session/create", b'{"TTL": "1s"}') + http("GET", "/v1/kv/tenant/?recurse")) * 50,
+        http("POST", LEASES, body_with_marks()),
+    ):
         attacker.flood("http", repeatedly(batch), 10, pause=0.3)
 
 

@@ -2,6 +2,7 @@
 
 They use only its public API. As a module, this file is a WSGI application that elects a leader when it is imported.
 """
+
 import concurrent.futures
 import ctypes
 import multiprocessing
@@ -70,6 +71,7 @@ def standby(client, name, thread):
 
 def signal_handlers(client):
     """Calls the client from a signal handler that interrupts calls of the client."""
+
     def handle(*_):
         lease.check()
         lease.lost.wait(0)
@@ -185,6 +187,7 @@ def greenlets(client, when, threads):
     """Lets greenlets compete for a lease, after gevent has patched the process."""
     import gevent.monkey
     import gevent.pool
+
     if when == "after-use":
         hold(client, "python/greenlets")
     gevent.monkey.patch_all(thread=threads == "patched")

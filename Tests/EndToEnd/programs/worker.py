@@ -4,6 +4,7 @@
 
 MODE is a comma-separated list: `stubborn` ignores SIGTERM, and `forks` starts a daemon that does the same work.
 """
+
 import os
 import signal
 import sys

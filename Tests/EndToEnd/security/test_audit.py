@@ -1,25 +1,30 @@
 """The audit logs of all nodes have the same lines, whatever happens to the nodes."""
+
 import json
 import os
 import pathlib
 import signal
 import subprocess
 
-import processes
-from client import tls_context
-from cluster import Cluster
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, say, wait_for
-from scenarios.security import add, create, log_lines
-from scenarios.tokens import WRONG, refusal
+import pytest
+
+from harness import processes
+from harness.access import WRONG, refusal
+from harness.client import tls_context
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import boot_time, say, wait_for
+from harness.tls import add, create, log_lines
 
 
-def audit(stage):
+@pytest.mark.timeout(90)
+def test_audit(stage):
     """Three nodes write equal audit logs, through failovers, restarts, changes of members and log rotation."""
     folder = create(stage, "certs", "--nodes", "4")
     worker_identity = add(stage, folder, "client", "worker")
     cluster = Cluster(
-        stage, "audited", identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}", audit=f"{stage.directory}/{{id}}.audit")
+        stage, "audited", identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}", audit=f"{stage.directory}/{{id}}.audit"
+    )
     cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
     worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=worker_identity)
@@ -45,9 +50,11 @@ def leases(admin, worker):
     worker.value(None, "release", "jobs/a", "--claim", claim)
     worker.value(None, "acquire", "jobs/revoked", "--ttl", "60s")
     admin.value(None, "revoke", "jobs/revoked", "--now", "--note", "it is stuck")
-    expect_equal(
-        [admin.value(None, "history", "jobs/revoked")[0][key] for key in ("principal", "by", "note")],
-        ["client/worker", "admin/ana", "it is stuck"], "identities in the history")
+    assert [admin.value(None, "history", "jobs/revoked")[0][key] for key in ("principal", "by", "note")] == [
+        "client/worker",
+        "admin/ana",
+        "it is stuck",
+    ], "identities in the history"
     worker.value(None, "acquire", "jobs/broken", "--ttl", "60s")
     admin.value(None, "break", "jobs/broken", "--grace", "1s", "--by", "Ana")
     transfer(worker)
@@ -58,12 +65,15 @@ def transfer(worker):
     """Transfers a lease to a client that waits for it."""
     claim = worker.value(None, "acquire", "jobs/moved", "--ttl", "60s")["claim"]
     waiting = processes.start(
-        [worker.binary, "acquire", "jobs/moved", "--ttl", "60s", "--wait", "30s"], env=worker.environment,
-        stdout=subprocess.DEVNULL)
-    successor = wait_for(
-        lambda: worker.value(None, "get", "jobs/moved", "--details")["queue"], 10, "a client that waits")[0]["claim"]
+        [worker.binary, "acquire", "jobs/moved", "--ttl", "60s", "--wait", "30s"],
+        env=worker.environment,
+        stdout=subprocess.DEVNULL,
+    )
+    successor = wait_for(lambda: worker.value(None, "get", "jobs/moved", "--details")["queue"], 10, "a client that waits")[0][
+        "claim"
+    ]
     worker.value(None, "transfer", "jobs/moved", "--claim", claim, "--to", successor)
-    expect_equal(waiting.wait(timeout=10), 0, "exit status of the client that got the lease")
+    assert waiting.wait(timeout=10) == 0, "exit status of the client that got the lease"
     processes.forget(waiting)
 
 
@@ -94,14 +104,14 @@ def refusals(stage, cluster, identity):
     began = boot_time()
     for _ in range(20):
         code = refusal(node.client_address, tls=context, token=WRONG.encode(), timeout=5)
-        expect_equal(code, "authentication", "refusal of a wrong token")
+        assert code == "authentication", "refusal of a wrong token"
     CommandLine(stage.binary, node.client_address, LEASE_TLS=identity).failure(77, "denied", "acquire", "services/a")
     wait_for(lambda: sum(line["count"] for line in lines("connect")) == 20, 10, "20 refused connections in the audit log")
-    expect(len(lines("connect")) <= boot_time() - began + 1, f"more than one line per second: {lines('connect')}")
+    assert len(lines("connect")) <= boot_time() - began + 1, f"more than one line per second: {lines('connect')}"
     for line in lines("connect"):
-        expect("index" not in line and line["address"] == "127.0.0.1" and "token" in line["note"], f"unexpected line {line}")
+        assert "index" not in line and line["address"] == "127.0.0.1" and "token" in line["note"], f"unexpected line {line}"
     denied = wait_for(lambda: [line for line in lines("denied") if line["name"] == "services/a"], 10, "a denied acquire")[0]
-    expect_equal([denied.get(key) for key in ("index", "principal", "note")], [None, "client/worker", "hold"], "denied acquire")
+    assert [denied.get(key) for key in ("index", "principal", "note")] == [None, "client/worker", "hold"], "denied acquire"
     say("refused connections and denied requests are audited, with a count")
 
 
@@ -114,7 +124,7 @@ def rotate(stage, cluster, worker):
     os.mkdir(path)
     node.process.send_signal(signal.SIGHUP)
     report = wait_for(lambda: log_lines(node, "audit_failed"), 5, "the error in the log")[0]
-    expect(path in report, f"the error does not name the file: {report}")
+    assert path in report, f"the error does not name the file: {report}"
     # One node is down, so the grant needs this one.
     worker.value(None, "acquire", "jobs/unwritable", "--ttl", "60s")
     os.rmdir(path)
@@ -122,7 +132,7 @@ def rotate(stage, cluster, worker):
     wait_for(lambda: log_lines(node, "audit_resumed"), 5, "a new audit log after SIGHUP")
     worker.value(None, "acquire", "jobs/rotated", "--ttl", "60s")
     wait_for(lambda: "jobs/rotated" in open(path, encoding="utf-8").read(), 5, "a line in the new audit log")
-    expect(node.is_running, "SIGHUP has stopped the node")
+    assert node.is_running, "SIGHUP has stopped the node"
 
 
 def members(cluster, admin):
@@ -145,45 +155,36 @@ def compare(stage, cluster, token):
                     text += file.read()
         lines = text.splitlines()
         logs[node.id] = [line for line in lines if line.startswith('{"index":')]
-        expect(not any("gap" in line for line in lines), f"node {node.id} reports a gap: {lines}")
+        assert not any("gap" in line for line in lines), f"node {node.id} reports a gap: {lines}"
     first = logs[min(logs)]
     for number, lines in logs.items():
-        expect_equal(len(lines), len(first), f"number of audit lines of node {number}")
+        assert len(lines) == len(first), f"number of audit lines of node {number}"
         for line, other in zip(lines, first):
-            expect_equal(line, other, f"audit line of node {number}")
+            assert line == other, f"audit line of node {number}"
     entries = [json.loads(line) for line in first]
-    expect_equal([entry["index"] for entry in entries], sorted(entry["index"] for entry in entries), "order of the lines")
+    assert [entry["index"] for entry in entries] == sorted(entry["index"] for entry in entries), "order of the lines"
     # Only lines about leases have a token.
     found = {
-        (entry["action"], entry["name"] if "token" in entry else entry.get("subject"), entry.get("outcome"))
-        for entry in entries}
+        (entry["action"], entry["name"] if "token" in entry else entry.get("subject"), entry.get("outcome")) for entry in entries
+    }
     for expected in (
-            ("add_member", "1", "voter"), ("grant", "jobs/a", None), ("end", "jobs/a", "released"),
-            ("revoke", "jobs/revoked", "ended"), ("break", "jobs/broken", "ending"),
-            ("transfer", "jobs/moved", None), ("set", "tenures-per-lease", "32"),
-            ("add_rule", "client/worker", None), ("block", "client/eve", None), ("add_member", "4", "learner"),
-            ("remove_member", "4", None), ("unblock", "client/eve", None), ("create_token", token, "client/cron"),
-            ("revoke_token", token, None), ("grant", "jobs/unwritable", None), ("grant", "jobs/last", None)):
-        expect(expected in found, f"no audit line says {expected}: {sorted(map(str, found))}")
-    expect(not any(entry["action"] == "renew" for entry in entries), "a renewal was audited")
+        ("add_member", "1", "voter"),
+        ("grant", "jobs/a", None),
+        ("end", "jobs/a", "released"),
+        ("revoke", "jobs/revoked", "ended"),
+        ("break", "jobs/broken", "ending"),
+        ("transfer", "jobs/moved", None),
+        ("set", "tenures-per-lease", "32"),
+        ("add_rule", "client/worker", None),
+        ("block", "client/eve", None),
+        ("add_member", "4", "learner"),
+        ("remove_member", "4", None),
+        ("unblock", "client/eve", None),
+        ("create_token", token, "client/cron"),
+        ("revoke_token", token, None),
+        ("grant", "jobs/unwritable", None),
+        ("grant", "jobs/last", None),
+    ):
+        assert expected in found, f"no audit line says {expected}: {sorted(map(str, found))}"
+    assert not any(entry["action"] == "renew" for entry in entries), "a renewal was audited"
     say(f"{len(first)} audit lines are equal on {len(logs)} nodes")
-
-
-def check_gaps(path, complete_path):
-    """Checks the audit log of a node that has installed a snapshot. It lacks exactly the lines in its reported gaps."""
-
-    def read(name):
-        return pathlib.Path(name).read_text(encoding="utf-8").split("\n")[:-1]
-
-    def indexed(lines):
-        return [(int(line[len('{"index":'):line.index(",")]), line) for line in lines if line.startswith('{"index":')]
-
-    lines, complete = read(path), indexed(read(complete_path))
-    gaps = [json.loads(line)["gap"] for line in lines if line.startswith('{"gap":')]
-    expected = [(index, line) for index, line in complete if not any(first <= index <= last for first, last in gaps)]
-    expect(len(expected) < len(complete), f"no gap in {path} covers a line: {gaps}")
-    expect(indexed(lines) == expected, f"{path} does not have exactly the lines outside its gaps {gaps}")
-    say(f"its audit log names the gap of {len(complete) - len(expected)} lines, and has the other {len(expected)}")
-
-
-audit.seconds = 90

@@ -2,23 +2,27 @@
 
 OpenSSL makes all certificates.
 """
+
 import pathlib
 import shutil
 import signal
 import ssl
 import sys
 
-import processes
-from client import Connection
-from cluster import Cluster, free_base
-from command_line import CommandLine
-from proof import expect, expect_equal, say, wait_for
-from scenarios.attacks import Impostor
-from scenarios.forgeries import AUTHORITY, concatenate, issue, reason, signer, uris
-from scenarios.http import API, Caller, metrics_of, reachable
-from scenarios.python_client import environment
-from scenarios.security import add, create, log_lines, reload_files
-from scenarios.tokens import new_token
+import pytest
+
+from harness import processes
+from harness.access import new_token
+from harness.certificates import AUTHORITY, concatenate, issue, reason, signer, uris
+from harness.client import Connection
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.connections import Impostor
+from harness.gateway import API, Caller, metrics_of, reachable
+from harness.ports import free_base
+from harness.python_client import environment
+from harness.timing import say, wait_for
+from harness.tls import add, create, log_lines, reload_files
 
 NODE = "subjectAltName=URI:leasehold:node/1,IP:127.0.0.1"
 WEB = ["extendedKeyUsage=serverAuth", "subjectAltName=DNS:localhost,IP:127.0.0.1"]
@@ -35,7 +39,8 @@ class Company:
         self.root = issue(stage, "root", None, *CA)
         self.issuing, self.sibling = (
             issue(stage, name, signer(self.root), *CA, uris(b"leasehold:authority"), subject="issuing")
-            for name in ("issuing", "sibling"))
+            for name in ("issuing", "sibling")
+        )
 
     def identity(self, name, chain, *extensions):
         """A folder that trusts only the intermediate, and whose certificate the first CA of the chain has signed."""
@@ -63,7 +68,8 @@ def shows(address, folder):
     return pathlib.Path(folder, "tls.crt").read_text(encoding="utf-8").startswith(shown)
 
 
-def company_certificates(stage):
+@pytest.mark.timeout(90)
+def test_company_certificates(stage):
     """An intermediate CA works and its sibling does not. Bad renewals are rejected. HTTP can use a public CA."""
     certs, company = create(stage, "certs"), Company(stage)
     first = company.identity("first", [company.issuing], NODE)
@@ -89,26 +95,26 @@ def layouts(company, node, folder, line):
         if company.root in trusted:
             reload_files(node, "certificate_loaded", 0)
             denial = CommandLine(stage.binary, node.client_address, LEASE_TLS=forger).failure(77, "denied", "rights", "show")
-            expect("leasehold:admin/eve" in denial["message"], f"the sibling's client has another name: {denial}")
+            assert "leasehold:admin/eve" in denial["message"], f"the sibling's client has another name: {denial}"
         else:
             reason(node, forger)
         line.table("rights", "show")
         python_acquires(f"https://{node.http_address}", admin)
         with Impostor(poser) as impostor:
             CommandLine(stage.binary, impostor.address, LEASE_TLS=admin).failure(78, "untrusted_node", "get", "a")
-        expect_equal(impostor.received, b"", "what a client has sent to a node of the sibling")
+        assert impostor.received == b"", "what a client has sent to a node of the sibling"
     only_root = install(folder, f"{stage.directory}/only-root")
     trust(only_root, company.root)
     for unusable, words in ((only_root, "also if it is an intermediate"), (poser, "other nodes would refuse it")):
         status, _, error = processes.run(node.arguments(tls=unusable), 10)
-        expect(status == 78 and words in error, f"a node with {unusable} exits with {status}: {error}")
+        assert status == 78 and words in error, f"a node with {unusable} exits with {status}: {error}"
     say("an intermediate CA in ca.crt identifies nodes and administrators, and a sibling with its name and URI does not")
 
 
 def python_acquires(endpoint, folder):
     program = "import leasehold, sys\nwith leasehold.Client(sys.argv[1], tls=sys.argv[2]).lease('python', ttl=5): pass"
     status, _, error = processes.run([sys.executable, "-B", "-c", program, endpoint, folder], 20, env=environment())
-    expect_equal(status, 0, f"exit status of the Python client ({error})")
+    assert status == 0, f"exit status of the Python client ({error})"
 
 
 def bad_renewals(company, node, folder, line, other_cluster):
@@ -126,18 +132,18 @@ def bad_renewals(company, node, folder, line, other_cluster):
     for known, (renewal, words) in enumerate(renewals):
         install(renewal, folder)
         report = reload_files(node, "certificate_invalid", known)
-        expect(words in report, f"the log does not say {words!r} about {renewal}: {report}")
+        assert words in report, f"the log does not say {words!r} about {renewal}: {report}"
         rejection = line.value(None, "status")["nodes"][0]["certificate_rejected"]
-        expect(words in (rejection or ""), f"the status does not say {words!r}: {rejection}")
+        assert words in (rejection or ""), f"the status does not say {words!r}: {rejection}"
     wait_for(lambda: metrics_of(Caller(node.http_address, tls=admin)).get(REJECTED % "tls"), 5, "the metric", 0.1)
-    expect("new files rejected" in line.table("status"), "the table of status does not show the rejection")
-    expect(shows(node.client_address, good) and shows(node.http_address, good), "a rejected certificate is in use")
+    assert "new files rejected" in line.table("status"), "the table of status does not show the rejection"
+    assert shows(node.client_address, good) and shows(node.http_address, good), "a rejected certificate is in use"
     Caller(node.http_address, tls=admin).post("acquire", name="after", ttl="5s")
-    expect_equal(len(log_lines(node, "certificate_invalid")), len(renewals), "number of reports")
+    assert len(log_lines(node, "certificate_invalid")) == len(renewals), "number of reports"
     renewed = company.identity("renewed", [issuing], NODE)
     install(renewed, folder)
     reload_files(node, "certificate_loaded", 1)
-    expect_equal(line.value(None, "status")["nodes"][0]["certificate_rejected"], None, "rejection after a good renewal")
+    assert line.value(None, "status")["nodes"][0]["certificate_rejected"] is None, "rejection after a good renewal"
     wait_for(lambda: shows(node.http_address, renewed), 5, "the new certificate at the HTTP port", 0.1)
     say(f"{len(renewals)} bad renewals are rejected, each with one log line, and show in the status and in a metric")
 
@@ -160,25 +166,36 @@ def public_authority(company, node, folder, line):
     identity = company.identity("gateway", [company.issuing], uris(b"leasehold:client/gateway"), "extendedKeyUsage=clientAuth")
     with open(log, "wb") as errors:
         processes.start(
-            [stage.binary, "gateway", "--endpoints", node.client_address, "--listen-http", gateway, "--tls", identity,
-             "--http-tls", web], stderr=errors)
+            [
+                stage.binary,
+                "gateway",
+                "--endpoints",
+                node.client_address,
+                "--listen-http",
+                gateway,
+                "--tls",
+                identity,
+                "--http-tls",
+                web,
+            ],
+            stderr=errors,
+        )
     node.cluster.ready()
     addresses = (node.http_address, gateway)
     for address in addresses:
         wait_for(lambda: reachable(address, tls=browser), 5, f"HTTP at {address}")
         Caller(address, tls=browser, token=token).post("acquire", name=address, ttl="5s")
         Caller(address, tls=caller).get(f"{API}status", 401)
-    expect(shows(node.client_address, folder), "the client port shows the certificate for HTTP")
+    assert shows(node.client_address, folder), "the client port shows the certificate for HTTP"
     Connection(node.client_address, tls=node.cluster.identity).close()
     concatenate(f"{node.cluster.identity}/ca.crt", f"{company.issuing}/tls.crt", f"{root}/tls.crt")
     python_acquires(f"https://{node.http_address}", node.cluster.identity)
     install(second, web, ["tls.crt"])
-    expect(f"{web}/tls.key" in reload_files(node, "certificate_invalid", 0), "the log does not name the wrong key")
+    assert f"{web}/tls.key" in reload_files(node, "certificate_invalid", 0), "the log does not name the wrong key"
     for address in addresses:
-        wait_for(
-            lambda: metrics_of(Caller(address, tls=browser, token=token)).get(REJECTED % "http-tls"), 5, "the metric", 0.1)
-        expect(shows(address, first), f"{address} has lost its certificate")
-    expect_equal(log.read_text(encoding="utf-8").count(" certificate_invalid "), 1, "reports of the gateway")
+        wait_for(lambda: metrics_of(Caller(address, tls=browser, token=token)).get(REJECTED % "http-tls"), 5, "the metric", 0.1)
+        assert shows(address, first), f"{address} has lost its certificate"
+    assert log.read_text(encoding="utf-8").count(" certificate_invalid ") == 1, "reports of the gateway"
     install(second, web, ["tls.key"])
     node.process.send_signal(signal.SIGHUP)
     wait_for(lambda: all(shows(address, second) for address in addresses), 5, "the renewed certificate", 0.1)
@@ -194,8 +211,5 @@ def added_hosts(stage, certs):
     for name, expected in (("node-1", {"all"}), ("node-2", {"all", "two"}), ("client-web", {"old", "new"}), ("admin-ana", set())):
         text = processes.run(["openssl", "x509", "-noout", "-text", "-in", f"{certs}/{name}/tls.crt"], 10)[1]
         found = {label for label in ("all", "two", "old", "new") if f"DNS:{label}.example" in text}
-        expect_equal(found, expected, f"host names of {name}")
-    expect_equal(line.run("cert", "list", certs)[0], 0, "exit status of cert list for new certificates of one day")
-
-
-company_certificates.seconds = 90
+        assert found == expected, f"host names of {name}"
+    assert line.run("cert", "list", certs)[0] == 0, "exit status of cert list for new certificates of one day"

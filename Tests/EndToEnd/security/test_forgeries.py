@@ -1,20 +1,21 @@
 """Certificates that claim more than their CA may say. OpenSSL signs them, and Python's `ssl` shows them."""
+
 import pathlib
 import shutil
 
-import processes
-from certificates import der
-from client import Connection, ConnectionRefusedByNode
-from cluster import Cluster
-from command_line import CommandLine
-from proof import Contradiction, expect, expect_equal, say, wait_for
-from scenarios.attacks import Impostor
-from scenarios.security import add, create
+import pytest
 
-AUTHORITY = "basicConstraints=critical,CA:TRUE"
+from harness.certificates import AUTHORITY, concatenate, issue, reason, signer, uris
+from harness.client import Connection
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.connections import Impostor
+from harness.timing import say, wait_for
+from harness.tls import add, create
 
 
-def forgeries(stage):
+@pytest.mark.timeout(90)
+def test_forgeries(stage):
     """Forged and mistaken certificates make nobody an administrator or a node."""
     folder = create(stage, "certs")
     own = (f"{folder}/ca.crt", f"{folder}/ca.key")
@@ -31,46 +32,6 @@ def forgeries(stage):
     unusable_files(stage, node, folder)
 
 
-def uris(*names):
-    """The extension with these alternative names. In DER, because OpenSSL's own syntax has no zero bytes."""
-    return "subjectAltName=DER:" + der(0x30, *(der(0x86, name) for name in names)).hex()
-
-
-def issue(stage, name, issuer, *extensions, subject=None):
-    """Creates the folder of an identity that trusts the cluster. Without an issuer, it signs itself."""
-    identity = pathlib.Path(stage.directory, name)
-    identity.mkdir()
-    (identity / "extensions").write_text("\n".join(["subjectKeyIdentifier=hash", *extensions, ""]))
-    signature = ["-CA", issuer[0], "-CAkey", issuer[1]] if issuer else ["-signkey", "tls.key"]
-    for words in (
-            ["req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", "tls.key", "-out",
-             "request", "-subj", f"/CN={subject or name}"],
-            ["x509", "-req", "-in", "request", *signature, "-days", "90", "-extfile", "extensions", "-out", "tls.crt"]):
-        status, _, error = processes.run(["openssl", *words], 10, cwd=identity)
-        expect_equal(status, 0, f"exit status of openssl {words[0]} ({error})")
-    shutil.copy(f"{stage.directory}/certs/ca.crt", identity)
-    return str(identity)
-
-
-def signer(identity):
-    """The certificate and the key of a CA."""
-    return f"{identity}/tls.crt", f"{identity}/tls.key"
-
-
-def concatenate(target, *sources):
-    pathlib.Path(target).write_text("".join(pathlib.Path(source).read_text() for source in sources))
-
-
-def reason(node, identity):
-    """Why a node refuses an identity."""
-    try:
-        Connection(node.client_address, tls=identity).close()
-    except ConnectionRefusedByNode as refusal:
-        expect_equal(refusal.code, "authentication", f"code of the refusal of {identity}")
-        return str(refusal)
-    raise Contradiction(f"the node accepts {identity}")
-
-
 def invalid_names(stage, node, own, company, lenient):
     """Certificates with a valid signature, but without exactly one valid name."""
     administrator = b"leasehold:admin/eve"
@@ -80,28 +41,30 @@ def invalid_names(stage, node, own, company, lenient):
     indirect = issue(stage, "indirect", intermediate, uris(administrator))
     concatenate(f"{indirect}/tls.crt", f"{indirect}/tls.crt", intermediate[0])
     identities = [
-        indirect, issue(stage, "zero", own, uris(administrator + b"\0.example")),
+        indirect,
+        issue(stage, "zero", own, uris(administrator + b"\0.example")),
         issue(stage, "long", own, uris(b"leasehold:" + b"client/".ljust(256, b"a"))),
-        issue(stage, "two", own, uris(b"leasehold:client/eve", administrator)), issue(stage, "none", own),
+        issue(stage, "two", own, uris(b"leasehold:client/eve", administrator)),
+        issue(stage, "none", own),
         issue(stage, "no-scheme", company, uris(b"admin/ana")),
         issue(stage, "foreign-zero", company, uris(b"spiffe://company/a\0b")),
     ]
     for identity in identities:
         reason(node, identity)
-    CommandLine(stage.binary, "").failure(
-        64, "usage", "cert", "client", f"{stage.directory}/certs", "a,URI:leasehold:admin/x")
+    CommandLine(stage.binary, "").failure(64, "usage", "cert", "client", f"{stage.directory}/certs", "a,URI:leasehold:admin/x")
     say(f"{len(identities)} certificates with a valid signature and an invalid name are refused")
 
 
 def foreign_administrators(stage, node, company):
     """Another CA makes only ordinary clients, whatever it calls them."""
     for principal, identity in (
-            ("cn/admin/ana", issue(stage, "by-name", company, subject="admin\\/ana")),
-            ("leasehold:admin/ana", issue(stage, "by-uri", company, uris(b"leasehold:admin/ana")))):
+        ("cn/admin/ana", issue(stage, "by-name", company, subject="admin\\/ana")),
+        ("leasehold:admin/ana", issue(stage, "by-uri", company, uris(b"leasehold:admin/ana"))),
+    ):
         line = CommandLine(stage.binary, node.client_address, LEASE_TLS=identity)
         for words in (["get", "a"], ["rights", "show"]):
             message = line.failure(77, "denied", *words)["message"]
-            expect(principal in message, f"the client is not called {principal}: {message}")
+            assert principal in message, f"the client is not called {principal}: {message}"
 
 
 def false_nodes(stage, folder, own, company):
@@ -113,7 +76,7 @@ def false_nodes(stage, folder, own, company):
     for server in (posing, proxy):
         with Impostor(server) as impostor:
             CommandLine(stage.binary, impostor.address, LEASE_TLS=identity).failure(78, "untrusted_node", "get", "a")
-        expect_equal(impostor.received, b"", f"what a client has sent to {server}")
+        assert impostor.received == b"", f"what a client has sent to {server}"
     concatenate(f"{identity}/ca.crt", company[0])
     with Impostor(proxy) as impostor:
         line = CommandLine(stage.binary, impostor.address, LEASE_TLS=identity)
@@ -127,7 +90,7 @@ def wrong_peer(stage, folder):
     with Impostor(f"{folder}/node-2", cluster.nodes[1].peer_address, "leasehold-peer") as impostor:
         cluster.nodes[3].start()
         wait_for(lambda: "it belongs to node 2" in cluster.nodes[3].said(), 10, "the wrong certificate in the log")
-    expect_equal(impostor.received, b"", "what a node has sent to the wrong one")
+    assert impostor.received == b"", "what a node has sent to the wrong one"
 
 
 def unusable_files(stage, node, folder):
@@ -140,7 +103,4 @@ def unusable_files(stage, node, folder):
             damage(path)
             line = CommandLine(stage.binary, node.client_address, LEASE_TLS=str(path.parent))
             message = line.failure(78, "certificate_invalid", "get", "a")["message"]
-            expect(str(path) in message, f"the message does not name {path}: {message}")
-
-
-forgeries.seconds = 90
+            assert str(path) in message, f"the message does not name {path}: {message}"

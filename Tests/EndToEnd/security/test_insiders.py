@@ -1,19 +1,23 @@
 """Clients and nodes with a valid certificate send what Leasehold's own programs never would."""
+
 import hashlib
 import struct
 
-import wire
-from client import Connection, ConnectionRefusedByNode
-from cluster import Cluster
-from command_line import CommandLine
-from proof import expect, expect_equal, say, wait_for
-from scenarios.security import add, create
+import pytest
+
+from harness import wire
+from harness.client import Connection, ConnectionRefusedByNode
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.connections import MINUTE, greet
+from harness.timing import say, wait_for
+from harness.tls import add, create
 
 VICTIM, ATTACKER = b"client/victim", b"client/eve"
-MINUTE = 60 * 10**9
 
 
-def insiders(stage):
+@pytest.mark.timeout(90)
+def test_insiders(stage):
     """A valid certificate lets nobody act for another client or node. A removed node has no influence."""
     folder = create(stage, "certs")
     victim, attacker = (add(stage, folder, "client", name) for name in ("victim", "eve"))
@@ -24,7 +28,7 @@ def insiders(stage):
     # While no lease is held, the log of the cluster does not grow by itself.
     foreign_principals(leader, attacker)
     foreign_principals(Cluster(stage, "plain", nodes=1).start(), None)
-    expect_equal(refusal_of_proxy(leader, attacker), "authentication", "refusal of a client that acts for others")
+    assert refusal_of_proxy(leader, attacker) == "authentication", "refusal of a client that acts for others"
     removed_node(cluster, admin, folder)
     foreign_requests(leader, victim, attacker)
     lost_token_response(leader, admin, cluster.identity)
@@ -36,10 +40,11 @@ def foreign_principals(leader, identity):
     own = [(claim, b"", ATTACKER if identity else b"") for claim in range(1, 50)]
     last = leader.status(5)["last"]
     for command in (
-            wire.acquire(7, 1, connection.welcome["log_time"], b"a", MINUTE, principal=VICTIM),
-            wire.renew(own + [(50, b"", VICTIM)] + own)):
-        expect_equal(wire.code_of(connection.ask(wire.COMMAND, command)), "denied", "code for another principal")
-    expect_equal(leader.status(5)["last"], last, "last index of the log")
+        wire.acquire(7, 1, connection.welcome["log_time"], b"a", MINUTE, principal=VICTIM),
+        wire.renew(own + [(50, b"", VICTIM)] + own),
+    ):
+        assert wire.code_of(connection.ask(wire.COMMAND, command)) == "denied", "code for another principal"
+    assert leader.status(5)["last"] == last, "last index of the log"
     connection.close()
 
 
@@ -53,14 +58,6 @@ def refusal_of_proxy(node, identity):
         return refusal.code
     finally:
         connection.close()
-
-
-def greet(node, identity, sender, **fields):
-    """Connects to a peer port, as the node with the status `sender`. Returns the connection and the first frame."""
-    connection = Connection(node.peer_address, tls=identity, protocol="leasehold-peer", greet=False)
-    connection.send(
-        wire.peer_hello(sender["id"], node.id, bytes.fromhex(sender["cluster"]), sender["incarnation"], batch=10**9, **fields))
-    return connection, connection.receive(5)
 
 
 def usurping_frames(sender, receiver):
@@ -88,24 +85,24 @@ def removed_node(cluster, admin, folder):
     removed, other = (node for node in cluster.running if node is not leader)
     identity, sender = f"{folder}/node-{removed.id}", removed.status(5)
     _, (kind, body) = greet(leader, identity, other.status(5))
-    expect_equal(kind, wire.CONNECTION_ERROR, "response to a node that greets as another one")
-    expect_equal(wire.read_connection_error(body)["code"], "authentication", "code of that response")
-    expect_equal(refusal_of_proxy(leader, identity), None, "refusal of a member that acts for others")
+    assert kind == wire.CONNECTION_ERROR, "response to a node that greets as another one"
+    assert wire.read_connection_error(body)["code"] == "authentication", "code of that response"
+    assert refusal_of_proxy(leader, identity) is None, "refusal of a member that acts for others"
     admin.value(None, "member", "remove", str(removed.id), "--force")
     cluster.forget(removed)
     cluster.agree()
     for node in cluster.running:
-        expect_equal(refusal_of_proxy(node, identity), "authentication", "refusal of a removed node that acts for others")
+        assert refusal_of_proxy(node, identity) == "authentication", "refusal of a removed node that acts for others"
         before = node.status(5)
         # A node stops if a member says that the cluster needs a newer program.
         connection, (kind, _) = greet(node, identity, sender, levels=(99, 99))
-        expect_equal(kind, wire.PEER_HELLO_ANSWER, "response to a removed node")
+        assert kind == wire.PEER_HELLO_ANSWER, "response to a removed node"
         # The response to the ping shows that the node has read everything before it.
         connection.send(b"".join(usurping_frames(sender, before)) + wire.peer_ping(1))
         while (frame := connection.receive(5))[0] != wire.PING:
-            expect(frame[0] != wire.CONNECTION_ERROR, f"a message was not well-formed: {frame[1]!r}")
+            assert frame[0] != wire.CONNECTION_ERROR, f"a message was not well-formed: {frame[1]!r}"
         connection.close()
-        expect_equal(node.status(5), before, f"status of node {node.id} after the messages of a removed node")
+        assert node.status(5) == before, f"status of node {node.id} after the messages of a removed node"
     say("a removed node changes neither leader, term nor log")
 
 
@@ -116,14 +113,14 @@ def foreign_requests(leader, victim_identity, attacker_identity):
     first = wire.acquire(7, 1, seen, b"first", MINUTE, principal=VICTIM)
     claim = victim.ask(wire.COMMAND, first, 5)["claim"]
     waiter = attacker.ask(wire.COMMAND, wire.acquire(7, 1, seen, b"first", MINUTE, wait=MINUTE, principal=ATTACKER), 5)
-    expect_equal(waiter["status"]["state"], "waiting", "state of an acquire with the request ID of another principal")
+    assert waiter["status"]["state"] == "waiting", "state of an acquire with the request ID of another principal"
     stolen = attacker.ask(wire.COMMAND, wire.transfer(8, 1, seen, claim, waiter["claim"], ATTACKER), 5)
-    expect_equal(wire.code_of(stolen), "claim_unknown", "code of a transfer of another principal's claim")
+    assert wire.code_of(stolen) == "claim_unknown", "code of a transfer of another principal's claim"
     for sequence in (1, 2):
         answer = attacker.ask(wire.COMMAND, wire.cancel(9, sequence, seen, (7, sequence), b"first", ATTACKER), 5)
-        expect_equal(answer["outcome"], "cancelled", "outcome of a cancel")
+        assert answer["outcome"] == "cancelled", "outcome of a cancel"
     for command in (first, wire.acquire(7, 2, seen, b"second", MINUTE, principal=VICTIM)):
-        expect_equal(victim.ask(wire.COMMAND, command, 5)["status"]["state"], "holding", "state of the victim's claim")
+        assert victim.ask(wire.COMMAND, command, 5)["status"]["state"] == "holding", "state of the victim's claim"
     say("guessed request IDs and claim IDs do not affect their owner")
 
 
@@ -136,9 +133,6 @@ def lost_token_response(leader, admin, identity):
     tokens = wait_for(lambda: admin.value(None, "token", "list"), 5, "the new token")
     first.close()
     answer = second.ask(wire.COMMAND, command, 5)
-    expect_equal((answer["kind"], wire.code_of(answer)), ("outcome", None), "response to the retry")
-    expect_equal(admin.value(None, "token", "list"), tokens, "tokens after the retry")
+    assert (answer["kind"], wire.code_of(answer)) == ("outcome", None), "response to the retry"
+    assert admin.value(None, "token", "list") == tokens, "tokens after the retry"
     Connection(leader.client_address, tls=identity, token=secret).close()
-
-
-insiders.seconds = 90

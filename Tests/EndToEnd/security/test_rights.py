@@ -1,16 +1,18 @@
 """Rules say who may read, hold and manage which leases."""
+
 import os
 import shutil
 import subprocess
 
-import processes
-import wire
-from client import Closed, Connection, ConnectionRefusedByNode
-from cluster import Cluster
-from command_line import CommandLine
-from proof import boot_time, expect, expect_equal, say, wait_for
-from scenarios.commands import check_documented
-from scenarios.security import add, create
+import pytest
+
+from harness import processes, wire
+from harness.access import set_rules, watch, write_rules
+from harness.client import Closed, Connection, ConnectionRefusedByNode
+from harness.cluster import Cluster
+from harness.command_line import CommandLine, check_documented
+from harness.timing import boot_time, say, wait_for
+from harness.tls import add, create
 
 RULES = """
 # principal      right  names that begin with
@@ -21,7 +23,8 @@ spiffe://company/* hold billing/
 """
 
 
-def rights(stage):
+@pytest.mark.timeout(180)
+def test_rights(stage):
     """Clients have exactly the rights that the rules give them, through every node and after a failover."""
     folder = create(stage, "certs", "--nodes", "3")
     identities = {name: add(stage, folder, "client", name) for name in ("worker", "web")}
@@ -35,14 +38,14 @@ def rights(stage):
     billing.failure(77, "denied", "get", "billing/a")
     first_rules(stage, admin, web)
     shown = check_documented(admin, "rights show")
-    expect_equal(len(shown["rules"]), RULES.count("\n") - 2, "number of rules")
+    assert len(shown["rules"]) == RULES.count("\n") - 2, "number of rules"
     billing.value(None, "acquire", "billing/a")
     billing.failure(77, "denied", "acquire", "jobs/a")
     web.failure(77, "denied", "acquire", "jobs/public/a")
     foreign = web.value(None, "acquire", "shared/web", "--ttl", "60s")["claim"]
     for address in cluster.addresses:
         restricted(CommandLine(stage.binary, address, LEASE_TLS=identities["worker"]), foreign)
-    expect_equal(web.value(None, "renew", "shared/web", "--claim", foreign)["claim"], foreign, "claim that was attacked")
+    assert web.value(None, "renew", "shared/web", "--claim", foreign)["claim"] == foreign, "claim that was attacked"
     say("a restricted client can hold jobs/, and is denied everything else through all nodes")
     checked(admin, worker)
     blocked(cluster, admin, worker, identities["worker"])
@@ -66,12 +69,28 @@ def foreign_identity(stage, folder):
         file.write("subjectAltName=URI:spiffe://company/billing\nextendedKeyUsage=clientAuth\n")
     key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
     for words in (
-            ["req", "-x509", *key, "-keyout", "other.key", "-out", "other.crt", "-subj", "/CN=Company", "-days", "30"],
-            ["req", "-new", *key, "-keyout", "tls.key", "-out", "request", "-subj", "/CN=admin\\/ana"],
-            ["x509", "-req", "-in", "request", "-CA", "other.crt", "-CAkey", "other.key", "-CAcreateserial", "-days", "30",
-             "-extfile", "extensions", "-out", "tls.crt"]):
+        ["req", "-x509", *key, "-keyout", "other.key", "-out", "other.crt", "-subj", "/CN=Company", "-days", "30"],
+        ["req", "-new", *key, "-keyout", "tls.key", "-out", "request", "-subj", "/CN=admin\\/ana"],
+        [
+            "x509",
+            "-req",
+            "-in",
+            "request",
+            "-CA",
+            "other.crt",
+            "-CAkey",
+            "other.key",
+            "-CAcreateserial",
+            "-days",
+            "30",
+            "-extfile",
+            "extensions",
+            "-out",
+            "tls.crt",
+        ],
+    ):
         status, _, error = processes.run(["openssl", *words], 10, cwd=identity)
-        expect_equal(status, 0, f"exit status of openssl {words[0]} ({error})")
+        assert status == 0, f"exit status of openssl {words[0]} ({error})"
     shutil.copy(f"{folder}/ca.crt", identity)
     with open(f"{identity}/other.crt", encoding="utf-8") as file:
         authority = file.read()
@@ -81,28 +100,21 @@ def foreign_identity(stage, folder):
     return identity
 
 
-def write_rules(stage, text):
-    """Writes a file of rules, and returns its path."""
-    path = f"{stage.directory}/rules"
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(text)
-    return path
-
-
-def set_rules(stage, admin, text, *flags):
-    """Replaces the rules."""
-    check_documented(admin, "rights set", write_rules(stage, text), *flags)
-
-
 def without_rules(worker, web):
     """Without rules, every client can hold all leases, and only administrators administer."""
     claim = web.value(None, "acquire", "services/a", "--ttl", "60s")["claim"]
-    expect_equal(worker.value(None, "get", "services/a")["holders"][0]["claim"], claim, "claim that another client reads")
+    assert worker.value(None, "get", "services/a")["holders"][0]["claim"] == claim, "claim that another client reads"
     for words in (
-            ["rights", "show"], ["rights", "block", "client/web"], ["settings", "set", "ttl-minimum", "1s"],
-            ["revoke", "services/a"], ["quota", "set", "services/", "1"], ["transfer-leader"], ["member", "remove", "1"]):
+        ["rights", "show"],
+        ["rights", "block", "client/web"],
+        ["settings", "set", "ttl-minimum", "1s"],
+        ["revoke", "services/a"],
+        ["quota", "set", "services/", "1"],
+        ["transfer-leader"],
+        ["member", "remove", "1"],
+    ):
         worker.failure(77, "denied", *words)
-    expect_equal(web.value(None, "release", "services/a", "--claim", claim)["released"], True, "release")
+    assert web.value(None, "release", "services/a", "--claim", claim)["released"] is True, "release"
     say("without rules, clients can hold all leases, and cannot administer")
 
 
@@ -110,8 +122,8 @@ def first_rules(stage, admin, web):
     """The first rules end the right of all clients to hold everything. They are refused while a holder needs it."""
     claim = web.value(None, "acquire", "services/first", "--ttl", "60s")["claim"]
     error = admin.failure(69, "loses_holders", "rights", "set", write_rules(stage, RULES), keys=["holder_count", "holders"])
-    expect_equal(error["holders"], [{"name": "services/first", "claim": claim, "principal": "client/web"}], "listed holders")
-    expect_equal(admin.value(None, "rights", "show")["rules"], [], "rules after the refusal")
+    assert error["holders"] == [{"name": "services/first", "claim": claim, "principal": "client/web"}], "listed holders"
+    assert admin.value(None, "rights", "show")["rules"] == [], "rules after the refusal"
     web.value(None, "release", "services/first", "--claim", claim)
     set_rules(stage, admin, RULES)
 
@@ -120,18 +132,31 @@ def restricted(worker, foreign):
     """A client that may hold jobs/ and shared/ can do nothing else."""
     claim = worker.value(None, "acquire", "jobs/nightly", "--ttl", "60s")["claim"]
     worker.value(None, "renew", "jobs/nightly", "--claim", claim)
-    expect_equal([lease["name"] for lease in worker.value(None, "list", "jobs/")], ["jobs/nightly"], "listed leases")
+    assert [lease["name"] for lease in worker.value(None, "list", "jobs/")] == ["jobs/nightly"], "listed leases"
     worker.value(None, "watch", "jobs/", "--from", "1", "--count", "1")
     worker.value(None, "history", "jobs/nightly")
-    expect_equal(worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"], True, "release")
+    assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release"
     for words in (
-            ["acquire", "services/a"], ["acquire", "job"], ["get", "services/a"], ["get", "services/a", "--stale"],
-            ["list"], ["list", "job"], ["list", "services/"], ["watch", "services/"], ["watch"], ["history", "services/a"],
-            ["check", "services/a", "--token", "1"], ["lead", "observe", "services/a"], ["service", "lookup", "services/a"],
-            ["revoke", "shared/web"], ["break", "shared/web"], ["quota", "set", "jobs/", "1"]):
+        ["acquire", "services/a"],
+        ["acquire", "job"],
+        ["get", "services/a"],
+        ["get", "services/a", "--stale"],
+        ["list"],
+        ["list", "job"],
+        ["list", "services/"],
+        ["watch", "services/"],
+        ["watch"],
+        ["history", "services/a"],
+        ["check", "services/a", "--token", "1"],
+        ["lead", "observe", "services/a"],
+        ["service", "lookup", "services/a"],
+        ["revoke", "shared/web"],
+        ["break", "shared/web"],
+        ["quota", "set", "jobs/", "1"],
+    ):
         error = worker.failure(77, "denied", *words)
         if words[0] in ("list", "watch", "get"):
-            expect("but it may read jobs/" in error["message"], f"{words} does not name what is allowed: {error['message']}")
+            assert "but it may read jobs/" in error["message"], f"{words} does not name what is allowed: {error['message']}"
     # A claim of another client does not exist for this one.
     for words in (["renew"], ["release"], ["update", "--value", "mine"]):
         worker.failure(79, "claim_unknown", words[0], "shared/web", "--claim", foreign, *words[1:])
@@ -140,24 +165,20 @@ def restricted(worker, foreign):
 def checked(admin, worker):
     """`rights check` answers like the cluster does."""
     for allowed, words in (
-            (True, ["client/worker", "hold", "jobs/a"]), (True, ["client/worker", "read", "jobs/"]),
-            (False, ["client/worker", "hold", "job"]), (False, ["client/worker", "manage", "jobs/a"]),
-            (False, ["client/web", "hold", "jobs/public/a"]), (True, ["client/web", "read", "jobs/public/a"]),
-            (True, ["admin/ana", "manage", "services/a"]), (False, ["client/other", "read", "jobs/a"])):
+        (True, ["client/worker", "hold", "jobs/a"]),
+        (True, ["client/worker", "read", "jobs/"]),
+        (False, ["client/worker", "hold", "job"]),
+        (False, ["client/worker", "manage", "jobs/a"]),
+        (False, ["client/web", "hold", "jobs/public/a"]),
+        (True, ["client/web", "read", "jobs/public/a"]),
+        (True, ["admin/ana", "manage", "services/a"]),
+        (False, ["client/other", "read", "jobs/a"]),
+    ):
         if allowed:
             check_documented(admin, "rights check", *words)
         else:
             admin.failure(77, "denied", "rights", "check", *words)
     worker.failure(77, "denied", "rights", "check", "client/worker", "hold", "jobs/a")
-
-
-def watch(line, name, *words):
-    """Starts a watch in the background, and waits for its first event."""
-    watching = processes.start(
-        [line.binary, "watch", name, "--from", "1", "-o", "jsonl", *words], stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE, text=True, env=line.environment)
-    expect('"granted"' in watching.stdout.readline(), f"the watch of {name} does not begin with a grant")
-    return watching
 
 
 def blocked(cluster, admin, worker, identity):
@@ -166,10 +187,10 @@ def blocked(cluster, admin, worker, identity):
     watching = watch(worker, "jobs/kept", "--count", "2")
     connections = [Connection(address, tls=identity) for address in cluster.addresses]
     block = check_documented(admin, "rights block", "client/worker")
-    expect_equal((block["applied"], block["missing"]), ([1, 2, 3], []), "nodes that have ended the connections, and others")
+    assert (block["applied"], block["missing"]) == ([1, 2, 3], []), "nodes that have ended the connections, and others"
     error = watching.communicate(timeout=20)[1]
     processes.forget(watching)
-    expect(watching.returncode == 77 and "is blocked" in error, f"the end of a watch: {watching.returncode} {error!r}")
+    assert watching.returncode == 77 and "is blocked" in error, f"the end of a watch: {watching.returncode} {error!r}"
     for connection in connections:
         try:
             while True:
@@ -179,18 +200,18 @@ def blocked(cluster, admin, worker, identity):
     for address in cluster.addresses:
         try:
             Connection(address, tls=identity).close()
-            expect(False, f"{address} accepts a blocked client")
+            assert False, f"{address} accepts a blocked client"
         except ConnectionRefusedByNode as refusal:
-            expect_equal(refusal.code, "authentication", "code of the refusal of a blocked client")
+            assert refusal.code == "authentication", "code of the refusal of a blocked client"
     error = worker.failure(77, "unauthenticated", "get", "jobs/kept")
-    expect("is blocked; " in error["message"], f"the message does not say that the client is blocked: {error['message']}")
-    expect_equal(check_documented(admin, "rights show")["blocked"], ["client/worker"], "blocked principals")
+    assert "is blocked; " in error["message"], f"the message does not say that the client is blocked: {error['message']}"
+    assert check_documented(admin, "rights show")["blocked"] == ["client/worker"], "blocked principals"
     for principal in ("node/1", "admin/ana"):
         admin.failure(77, "denied", "rights", "block", principal)
     check_documented(admin, "rights unblock", "client/worker")
     wait_for(lambda: worker.run("get", "jobs/kept")[0] == 0, 5, "an answer to the client that is no longer blocked")
-    expect_equal(worker.value(None, "renew", "jobs/kept", "--claim", claim)["claim"], claim, "claim after the block")
-    expect_equal(worker.value(None, "release", "jobs/kept", "--claim", claim)["released"], True, "release")
+    assert worker.value(None, "renew", "jobs/kept", "--claim", claim)["claim"] == claim, "claim after the block"
+    assert worker.value(None, "release", "jobs/kept", "--claim", claim)["released"] is True, "release"
     say("a block ends all connections of a client, which can return afterwards")
 
 
@@ -199,17 +220,18 @@ def lost_right(stage, admin, worker):
     claim = worker.value(None, "acquire", "jobs/lost", "--ttl", "60s")["claim"]
     watching = watch(worker, "jobs/")
     rules = "client/web read jobs/\n"
-    losses = admin.failure(
-        69, "loses_holders", "rights", "set", write_rules(stage, rules), keys=["holder_count", "holders"])["holders"]
-    expect({"name": "jobs/lost", "claim": claim, "principal": "client/worker"} in losses, f"no warning of a loss: {losses}")
+    losses = admin.failure(69, "loses_holders", "rights", "set", write_rules(stage, rules), keys=["holder_count", "holders"])[
+        "holders"
+    ]
+    assert {"name": "jobs/lost", "claim": claim, "principal": "client/worker"} in losses, f"no warning of a loss: {losses}"
     set_rules(stage, admin, rules, "--force")
     _, error = watching.communicate(timeout=10)
     processes.forget(watching)
-    expect_equal(watching.returncode, 77, f"exit status of a watch whose client lost its right ({error.strip()})")
+    assert watching.returncode == 77, f"exit status of a watch whose client lost its right ({error.strip()})"
     worker.failure(79, "ended", "renew", "jobs/lost", "--claim", claim, keys=["reason", "remaining_ms"])
-    expect_equal(admin.value(None, "get", "jobs/lost")["holders"][0]["claim"], claim, "holder before its deadline")
+    assert admin.value(None, "get", "jobs/lost")["holders"][0]["claim"] == claim, "holder before its deadline"
     released = worker.value(None, "release", "jobs/lost", "--claim", claim)["released"]
-    expect_equal(released, True, "release without a right")
+    assert released is True, "release without a right"
     set_rules(stage, admin, RULES)
     say("a holder that loses its right keeps the lease until its deadline")
 
@@ -219,10 +241,10 @@ def next_holder(stage, admin, worker):
     sent = boot_time()
     claim = worker.value(None, "acquire", "jobs/short", "--ttl", "2s")["claim"]
     set_rules(stage, admin, "client/web read jobs/\n", "--force")
-    expect_equal(worker.run("renew", "jobs/short", "--claim", claim)[0], 79, "exit status of a renewal without the right")
+    assert worker.run("renew", "jobs/short", "--claim", claim)[0] == 79, "exit status of a renewal without the right"
     admin.value(None, "acquire", "jobs/short", "--wait", "20s")
     took = boot_time() - sent
-    expect(took >= 2, f"a lease of 2 s had its next holder after {took:.3f} s")
+    assert took >= 2, f"a lease of 2 s had its next holder after {took:.3f} s"
     set_rules(stage, admin, RULES)
 
 
@@ -230,13 +252,17 @@ def lost_wait(stage, admin, worker):
     """A client that loses its right leaves the queue."""
     admin.value(None, "acquire", "jobs/taken", "--ttl", "60s")
     waiting = processes.start(
-        [worker.binary, "acquire", "jobs/taken", "--ttl", "3s", "--wait", "60s"], stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE, text=True, env=worker.environment)
+        [worker.binary, "acquire", "jobs/taken", "--ttl", "3s", "--wait", "60s"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        env=worker.environment,
+    )
     wait_for(lambda: admin.value(None, "get", "jobs/taken")["waiter_count"] == 1, 10, "a waiter")
     set_rules(stage, admin, "client/web read jobs/\n", "--force")
     wait_for(lambda: waiting.poll() is not None, 10, "the end of the wait")
-    expect(waiting.returncode != 0, "a client without the right has got the lease")
-    expect_equal(admin.value(None, "get", "jobs/taken")["waiter_count"], 0, "number of waiters")
+    assert waiting.returncode != 0, "a client without the right has got the lease"
+    assert admin.value(None, "get", "jobs/taken")["waiter_count"] == 0, "number of waiters"
     set_rules(stage, admin, RULES)
 
 
@@ -251,9 +277,9 @@ def removal_of_all_rules(stage, admin):
     rules = admin.value(None, "rights", "show")["rules"]
     set_rules(stage, admin, "\ufeff" + admin.table("rights", "show").replace("\n", "\r\n"))
     admin.failure(64, "usage", "rights", "set", write_rules(stage, "# nothing\n"), "--force")
-    expect_equal(admin.value(None, "rights", "show")["rules"], rules, "rules after the refusal")
+    assert admin.value(None, "rights", "show")["rules"] == rules, "rules after the refusal"
     set_rules(stage, admin, "", "--remove-all", "--force")
-    expect_equal(admin.value(None, "rights", "show")["rules"], [], "rules after the removal")
+    assert admin.value(None, "rights", "show")["rules"] == [], "rules after the removal"
     set_rules(stage, admin, RULES, "--force")
 
 
@@ -262,13 +288,14 @@ def invalid_commands(stage, cluster, admin):
     version = int(admin.value(None, "rights", "show")["version"])
     client = cluster.client(principal=b"admin/ana")
     many = [(b"client/w*", b"%d/" % number) for number in range(64)]
-    for sequence, (rules, code) in enumerate((
-            (many + [(b"client/worker", b"jobs/")], "malformed"), ([(b"client/*/a", b"jobs/")], "malformed"), (many, None)), 1):
+    for sequence, (rules, code) in enumerate(
+        ((many + [(b"client/worker", b"jobs/")], "malformed"), ([(b"client/*/a", b"jobs/")], "malformed"), (many, None)), 1
+    ):
         answer = client.ask(
-            wire.COMMAND,
-            lambda: wire.set_rules(client.instance, sequence, client.newest_seen, version, rules, client.principal))
-        expect_equal(wire.code_of(answer), code, f"code for {len(rules)} rules, the last for {rules[-1][0]}")
-    expect_equal(len(admin.value(None, "rights", "show")["rules"]), len(many), "number of rules")
+            wire.COMMAND, lambda: wire.set_rules(client.instance, sequence, client.newest_seen, version, rules, client.principal)
+        )
+        assert wire.code_of(answer) == code, f"code for {len(rules)} rules, the last for {rules[-1][0]}"
+    assert len(admin.value(None, "rights", "show")["rules"]) == len(many), "number of rules"
     set_rules(stage, admin, RULES)
 
 
@@ -277,7 +304,7 @@ def outdated_file(stage, admin):
     path = write_rules(stage, admin.table("rights", "show"))
     admin.value(None, "rights", "set", path)
     error = admin.failure(75, "version_mismatch", "rights", "set", path, keys=["version"])
-    expect("rights show" in error["message"], f"the message does not say what to do: {error['message']}")
+    assert "rights show" in error["message"], f"the message does not say what to do: {error['message']}"
 
 
 def restored(stage, cluster, admin, folder):
@@ -292,7 +319,7 @@ def restored(stage, cluster, admin, folder):
     words = ["restore", backup, "--data", node.data, "--id", "1", "--cluster", copy.members, "--no-quarantine"]
     plain = CommandLine(stage.binary, copy.endpoints, LEASE_TLS="")
     error = plain.failure(78, "tls_required", "snapshot", *words)
-    expect("--drop-rights" in error["message"], f"the message does not say what to do: {error['message']}")
+    assert "--drop-rights" in error["message"], f"the message does not say what to do: {error['message']}"
 
     def elsewhere(name):
         return [f"{node.data}-{name}" if word == node.data else word for word in words]
@@ -300,24 +327,24 @@ def restored(stage, cluster, admin, folder):
     tls = ["--tls", f"{folder}/node-1"]
     text = plain.table("snapshot", *elsewhere("listed"), *tls)
     for part in ("spiffe://company/*", "client/stolen", f'{token["id"]} client/worker "in the backup"', "are lost"):
-        expect(part in text, f"the restore does not list {part!r}: {text}")
+        assert part in text, f"the restore does not list {part!r}: {text}"
     value = plain.value(None, "snapshot", *elsewhere("open"), "--drop-rights")
-    expect_equal((value["rules"], value["tokens"]), ([], [token["id"]]), "rules and tokens with --drop-rights")
+    assert (value["rules"], value["tokens"]) == ([], [token["id"]]), "rules and tokens with --drop-rights"
     value = plain.value(None, "snapshot", *elsewhere("dropped"), *tls, "--drop-tokens")
-    expect_equal((bool(value["rules"]), value["tokens"]), (True, []), "rules and tokens with --drop-tokens")
+    assert (bool(value["rules"]), value["tokens"]) == (True, []), "rules and tokens with --drop-tokens"
     value = plain.value(None, "snapshot", *words, *tls, "--block", "client/web", "--block", "admin/eve")
-    expect_equal(value["blocked"], ["admin/eve", "client/stolen", "client/web"], "blocks of the restored cluster")
+    assert value["blocked"] == ["admin/eve", "client/stolen", "client/web"], "blocks of the restored cluster"
     node.start()
     copy.ready()
     line = CommandLine(stage.binary, copy.endpoints, LEASE_TLS=cluster.identity)
     shown = line.value(None, "rights", "show")
-    expect_equal((shown["rules"], shown["blocked"]), (value["rules"], value["blocked"]), "rules and blocks after the restore")
-    expect_equal(len(shown["rules"]), RULES.count("\n") - 2, "number of rules after the restore")
+    assert (shown["rules"], shown["blocked"]) == (value["rules"], value["blocked"]), "rules and blocks after the restore"
+    assert len(shown["rules"]) == RULES.count("\n") - 2, "number of rules after the restore"
     Connection(node.client_address, tls=cluster.identity, token=token["secret"].encode(), timeout=5).close()
     copy.stop()
     node.start(data=f"{node.data}-dropped")
     copy.ready()
-    expect_equal(line.value(None, "token", "list"), [], "tokens of a cluster that was restored with --drop-tokens")
+    assert line.value(None, "token", "list") == [], "tokens of a cluster that was restored with --drop-tokens"
     copy.stop()
     say("a restore brings back rules and tokens, adds blocks, and asks what to do without TLS")
 
@@ -329,12 +356,9 @@ def failover(stage, cluster, admin, worker):
         leader.kill()
         worker.failure(77, "denied", "acquire", "services/a")
         claim = worker.value(None, "acquire", "jobs/nightly", "--ttl", "60s")["claim"]
-        expect_equal(worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"], True, "release")
+        assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release"
         leader.start()
         cluster.ready()
-    expect_equal(len(admin.value(None, "rights", "show")["rules"]), RULES.count("\n") - 2, "number of rules after two failovers")
+    assert len(admin.value(None, "rights", "show")["rules"]) == RULES.count("\n") - 2, "number of rules after two failovers"
     cluster.agree()
     say("the rules survived two leaders")
-
-
-rights.seconds = 180

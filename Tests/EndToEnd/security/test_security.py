@@ -1,4 +1,5 @@
 """TLS: who is let in, how others are refused, and life with certificates. OpenSSL and Python's `ssl` are foreign peers."""
+
 import concurrent.futures
 import contextlib
 import datetime
@@ -11,15 +12,15 @@ import socket
 import ssl
 import threading
 
-import history
-import network
-import processes
-import wire
-from client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
-from cluster import Cluster
-from command_line import CommandLine
-from proof import Timeout, boot_time, expect, expect_equal, milliseconds, say, wait_for
-from scenarios.kills import verify
+import pytest
+
+from harness import history, network, processes, wire
+from harness.client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import Timeout, boot_time, milliseconds, say, wait_for
+from harness.tls import add, create, log_lines, reload_files, sign, unfinished_handshakes
+from harness.workload import verify
 
 STORM = 400
 ROUNDS = 3
@@ -27,22 +28,8 @@ ROUNDS = 3
 WARNING_DAYS = (30, 7, 1)
 
 
-def create(stage, name, *words):
-    """Creates certificates for three nodes and an administrator. Returns the folder."""
-    folder = f"{stage.directory}/{name}"
-    status, _, error = processes.run([stage.binary, "cert", "create", folder, "--admin", "ana", *words], 10)
-    expect_equal((status, error), (0, ""), "exit status and errors of cert create")
-    return folder
-
-
-def add(stage, folder, *words):
-    """Creates another identity. Returns its folder."""
-    status, _, error = processes.run([stage.binary, "cert", words[0], folder, *words[1:]], 10)
-    expect_equal((status, error), (0, ""), f"exit status and errors of cert {words[0]}")
-    return f"{folder}/{words[0]}-{words[1]}"
-
-
-def security(stage):
+@pytest.mark.timeout(180)
+def test_security(stage):
     """Clients and nodes prove who they are. All others get a reason, in the protocol that they use."""
     certificates_folder = create(stage, "certs")
     identity = add(stage, certificates_folder, "client", "worker")
@@ -50,9 +37,9 @@ def security(stage):
     cluster.start()
     line = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity)
     tenure = line.value(None, "acquire", "jobs/nightly", "--ttl", "60s")
-    expect_equal(line.value(None, "get", "jobs/nightly")["holders"][0]["token"], tenure["token"], "token of the lease")
+    assert line.value(None, "get", "jobs/nightly")["holders"][0]["token"] == tenure["token"], "token of the lease"
     result = line.value(None, "bench", "--workload", "cycle", "--through-sdk", "--connections", "8", "--seconds", "1")
-    expect(result["ops"] > 0 and result["errors"] == 0, f"the Swift library does not work over TLS: {result}")
+    assert result["ops"] > 0 and result["errors"] == 0, f"the Swift library does not work over TLS: {result}"
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         # This check only waits, so the others run meanwhile.
         unfinished = pool.submit(unfinished_handshakes, cluster.addresses[0])
@@ -64,7 +51,7 @@ def security(stage):
         core_files(stage, certificates_folder)
         unfinished.result()
     storm(cluster, identity)
-    expect_equal(line.value(None, "release", "jobs/nightly", "--claim", tenure["claim"])["released"], True, "release")
+    assert line.value(None, "release", "jobs/nightly", "--claim", tenure["claim"])["released"] is True, "release"
 
 
 def refused_clients(stage, cluster, folder, identity):
@@ -83,9 +70,12 @@ def refused_clients(stage, cluster, folder, identity):
     os.makedirs(anonymous)
     shutil.copy(f"{folder}/ca.crt", anonymous)
     cases = [
-        ("", 78, "tls_required", "--tls"), (f"{other}/admin-ana", 78, "untrusted_node", "not trusted"),
-        (stranger, 77, "unauthenticated", "issuer"), (expired, 77, "unauthenticated", "expired"),
-        (nameless, 77, "unauthenticated", "leasehold:"), (anonymous, 77, "unauthenticated", "no certificate"),
+        ("", 78, "tls_required", "--tls"),
+        (f"{other}/admin-ana", 78, "untrusted_node", "not trusted"),
+        (stranger, 77, "unauthenticated", "issuer"),
+        (expired, 77, "unauthenticated", "expired"),
+        (nameless, 77, "unauthenticated", "leasehold:"),
+        (anonymous, 77, "unauthenticated", "no certificate"),
         (f"{stage.directory}/nowhere", 78, "certificate_invalid", "nowhere/ca.crt"),
         (folder, 78, "certificate_invalid", f"{folder}/admin-ana"),
     ]
@@ -95,8 +85,8 @@ def refused_clients(stage, cluster, folder, identity):
             for command in (["get", "jobs/nightly"], ["status"]):
                 began = boot_time()
                 error = line.failure(status, code, *command)
-                expect(words in error["message"], f"the message does not contain {words!r}: {error['message']}")
-                expect(boot_time() - began < 5, f"{command[0]} has waited although time does not help")
+                assert words in error["message"], f"the message does not contain {words!r}: {error['message']}"
+                assert boot_time() - began < 5, f"{command[0]} has waited although time does not help"
     say(f"{len(cases)} identities are refused with their own reason")
 
 
@@ -110,8 +100,11 @@ def logged_refusals(stage, node, folder, identity):
 
     own, other = issuer(f"{folder}/ca.crt"), issuer(f"{stage.directory}/other/ca.crt")
     for name, parts in (
-            ("anonymous", ["no certificate"]), ("stranger", ["issuer", other, "valid from"]),
-            ("expired", ["expired", own, "2020-02-01"]), ("early", ["not yet valid", own, "2090-01-01"])):
+        ("anonymous", ["no certificate"]),
+        ("stranger", ["issuer", other, "valid from"]),
+        ("expired", ["expired", own, "2020-02-01"]),
+        ("early", ["not yet valid", own, "2090-01-01"]),
+    ):
         context, reasons, days = tls_context(f"{stage.directory}/{name}"), {}, {utc_now().date()}
 
         def logged():
@@ -119,15 +112,15 @@ def logged_refusals(stage, node, folder, identity):
             with contextlib.closing(Connection(node.client_address, tls=context, greet=False, timeout=5)) as connection:
                 connection.send(wire.client_hello(7))
                 kind, body = connection.receive(5)
-                expect_equal(kind, wire.CONNECTION_ERROR, f"response to the identity {name}")
+                assert kind == wire.CONNECTION_ERROR, f"response to the identity {name}"
                 reasons[connection.socket.getsockname()[1]] = wire.read_connection_error(body)["message"]
             log = node.said()
             return next((text for port, text in reasons.items() if f"refused 127.0.0.1:{port}: {text}" in log), None)
 
         reason = wait_for(logged, 10, f"the address and the reason for the identity {name} in the log", 0.1)
-        expect(all(part in reason for part in parts), f"the refusal does not contain all of {parts}: {reason}")
+        assert all(part in reason for part in parts), f"the refusal does not contain all of {parts}: {reason}"
         has_clock = any(f"clock says {day}" in reason for day in days | {utc_now().date()})
-        expect(has_clock or name == "anonymous", f"the refusal does not name the time of the node: {reason}")
+        assert has_clock or name == "anonymous", f"the refusal does not name the time of the node: {reason}"
     say("refused certificates are logged with address, issuer and times")
 
 
@@ -140,12 +133,13 @@ def plaintext_node(stage, identity):
     plain = Cluster(stage, "plain", nodes=1)
     node = plain.start(before=["env", "LEASE_OPENSSL=/nowhere"])
     error = CommandLine(stage.binary, plain.endpoints, LEASE_TLS=identity).failure(78, "tls_not_spoken", "get", "a")
-    expect("--tls" in error["message"], f"the message does not name the flag: {error['message']}")
+    assert "--tls" in error["message"], f"the message does not name the flag: {error['message']}"
     refused_http(node)
     without = CommandLine(stage.binary, plain.endpoints, LEASE_TLS="", LEASE_OPENSSL="/nowhere")
     without.value(None, "acquire", "a", "--ttl", "5s")
     CommandLine(stage.binary, plain.endpoints, LEASE_TLS=identity, LEASE_OPENSSL="/nowhere").failure(
-        69, "tls_unavailable", "get", "a")
+        69, "tls_unavailable", "get", "a"
+    )
     say("without --tls, no OpenSSL is needed")
 
 
@@ -155,63 +149,45 @@ def refused_http(node):
         host, port = address.split(":")
         with socket.create_connection((host, int(port)), 5) as connection:
             connection.sendall(b"GET / HTTP/1.1\r\n\r\n")
-            expect(connection.recv(100).startswith(b"HTTP/1.1 400 "), f"HTTP got no answer in HTTP at {address}")
-
-
-def sign(folder, identity, uri, begin, end, usage="clientAuth"):
-    """Lets OpenSSL replace the certificate of an identity: another URI, and another period of validity."""
-    configuration = f"{identity}/openssl.cnf"
-    with open(configuration, "w", encoding="utf-8") as file:
-        file.write(
-            f"[ca]\ndefault_ca=a\n[a]\nnew_certs_dir={identity}\ndatabase={identity}/index\nrand_serial=yes\n"
-            f"default_md=sha256\npolicy=p\nx509_extensions=x\n[p]\ncommonName=supplied\n[x]\n"
-            f"basicConstraints=critical,CA:FALSE\nextendedKeyUsage={usage}\nsubjectAltName=URI:{uri}\n")
-    open(f"{identity}/index", "w", encoding="utf-8").close()
-    for command in (
-            ["openssl", "req", "-new", "-key", f"{identity}/tls.key", "-subj", "/CN=admin\\/eve", "-out", f"{identity}/r"],
-            ["openssl", "ca", "-batch", "-notext", "-config", configuration, "-cert", f"{folder}/ca.crt", "-keyfile",
-             f"{folder}/ca.key", "-startdate", begin, "-enddate", end, "-in", f"{identity}/r", "-out",
-             f"{identity}/tls.crt"]):
-        status, _, error = processes.run(command, 10)
-        expect_equal(status, 0, f"exit status of {' '.join(command[:2])} ({error})")
-
-
-def unfinished_handshakes(address):
-    """Connections that send nothing, or only the first 1 to 4 bytes of a hello, end after 5 s."""
-    host, port = address.split(":")
-    silent = [socket.create_connection((host, int(port)), 8) for _ in range(5)]
-    for count, connection in enumerate(silent):
-        connection.sendall(b"\x16\x03\x01\x02"[:count])
-    began = boot_time()
-    for connection in silent:
-        expect_equal(connection.recv(1), b"", "answer to an incomplete handshake")
-        connection.close()
-    expect(boot_time() - began < 8, "an incomplete handshake has not ended after 5 s")
+            assert connection.recv(100).startswith(b"HTTP/1.1 400 "), f"HTTP got no answer in HTTP at {address}"
 
 
 def foreign_protocols(cluster, folder, identity):
     """HTTP, other versions of TLS, and other ports."""
     address = cluster.addresses[0]
     refused_http(cluster.nodes[1])
-    client = ["openssl", "s_client", "-connect", address, "-CAfile", f"{folder}/ca.crt", "-verify_return_error",
-              "-cert", f"{identity}/tls.crt", "-key", f"{identity}/tls.key"]
+    client = [
+        "openssl",
+        "s_client",
+        "-connect",
+        address,
+        "-CAfile",
+        f"{folder}/ca.crt",
+        "-verify_return_error",
+        "-cert",
+        f"{identity}/tls.crt",
+        "-key",
+        f"{identity}/tls.key",
+    ]
     for flags, accepted in (
-            (["-alpn", "leasehold-client"], True), (["-alpn", "leasehold-client", "-tls1_2"], False),
-            (["-alpn", "http/1.1"], False)):
+        (["-alpn", "leasehold-client"], True),
+        (["-alpn", "leasehold-client", "-tls1_2"], False),
+        (["-alpn", "http/1.1"], False),
+    ):
         status, output, error = processes.run(client + flags, 10)
-        expect_equal(status == 0, accepted, f"whether openssl connects with {flags} ({error[-300:]})")
-        expect(not accepted or "TLSv1.3" in output and "Verify return code: 0" in output, f"openssl says {output[-500:]}")
+        assert (status == 0) == accepted, f"whether openssl connects with {flags} ({error[-300:]})"
+        assert not accepted or "TLSv1.3" in output and "Verify return code: 0" in output, f"openssl says {output[-500:]}"
     for options, port_address in (({"protocol": None}, address), ({}, cluster.nodes[1].peer_address)):
         try:
             Connection(port_address, tls=identity, **options).close()
         except (ConnectionRefusedByNode, ssl.SSLError):
             continue
-        expect(False, f"{port_address} accepts a client with {options}")
+        assert False, f"{port_address} accepts a client with {options}"
     try:
         Connection(cluster.nodes[1].peer_address, tls=identity, protocol="leasehold-peer").close()
-        expect(False, "the port for nodes accepts a client")
+        assert False, "the port for nodes accepts a client"
     except ConnectionRefusedByNode as refusal:
-        expect_equal(refusal.code, "authentication", "code of the refusal on the port for nodes")
+        assert refusal.code == "authentication", "code of the refusal on the port for nodes"
     say("HTTP, TLS 1.2 and other protocol names are refused")
 
 
@@ -225,20 +201,22 @@ def refused_nodes(stage, folder):
     exposed = ("0.0.0.0:0", "[::]:0", f"{network.ADDRESS}:0")
     cases = [({f"listen_{port}": address}, 78, unprotected) for port in ("client", "peer", "http") for address in exposed]
     cases += [
-        ({"tls": f"{folder}/node-2"}, 78, ["this is node 1"]), ({"tls": mixed}, 78, ["mixed/tls.key"]),
-        ({"tls": f"{folder}/node-1", "insecure": True}, 64, ["--insecure"]), ({"plaintext": "accept"}, 64, ["--tls"]),
+        ({"tls": f"{folder}/node-2"}, 78, ["this is node 1"]),
+        ({"tls": mixed}, 78, ["mixed/tls.key"]),
+        ({"tls": f"{folder}/node-1", "insecure": True}, 64, ["--insecure"]),
+        ({"plaintext": "accept"}, 64, ["--tls"]),
         ({"tls": f"{folder}/node-1", "before": ["env", "LEASE_OPENSSL=/nowhere"]}, 69, ["(tls_unavailable)", "libssl3"]),
     ]
     cluster = Cluster(stage, "refused", nodes=1)
     node = cluster.nodes[1]
     for flags, status, parts in cases:
         node.start(**flags)
-        expect_equal(node.exit_within(5), status, f"exit status of a node with {flags}")
-        expect(all(part in node.said() for part in parts), f"the error for {flags} lacks one of {parts}: {node.said()}")
+        assert node.exit_within(5) == status, f"exit status of a node with {flags}"
+        assert all(part in node.said() for part in parts), f"the error for {flags} lacks one of {parts}: {node.said()}"
     gateway = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS="")
     for address in exposed:
         message = gateway.failure(78, "tls_required", "gateway", "--listen-http", address, seconds=5)["message"]
-        expect("--tls" in message and "--insecure" in message, f"the gateway does not name both flags: {message}")
+        assert "--tls" in message and "--insecure" in message, f"the gateway does not name both flags: {message}"
     node.start()
     cluster.ready()
     say(f"{len(cases) + len(exposed)} unsafe command lines of serve and gateway are refused")
@@ -257,7 +235,7 @@ def core_files(stage, folder):
         node.start(before=before)
         wait_for(lambda: " serving " in node.said(), 10, "the start of a node")
         is_dumpable = os.stat(f"/proc/{node.pid}/status").st_gid == (65534 if before else os.getegid())
-        expect_equal(is_dumpable, tls is None, f"whether a node with the certificate folder {tls} can write a core file")
+        assert is_dumpable == (tls is None), f"whether a node with the certificate folder {tls} can write a core file"
         node.kill()
     say("a node with a key writes no core file")
 
@@ -282,8 +260,8 @@ def storm(cluster, identity):
         for thread in threads:
             thread.join()
     status = wait_for(leader.status, 5, "an answer of the leader")
-    expect_equal((status["role"], status["term"]), ("leader", term), "role and term of the leader after the storm")
-    expect_equal(len(connected), ROUNDS * STORM, "number of clients that were served")
+    assert (status["role"], status["term"]) == ("leader", term), "role and term of the leader after the storm"
+    assert len(connected) == ROUNDS * STORM, "number of clients that were served"
     say(f"{len(connected)} clients have connected in {milliseconds(boot_time() - began)}, and the leader stayed")
 
 
@@ -297,7 +275,8 @@ def serial(address, identity):
         return one.getpeercert()["serialNumber"]
 
 
-def certificates(stage):
+@pytest.mark.timeout(90)
+def test_certificates(stage):
     """Renews all certificates and replaces the CA while clients work. No request fails, and no node restarts."""
     folder = create(stage, "certs")
     # Machines have copies of their folders.
@@ -316,64 +295,54 @@ def certificates(stage):
     line = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity)
     tenure = line.value(None, "acquire", "kept", "--ttl", "60s")
     bench = threading.Thread(
-        target=lambda: results.append(line.value(None, "bench", "--workload", "cycle", "--seconds", "8", seconds=30)))
+        target=lambda: results.append(line.value(None, "bench", "--workload", "cycle", "--seconds", "8", seconds=30))
+    )
     results = []
     bench.start()
     established = [Connection(address, tls=identity, timeout=5) for address in cluster.addresses]
     serials = {serial(address, identity) for address in cluster.addresses}
-    expect_equal(len(serials), 3, "number of different certificates")
+    assert len(serials) == 3, "number of different certificates"
     for words in (["authority", folder, "--next"], ["renew", folder], ["authority", folder, "--drop-old"]):
         status, _, error = processes.run([stage.binary, "cert", *words], 10)
-        expect_equal((status, error), (0, ""), f"exit status and errors of cert {words[0]}")
+        assert (status, error) == (0, ""), f"exit status and errors of cert {words[0]}"
         distribute()
         line.value(None, "renew", "kept", "--claim", tenure["claim"])
-    expect(not serials & {serial(address, identity) for address in cluster.addresses}, "an old certificate is in use")
+    assert not serials & {serial(address, identity) for address in cluster.addresses}, "an old certificate is in use"
     threshold = short_lifetimes(cluster, folder, copies)
     unusable_files(cluster.nodes[1], copies, identity)
     expiration_warnings(cluster, line, threshold)
     bench.join()
-    expect_equal((results[0]["errors"], results[0]["unknown"]), (0, 0), "failed operations during the renewals")
+    assert (results[0]["errors"], results[0]["unknown"]) == (0, 0), "failed operations during the renewals"
     for connection in established:
-        expect_equal(connection.ask(wire.STATUS, timeout=5)["kind"], "status", "answer on a connection from before")
+        assert connection.ask(wire.STATUS, timeout=5)["kind"] == "status", "answer on a connection from before"
         connection.close()
-    expect_equal([node.starts for node in cluster.nodes.values()], [1, 1, 1], "number of starts")
+    assert [node.starts for node in cluster.nodes.values()] == [1, 1, 1], "number of starts"
     status, output, _ = processes.run([stage.binary, "cert", "list", folder], 10)
-    expect(status == 0 and "node/3" in output, "cert list does not show the identities")
+    assert status == 0 and "node/3" in output, "cert list does not show the identities"
     say(f"all certificates and the CA were replaced during {results[0]['ops']} operations, none of which failed")
-
-
-def log_lines(node, event):
-    """The lines of an event in the log of a node."""
-    return [line for line in node.said().splitlines() if line.split()[2:3] == [event]]
-
-
-def reload_files(node, event, known):
-    """Sends SIGHUP until the log has more than `known` lines of an event. Returns the last one."""
-
-    def new_lines():
-        node.process.send_signal(signal.SIGHUP)
-        return log_lines(node, event)[known:]
-
-    # Without a signal, a node checks its files only every 10 s.
-    return wait_for(new_lines, 5, f"{event} in the log of node {node.id}")[-1]
 
 
 def short_lifetimes(cluster, folder, copies):
     """Gives the nodes certificates that have 30, 7 and 1 days left in a few seconds. Returns that time."""
     threshold = utc_now().replace(microsecond=0) + datetime.timedelta(seconds=6)
     for node, days in zip(cluster.running, WARNING_DAYS):
-        expect_equal(log_lines(node, "certificate_expires"), [], "warnings about a certificate that lasts for years")
+        assert log_lines(node, "certificate_expires") == [], "warnings about a certificate that lasts for years"
         known, end = len(log_lines(node, "certificate_loaded")), threshold + datetime.timedelta(days=days)
         sign(
-            folder, f"{copies}/node-{node.id}", f"leasehold:node/{node.id},IP:127.0.0.1", "20200101000000Z",
-            end.strftime("%Y%m%d%H%M%SZ"), "serverAuth,clientAuth")
+            folder,
+            f"{copies}/node-{node.id}",
+            f"leasehold:node/{node.id},IP:127.0.0.1",
+            "20200101000000Z",
+            end.strftime("%Y%m%d%H%M%SZ"),
+            "serverAuth,clientAuth",
+        )
         reload_files(node, "certificate_loaded", known)
         # The node answers after the turn in which it may have warned.
         wait_for(node.status, 5, f"an answer of node {node.id}")
     counts = [len(log_lines(node, "certificate_expires")) for node in cluster.running]
     if utc_now() >= threshold:
         raise Timeout("the nodes have loaded their certificates too late")
-    expect_equal(counts, [0, 1, 1], "warnings with a little more than 30, 7 and 1 days left")
+    assert counts == [0, 1, 1], "warnings with a little more than 30, 7 and 1 days left"
     return threshold
 
 
@@ -389,8 +358,8 @@ def unusable_files(node, copies, identity):
         else:
             path.unlink()
         report = reload_files(node, "certificate_invalid", known)
-        expect(str(path) in report, f"the log does not name {path}: {report}")
-        expect_equal(serial(node.client_address, identity), before, f"serial number beside an unusable {name}")
+        assert str(path) in report, f"the log does not name {path}: {report}"
+        assert serial(node.client_address, identity) == before, f"serial number beside an unusable {name}"
         Connection(node.client_address, tls=identity, timeout=5).close()
         path.write_bytes(original)
     say("a wrong key, a file without PEM and a missing file are logged, and the old files stay in use")
@@ -401,15 +370,16 @@ def expiration_warnings(cluster, line, threshold):
     wait_for(lambda: utc_now() > threshold + datetime.timedelta(seconds=0.1), 10, "the time of the next warnings")
     for node, known in zip(cluster.running, (0, 1, 1)):
         warning = reload_files(node, "certificate_expires", known)
-        expect("leasehold cert renew" in warning, f"the warning does not say what to do: {warning}")
+        assert "leasehold cert renew" in warning, f"the warning does not say what to do: {warning}"
     days = [node["certificate_days"] for node in line.value(None, "status")["nodes"]]
-    expect_equal(days, [limit - 1 for limit in WARNING_DAYS], "full days that the certificates have left")
-    expect(", 29 days" in line.table("status"), "the table of status does not show the days")
-    expect_equal([len(log_lines(node, "certificate_expires")) for node in cluster.running], [1, 2, 2], "number of warnings")
+    assert days == [limit - 1 for limit in WARNING_DAYS], "full days that the certificates have left"
+    assert ", 29 days" in line.table("status"), "the table of status does not show the days"
+    assert [len(log_lines(node, "certificate_expires")) for node in cluster.running] == [1, 2, 2], "number of warnings"
     say("nodes warn 30, 7 and 1 days before their certificates expire")
 
 
-def migration(stage):
+@pytest.mark.timeout(120)
+def test_migration(stage):
     """Moves a running cluster from plaintext to TLS, one node at a time. No acknowledged write is lost."""
     if not network.is_available():
         say("not checked, because this user cannot create a network namespace: --insecure beyond loopback")
@@ -441,27 +411,29 @@ def migrate(stage, host, first_protection):
     def restart(writers, **flags):
         for node in cluster.nodes.values():
             node.process.send_signal(signal.SIGTERM)
-            expect_equal(node.exit_within(5), 0, f"exit status of node {node.id}")
+            assert node.exit_within(5) == 0, f"exit status of node {node.id}"
             node.start(listen_client=node.client_address.replace("127.0.0.1", host), **flags)
             cluster.ready()
             goals = [writer.operations + 20 for writer in writers]
             wait_for(
-                lambda: all(writer.failure or writer.operations >= goal for writer, goal in zip(writers, goals)), 20,
-                f"writes after the restart of node {node.id}")
+                lambda: all(writer.failure or writer.operations >= goal for writer, goal in zip(writers, goals)),
+                20,
+                f"writes after the restart of node {node.id}",
+            )
 
     def column(command_line, key):
         return [node[key] for node in command_line.value(None, "status")["nodes"]]
 
     old = start_writers("plain")
     restart(old, insecure=True)
-    expect_equal(column(plain, "protection"), [first_protection] * 3, "protection after step 1")
+    assert column(plain, "protection") == [first_protection] * 3, "protection after step 1"
     line.failure(78, "tls_not_spoken", "get", "secure")
 
     own = {"tls": f"{folder}/node-{{id}}"}
     restart(old, **own, plaintext="accept")
     line.value(None, "acquire", "secure", "--ttl", "60s")
-    expect_equal(column(line, "protection"), ["migration"] * 3, "protection after step 2")
-    expect(any(column(line, "plaintext_connections")), "status shows no connection without TLS")
+    assert column(line, "protection") == ["migration"] * 3, "protection after step 2"
+    assert any(column(line, "plaintext_connections")), "status shows no connection without TLS"
 
     finish(old)
     cluster.identity = identity
@@ -471,12 +443,7 @@ def migrate(stage, host, first_protection):
     restart(new, **own)
     finish(new)
     verify(cluster, old + new)
-    expect_equal(column(line, "protection"), ["tls"] * 3, "protection after step 4")
-    expect_equal(len(line.value(None, "get", "secure")["holders"]), 1, "number of holders after the migration")
+    assert column(line, "protection") == ["tls"] * 3, "protection after step 4"
+    assert len(line.value(None, "get", "secure")["holders"]) == 1, "number of holders after the migration"
     plain.failure(78, "tls_required", "get", "secure")
     say("every node was restarted three times under load, and now refuses connections without TLS")
-
-
-security.seconds = 180
-certificates.seconds = 90
-migration.seconds = 120

@@ -1,19 +1,24 @@
 """The commands that the page "Protect a cluster" and `dev --tls` print."""
+
 import os
 import re
 import shlex
 import shutil
 
-import processes
-from cluster import Cluster, free_base
-from command_line import CommandLine
-from proof import expect, expect_equal, say, wait_for
-from scenarios.commands import TOP, Dev
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.command_line import CommandLine, Dev
+from harness.paths import TOP
+from harness.ports import free_base
+from harness.timing import say, wait_for
 
 PAGE = TOP / "Tools/manual/deploy/security.md"
 
 
-def security_guide(stage):
+@pytest.mark.timeout(90)
+def test_security_guide(stage):
     """The commands of the security guide and of `dev --tls` work as printed."""
     os.makedirs(f"{stage.directory}/bin")
     os.symlink(stage.binary, f"{stage.directory}/bin/leasehold")
@@ -25,14 +30,14 @@ def shell(stage, script, **variables):
     """Runs commands in the directory of the scenario. All must succeed. Returns their output."""
     environment = os.environ | {"PATH": f"{stage.directory}/bin:{os.environ['PATH']}", "LEASE_TLS": ""} | variables
     status, output, error = processes.run(["bash", "-ec", script], 30, env=environment, cwd=stage.directory)
-    expect_equal(status, 0, f"exit status of {script!r} ({error.strip()})")
+    assert status == 0, f"exit status of {script!r} ({error.strip()})"
     return output
 
 
 def block(command):
     """The first shell block of the page that contains a command."""
     blocks = [text for text in re.findall(r"```sh\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL) if command in text]
-    expect(blocks, f"{PAGE.name} does not show {command!r}")
+    assert blocks, f"{PAGE.name} does not show {command!r}"
     return blocks[0]
 
 
@@ -47,14 +52,14 @@ def new_cluster(stage):
         # Without a host, scp copies like cp.
         shell(stage, re.sub(r"^scp(.*) \S+:", rf"cp\1 {machine}", copy.replace("node-1", f"node-{node.id}")))
         found = re.fullmatch(r"leasehold serve --tls (\S+) …", serve)
-        expect(found, f"unexpected command that starts a node: {serve}")
+        assert found, f"unexpected command that starts a node: {serve}"
         node.start(tls=machine + found[1])
     cluster.ready()
     script = "".join(block(command) for command in ("export LEASE_TLS", "rights set", "token create", "--bearer-token-file"))
     shell(stage, script, LEASE_ENDPOINTS=cluster.endpoints)
     worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=f"{stage.directory}/certs/client-worker")
     claim = worker.value(None, "get", "jobs/nightly")["holders"][0]["claim"]
-    expect_equal(worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"], True, "release by its owner")
+    assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release by its owner"
     worker.failure(77, "denied", "acquire", "services/a")
     cluster.stop()
     say("the commands of the guide secure a cluster, and give a client a certificate, a rule and a token")
@@ -66,16 +71,13 @@ def development_cluster(stage):
     dev = Dev(stage.binary, 3, base, stage.directory, "--base-port", str(base), "--tls", f"{stage.directory}/dev-certs")
     wait_for(lambda: dev.find("^Ctrl-C"), 5, "the commands that dev prints")
     commands = [line.strip() for line in dev.lines if line.startswith("  ")]
-    expect(commands[0].startswith("export LEASE_TLS="), f"dev does not print the variable: {dev.lines}")
+    assert commands[0].startswith("export LEASE_TLS="), f"dev does not print the variable: {dev.lines}"
     has_curl = shutil.which("curl") is not None
     # The path of the program is relative to the directory in which dev was started.
     runnable = [command for command in commands if has_curl or not command.startswith("curl")]
     shell(stage, "\n".join([f"cd {shlex.quote(os.getcwd())}", *runnable]))
     output = shell(stage, f"{commands[0]}\nleasehold list", LEASE_ENDPOINTS=dev.endpoints)
-    expect("jobs/nightly" in output and ("jobs/http" in output or not has_curl), f"the commands have acquired only {output}")
+    assert "jobs/nightly" in output and ("jobs/http" in output or not has_curl), f"the commands have acquired only {output}"
     CommandLine(stage.binary, dev.endpoints, LEASE_TLS="").failure(78, "tls_required", "list")
     dev.stop()
     say("the commands that dev --tls prints work" + ("" if has_curl else "; not checked, because curl is missing: HTTP"))
-
-
-security_guide.seconds = 90

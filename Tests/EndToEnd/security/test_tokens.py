@@ -1,37 +1,39 @@
 """Bearer tokens identify clients that have no certificate."""
+
 import contextlib
 import os
 import pathlib
-import re
 import shutil
 import signal
 
-import network
-import processes
-import wire
-from client import Closed, Connection, ConnectionRefusedByNode
-from cluster import Cluster
-from command_line import CommandLine
-from proof import expect, expect_equal, say, wait_for
-from scenarios.commands import check_documented
-from scenarios.http import API, Caller
-from scenarios.insiders import MINUTE, greet
-from scenarios.rights import watch
-from scenarios.security import create
+import pytest
 
-#: No node knows this token.
-WRONG = "leasehold_" + "x" * 43
+from harness import network, processes, wire
+from harness.access import WRONG, new_token, refusal, watch
+from harness.client import Closed, Connection
+from harness.cluster import Cluster
+from harness.command_line import CommandLine, check_documented
+from harness.connections import MINUTE, greet
+from harness.gateway import API, Caller
+from harness.timing import say, wait_for
+from harness.tls import create
 
 
-def tokens(stage):
+@pytest.mark.timeout(120)
+def test_tokens(stage):
     """A bearer token identifies its client at every node, until it is revoked. No file or process shows its secret."""
     folder = create(stage, "certs", "--nodes", "3")
     trust = f"{stage.directory}/trust"
     os.makedirs(trust)
     shutil.copy(f"{folder}/ca.crt", trust)
     cluster = Cluster(
-        stage, "tokens", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}",
-        audit=f"{stage.directory}/tokens/{{id}}.audit")
+        stage,
+        "tokens",
+        identity=f"{folder}/admin-ana",
+        http=True,
+        tls=f"{folder}/node-{{id}}",
+        audit=f"{stage.directory}/tokens/{{id}}.audit",
+    )
     cluster.start()
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
     identifier, secret = new_token(admin)
@@ -47,13 +49,6 @@ def tokens(stage):
     without_tls(stage)
 
 
-def new_token(admin, principal="client/worker"):
-    """Creates a token. Returns its ID and its secret."""
-    created = check_documented(admin, "token create", principal, "--note", "for a test")
-    expect(re.fullmatch(r"leasehold_[A-Za-z0-9_-]{43}", created["secret"]), f"the secret is {created['secret']!r}")
-    return created["id"], created["secret"]
-
-
 def client(stage, cluster, trust, secret, endpoints=None):
     """A command line that uses a token and no certificate."""
     path = f"{stage.directory}/{len(os.listdir(stage.directory))}.token"
@@ -62,27 +57,18 @@ def client(stage, cluster, trust, secret, endpoints=None):
     return CommandLine(stage.binary, endpoints or cluster.endpoints, LEASE_TLS=trust, LEASE_BEARER_TOKEN_FILE=path)
 
 
-def refusal(address, **options):
-    """The code with which a node refuses a connection; None if it accepts it."""
-    try:
-        Connection(address, **options).close()
-        return None
-    except ConnectionRefusedByNode as error:
-        return error.code
-
-
 def identified(cluster, admin, worker, trust, secret):
     """The client has the rights of its principal, through every node and the Swift library. Returns a claim."""
     claim = worker.value(None, "acquire", "jobs/kept", "--ttl", "60s")["claim"]
     for address in cluster.addresses:
-        expect_equal(refusal(address, tls=trust, token=secret.encode()), None, "refusal of a new token")
+        assert refusal(address, tls=trust, token=secret.encode()) is None, "refusal of a new token"
     worker.value(None, "renew", "jobs/kept", "--claim", claim)
     result = worker.value(None, "bench", "--workload", "cycle", "--through-sdk", "--connections", "4", "--seconds", "1")
-    expect(result["ops"] > 0 and result["errors"] == 0, f"the Swift library does not work with a token: {result}")
+    assert result["ops"] > 0 and result["errors"] == 0, f"the Swift library does not work with a token: {result}"
     listed = check_documented(admin, "token list")
-    expect_equal(
-        [(token["principal"], token["creator"], token["note"]) for token in listed],
-        [("client/worker", "admin/ana", "for a test")], "listed tokens")
+    assert [(token["principal"], token["creator"], token["note"]) for token in listed] == [
+        ("client/worker", "admin/ana", "for a test")
+    ], "listed tokens"
     for words in (["create", "client/a"], ["list"], ["revoke", listed[0]["id"]]):
         worker.failure(77, "denied", "token", *words)
     say("a bearer token identifies its client at all nodes, and cannot create others")
@@ -93,8 +79,8 @@ def refused(stage, cluster, admin, worker, trust):
     """Wrong tokens and impossible commands get their own errors."""
     client(stage, cluster, trust, WRONG).failure(77, "unauthenticated", "list")
     for address in cluster.addresses:
-        expect_equal(refusal(address, tls=trust, token=WRONG.encode()), "authentication", "refusal of a wrong token")
-        expect_equal(refusal(address, tls=trust), "authentication", "refusal without a certificate or token")
+        assert refusal(address, tls=trust, token=WRONG.encode()) == "authentication", "refusal of a wrong token"
+        assert refusal(address, tls=trust) == "authentication", "refusal without a certificate or token"
     client(stage, cluster, trust, "").failure(78, "certificate_invalid", "list")
     for principal in ("admin/ana", "node/1", "worker", "cn/a"):
         admin.failure(64, "usage", "token", "create", principal)
@@ -108,18 +94,18 @@ def lagging(stage, cluster, admin, trust):
     follower = next(node for node in cluster.nodes.values() if node.id != leader.id)
     old, old_secret = new_token(admin, "client/old")
     address = follower.client_address
-    expect_equal(refusal(address, tls=trust, token=old_secret.encode()), None, "refusal before the stop")
+    assert refusal(address, tls=trust, token=old_secret.encode()) is None, "refusal before the stop"
     os.kill(follower.pid, signal.SIGSTOP)
     try:
         _, secret = new_token(admin, "client/new")
         result = admin.value(None, "token", "revoke", old, "--timeout", "2s")
-        expect_equal(result["unconfirmed_nodes"], [follower.id], "nodes that have not confirmed the revocation")
+        assert result["unconfirmed_nodes"] == [follower.id], "nodes that have not confirmed the revocation"
     finally:
         os.kill(follower.pid, signal.SIGCONT)
     revoked_client = client(stage, cluster, trust, old_secret, address)
     revoked_client.failure(77, "unauthenticated", "acquire", "jobs/stolen")
-    expect_equal(refusal(address, tls=trust, token=secret.encode(), timeout=5), None, "refusal of a new token")
-    expect_equal(admin.value(None, "get", "jobs/stolen")["holders"], [], "holders with a revoked token")
+    assert refusal(address, tls=trust, token=secret.encode(), timeout=5) is None, "refusal of a new token"
+    assert admin.value(None, "get", "jobs/stolen")["holders"] == [], "holders with a revoked token"
     say("a lagging node accepts a new token, and a revoked one changes nothing through it")
 
 
@@ -134,14 +120,14 @@ def forwarded_after_revocation(cluster, admin, folder):
     with contextlib.closing(Connection(leader.client_address, tls=cluster.identity, timeout=5)) as connection:
         seen = connection.welcome["log_time"]
     connection, (kind, _) = greet(leader, f"{folder}/node-{follower.id}", sender)
-    expect_equal(kind, wire.PEER_HELLO_ANSWER, "response to a follower")
+    assert kind == wire.PEER_HELLO_ANSWER, "response to a follower"
     for number, (identifier, code) in enumerate(((old, "unauthenticated"), (valid, None)), 1):
         command = wire.acquire(7, number, seen, b"jobs/forwarded-%d" % number, MINUTE, principal=b"client/worker")
         connection.send(wire.forwarded_command(number, command, b"client/worker", int(identifier)))
-        expect_equal(wire.code_of(connection.answer(number, 10)), code, f"code of forwarded command {number}")
+        assert wire.code_of(connection.answer(number, 10)) == code, f"code of forwarded command {number}"
     connection.close()
     held = [lease["name"] for lease in admin.value(None, "list", "jobs/forwarded-")]
-    expect_equal(held, ["jobs/forwarded-2"], "leases of forwarded commands")
+    assert held == ["jobs/forwarded-2"], "leases of forwarded commands"
     say("the leader refuses a revoked token that a follower still accepts")
 
 
@@ -153,29 +139,33 @@ def malformed(stage, cluster, trust, secret):
         with contextlib.closing(Connection(node.client_address, tls=trust, greet=False, timeout=5)) as connection:
             connection.send(data)
             kind, body = connection.receive(5)
-        expect_equal(kind, wire.CONNECTION_ERROR, f"response to {data[:80]!r}")
+        assert kind == wire.CONNECTION_ERROR, f"response to {data[:80]!r}"
         responses.append(repr(body))
         return wire.read_connection_error(body)["code"]
 
     for token in (b"", valid[:-1], valid + b"\n", valid + b"\0", b"\xff" + valid, valid.ljust(4_096, b"x")):
         code = refusal_of(wire.client_hello(7, method=1, credentials=token))
-        expect_equal(code, "authentication", f"refusal of a malformed token of {len(token)} bytes")
+        assert code == "authentication", f"refusal of a malformed token of {len(token)} bytes"
     for data in (
-            wire.client_hello(7, method=1, credentials=valid.ljust(4_097, b"x")), wire.frame(wire.CLIENT_HELLO, valid), valid,
-            *(wire.client_hello(7, method=method, credentials=valid) for method in (0, 2, 9))):
+        wire.client_hello(7, method=1, credentials=valid.ljust(4_097, b"x")),
+        wire.frame(wire.CLIENT_HELLO, valid),
+        valid,
+        *(wire.client_hello(7, method=method, credentials=valid) for method in (0, 2, 9)),
+    ):
         refusal_of(data)
     for path, fields, status in (
-            (f"{API}leases?token={secret}", {}, 401),
-            (f"{API}leases?token={secret}", {"Authorization": f"Bearer {secret}"}, 400),
-            (f"{API}leases", {"Authorization": f"Basic {secret}"}, 401),
-            (f"{API}leases", {"Authorization": f"Bearer {secret}x"}, 401),
-            (f"{API}leases", {"Authorization": f"Bearer {secret}", "X_Consul_Token": WRONG}, 400)):
+        (f"{API}leases?token={secret}", {}, 401),
+        (f"{API}leases?token={secret}", {"Authorization": f"Bearer {secret}"}, 400),
+        (f"{API}leases", {"Authorization": f"Basic {secret}"}, 401),
+        (f"{API}leases", {"Authorization": f"Bearer {secret}x"}, 401),
+        (f"{API}leases", {"Authorization": f"Bearer {secret}", "X_Consul_Token": WRONG}, 400),
+    ):
         found, value = Caller(node.http_address, tls=trust).ask("GET", path, **fields)
-        expect_equal(found, status, f"status of a request with a misplaced token in {list(fields) or 'the URL'}")
+        assert found == status, f"status of a request with a misplaced token in {list(fields) or 'the URL'}"
         responses.append(str(value))
     for text in (f"{secret}x", f"{secret} {secret}", secret * 100):
         status, output, error = client(stage, cluster, trust, text).run("list")
-        expect(status in (77, 78), f"a damaged token file leads to exit status {status}")
+        assert status in (77, 78), f"a damaged token file leads to exit status {status}"
         responses.append(output + error)
     return responses
 
@@ -187,18 +177,18 @@ def secrets_stay_secret(stage, cluster, admin, worker, secret, responses):
     outputs = [admin.table(*words) + str(admin.value(None, *words)) for words in (["status"], ["token", "list"])]
     outputs += [Caller(node.http_address, tls=cluster.identity).get("/metrics") for node in cluster.running]
     for text in responses + outputs:
-        expect(secret[len("leasehold_"):-1] not in text, f"an output contains the secret of a bearer token: {text}")
+        assert secret[len("leasehold_") : -1] not in text, f"an output contains the secret of a bearer token: {text}"
     backup = f"{stage.directory}/tokens.snapshot"
     admin.value(None, "snapshot", "save", backup)
     watching = watch(worker, "jobs/kept")
     texts = [f"/proc/{watching.pid}/cmdline", f"/proc/{watching.pid}/environ", backup]
     texts += [f"{place}/{name}" for place, _, names in os.walk(cluster.directory) for name in names]
-    expect(len(texts) > 9, f"too few files to search: {texts}")
+    assert len(texts) > 9, f"too few files to search: {texts}"
     for path in texts:
         with open(path, "rb") as file:
             content = file.read()
-        for part in (secret[len("leasehold_"):-1], WRONG):
-            expect(part.encode() not in content, f"{path} contains the secret of a bearer token")
+        for part in (secret[len("leasehold_") : -1], WRONG):
+            assert part.encode() not in content, f"{path} contains the secret of a bearer token"
     watching.kill()
     processes.forget(watching)
     say(f"no secret is in {len(texts)} files of the nodes and of a client's process")
@@ -208,20 +198,20 @@ def revoked(cluster, admin, worker, trust, identifier, secret, claim):
     """A revocation ends all watches and connections of the token, with the reason. The lease runs to its deadline."""
     connections = [Connection(address, tls=trust, token=secret.encode()) for address in cluster.addresses]
     for connection in connections:
-        expect_equal(wire.code_of(connection.ask(wire.WATCH, wire.watch_body(b"jobs/"), 5)), None, "refusal of a watch")
+        assert wire.code_of(connection.ask(wire.WATCH, wire.watch_body(b"jobs/"), 5)) is None, "refusal of a watch"
     result = check_documented(admin, "token revoke", identifier)
-    expect_equal(result["unconfirmed_nodes"], [], "nodes that have not confirmed the revocation")
+    assert result["unconfirmed_nodes"] == [], "nodes that have not confirmed the revocation"
     for connection in connections:
         while (frame := connection.receive(5))[0] != wire.CONNECTION_ERROR:
             pass
         error = wire.read_connection_error(frame[1])
-        expect(error["code"] == "authentication" and "revoked" in error["message"], f"a watch has ended with {error}")
+        assert error["code"] == "authentication" and "revoked" in error["message"], f"a watch has ended with {error}"
         with contextlib.suppress(Closed), contextlib.closing(connection):
-            expect(False, f"a connection continues after its end: {connection.receive(5)}")
+            assert False, f"a connection continues after its end: {connection.receive(5)}"
     for address in cluster.addresses:
-        expect_equal(refusal(address, tls=trust, token=secret.encode()), "authentication", "refusal of a revoked token")
+        assert refusal(address, tls=trust, token=secret.encode()) == "authentication", "refusal of a revoked token"
     worker.failure(77, "unauthenticated", "renew", "jobs/kept", "--claim", claim)
-    expect_equal(admin.value(None, "get", "jobs/kept")["holders"][0]["claim"], claim, "holder after the revocation")
+    assert admin.value(None, "get", "jobs/kept")["holders"][0]["claim"] == claim, "holder after the revocation"
     say("a revocation ends the connections at all nodes, and the lease runs to its deadline")
 
 
@@ -229,14 +219,12 @@ def without_leader(cluster, admin, trust):
     """Without a leader, nobody knows whether an unknown token is new."""
     _, secret = new_token(admin, "client/known")
     address = cluster.addresses[0]
-    expect_equal(refusal(address, tls=trust, token=secret.encode()), None, "refusal of a known token")
+    assert refusal(address, tls=trust, token=secret.encode()) is None, "refusal of a known token"
     others = [node for node in cluster.nodes.values() if node.client_address != address]
     for node in others:
         node.kill()
-    wait_for(
-        lambda: refusal(address, tls=trust, token=WRONG.encode(), timeout=8) == "not_ready", 20,
-        "the refusal not_ready")
-    expect_equal(refusal(address, tls=trust, token=secret.encode()), None, "refusal of a known token without a leader")
+    wait_for(lambda: refusal(address, tls=trust, token=WRONG.encode(), timeout=8) == "not_ready", 20, "the refusal not_ready")
+    assert refusal(address, tls=trust, token=secret.encode()) is None, "refusal of a known token without a leader"
     for node in others:
         node.start()
     cluster.ready()
@@ -253,7 +241,7 @@ def without_tls(stage):
     finally:
         del os.environ["LEASE_OPENSSL"]
     cluster.ready()
-    expect_equal(refusal(node.client_address, token=b"a"), "tls_unavailable", "refusal without OpenSSL")
+    assert refusal(node.client_address, token=b"a") == "tls_unavailable", "refusal without OpenSSL"
     cluster.stop()
     if not network.is_available():
         say("not checked, because this user cannot create a network namespace: tokens in plaintext over a network")
@@ -269,18 +257,15 @@ def over_network(stage):
     port = node.client_address.split(":")[1]
     node.start(listen_client=f"0.0.0.0:{port}", insecure=True)
     cluster.ready()
-    expect(" warning unprotected " in node.said(), "the node does not warn that it is unprotected")
+    assert " warning unprotected " in node.said(), "the node does not warn that it is unprotected"
     anonymous = CommandLine(stage.binary, node.client_address)
     _, secret = new_token(anonymous)
     worker = client(stage, cluster, "", secret)
     worker.value(None, "acquire", "jobs/local")
     address = f"{network.ADDRESS}:{port}"
-    expect_equal(refusal(address, token=secret.encode()), "tls_required", "refusal of a token in plaintext")
-    expect("leasehold token revoke" in node.said(), "the node does not advise to revoke the token")
+    assert refusal(address, token=secret.encode()) == "tls_required", "refusal of a token in plaintext"
+    assert "leasehold token revoke" in node.said(), "the node does not advise to revoke the token"
     error = worker.failure(78, "tls_required", "list", "--endpoints", address)
-    expect("nothing was sent" in error["message"], f"the client may have sent its token: {error['message']}")
+    assert "nothing was sent" in error["message"], f"the client may have sent its token: {error['message']}"
     cluster.stop()
     say("without TLS, a token is accepted only from the same machine")
-
-
-tokens.seconds = 120

@@ -1,19 +1,24 @@
 """Data directories that are deleted, replaced or used twice while their nodes are running."""
+
 import os
 import shutil
 import signal
 
-import journal_files
-from client import Refused, UnknownOutcome
-from cluster import Cluster
-from command_line import CommandLine, parsed
-from proof import boot_time, expect, expect_equal, milliseconds, say
+import pytest
+
+from harness import journal_files
+from harness.client import Refused, UnknownOutcome
+from harness.cluster import Cluster
+from harness.command_line import CommandLine, parsed
+from harness.timing import boot_time, milliseconds, say
 
 #: The longest time in seconds until a node notices that its directory was replaced.
 NOTICED_WITHIN = 5
 
 
-def data_directory(stage):
+@pytest.mark.timeout(60)
+@pytest.mark.disk
+def test_data_directory(stage):
     """No acknowledged lease is lost, whatever happens to the data directory of a running node."""
     cluster = Cluster(stage, "data-directory")
     cluster.start()
@@ -35,7 +40,7 @@ def check_held(cluster, held):
     leases = cluster.client().list("")
     for name, claim in held.items():
         holders = [(holder["claim"], holder["token"]) for holder in leases.get(name, {"holders": []})["holders"]]
-        expect_equal(holders, [claim], f"holder of {name}")
+        assert holders == [claim], f"holder of {name}"
 
 
 def second_process(stage, cluster):
@@ -45,9 +50,21 @@ def second_process(stage, cluster):
     line = CommandLine(stage.binary, cluster.endpoints)
     other = f"127.0.0.1:{cluster.base + 8}"
     line.failure(
-        73, "directory_locked", "serve", "--id", "3", "--data", node.data, "--listen-client", other, "--listen-peer",
-        f"127.0.0.1:{cluster.base + 108}", "--cluster", cluster.members)
-    expect(node.is_running, "the first process has ended")
+        73,
+        "directory_locked",
+        "serve",
+        "--id",
+        "3",
+        "--data",
+        node.data,
+        "--listen-client",
+        other,
+        "--listen-peer",
+        f"127.0.0.1:{cluster.base + 108}",
+        "--cluster",
+        cluster.members,
+    )
+    assert node.is_running, "the first process has ended"
     say("a second process is refused even without the lock file: exit 73")
 
 
@@ -56,8 +73,8 @@ def ended(node, began):
     status = node.exit_within(NOTICED_WITHIN)
     took = boot_time() - began
     words = node.said().splitlines()
-    expect_equal(status, 72, f"exit status of node {node.id} ({words[-2:]})")
-    expect_equal(parsed(words[-1], ["serve"])["error"], "directory_replaced", f"error code of node {node.id}")
+    assert status == 72, f"exit status of node {node.id} ({words[-2:]})"
+    assert parsed(words[-1], ["serve"])["error"] == "directory_replaced", f"error code of node {node.id}"
     return took
 
 
@@ -84,7 +101,7 @@ def deleted_directories(stage, cluster):
     """Deletes two of three data directories. Nothing is acknowledged that is on one disk only."""
     for number in (1, 2):
         cluster.nodes[number].process.terminate()
-        expect_equal(cluster.nodes[number].exit_within(5), 0, "exit status after SIGTERM")
+        assert cluster.nodes[number].exit_within(5) == 0, "exit status after SIGTERM"
         cluster.nodes[number].start(output="json")
         cluster.ready()
     began = boot_time()
@@ -98,10 +115,7 @@ def deleted_directories(stage, cluster):
             acknowledged += 1
         except (Refused, UnknownOutcome):
             break
-    expect_equal(acknowledged, 0, "leases granted with one of three directories")
+    assert acknowledged == 0, "leases granted with one of three directories"
     took = max(ended(cluster.nodes[number], began) for number in (2, 3))
-    expect(cluster.nodes[1].is_running, "the node with an intact directory has ended")
+    assert cluster.nodes[1].is_running, "the node with an intact directory has ended"
     say(f"two directories were deleted: both nodes exited after {milliseconds(took)}, and nothing was acknowledged")
-
-
-data_directory.seconds = 60

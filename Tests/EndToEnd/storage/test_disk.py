@@ -1,4 +1,5 @@
 """Damaged, foreign and deleted data directories."""
+
 import hashlib
 import os
 import random
@@ -7,16 +8,20 @@ import shutil
 import subprocess
 import time
 
-import journal_files
-from client import Refused, UnknownOutcome
-from cluster import Cluster
-from command_line import CommandLine, parsed
-from proof import boot_time, expect, expect_equal, milliseconds, say
+import pytest
+
+from harness import journal_files
+from harness.client import Refused, UnknownOutcome
+from harness.cluster import Cluster
+from harness.command_line import CommandLine, parsed
+from harness.timing import boot_time, milliseconds, say
 
 LEASES = 40
 
 
-def disk(stage):
+@pytest.mark.timeout(150)
+@pytest.mark.disk
+def test_disk(stage):
     """Inverted bits, incomplete writes, directories of other nodes, ports in use, and deleted data."""
     cluster = Cluster(stage, "disk")
     cluster.start()
@@ -40,9 +45,9 @@ def exit_code(node, status, code, seconds=10, **other):
     node.start(output="json", **other)
     found = node.exit_within(seconds)
     words = node.said().splitlines()
-    expect_equal(found, status, f"exit status of node {node.id} ({words[-2:]})")
+    assert found == status, f"exit status of node {node.id} ({words[-2:]})"
     value = parsed(words[-1] if words else "", ["serve"])
-    expect_equal(value["error"], code, f"error code of node {node.id}")
+    assert value["error"] == code, f"error code of node {node.id}"
     return value["message"]
 
 
@@ -51,7 +56,7 @@ def check_held(cluster, held, what):
     leases = cluster.client().list("disk/")
     for name, (claim, token) in held.items():
         holders = [(holder["claim"], holder["token"]) for holder in leases.get(name, {"holders": []})["holders"]]
-        expect_equal(holders, [(claim, token)], f"holder of {name} {what}")
+        assert holders == [(claim, token)], f"holder of {name} {what}"
 
 
 def fingerprint(directory):
@@ -70,11 +75,12 @@ def copy(source, target):
 
 # Damage
 
+
 def flipped_bits(node):
     """Inverts a bit before the last batch. The node refuses to start, names the position, and changes nothing."""
     path = journal_files.segments(node.data)[-1]
     batches = journal_files.batches(path)
-    expect(len(batches) >= 10, f"{path} has only {len(batches)} batches")
+    assert len(batches) >= 10, f"{path} has only {len(batches)} batches"
     extent = batches[-1].end
     # Bytes after the last batch with entries are not covered by an acknowledgement.
     last = [batch for batch in batches if not batch.is_sync_marker][-1]
@@ -85,11 +91,11 @@ def flipped_bits(node):
         before = fingerprint(node.data)
         message = exit_code(node, 65, "journal_corrupt")
         messages.append(message)
-        expect(os.path.basename(path) in message, f"the message does not name the file: {message!r}")
+        assert os.path.basename(path) in message, f"the message does not name the file: {message!r}"
         found = [int(number) for number in re.findall(r"\b(\d+)\b", message.split(".seg", 1)[1])]
         start = max([batch.offset for batch in batches if batch.offset <= offset], default=0)
-        expect(found and start <= found[0] <= offset, f"bit at {offset}, in the batch at {start}: {message!r}")
-        expect_equal(fingerprint(node.data), before, "journal after the refusal")
+        assert found and start <= found[0] <= offset, f"bit at {offset}, in the batch at {start}: {message!r}"
+        assert fingerprint(node.data) == before, "journal after the refusal"
         # The checksums tell which bit it was.
         restore(path, offset, batches)
     say(f"an inverted bit at {len(offsets)} positions in {len(batches)} batches: exit 65 each time")
@@ -117,7 +123,8 @@ def restore(path, offset, batches):
 def torn_ends(cluster, held):
     """Truncates a segment within its last batch, or overwrites the rest with zeros. The node starts and catches up."""
     for node, harm, word in (
-        (cluster.nodes[2], journal_files.cut, "truncated"), (cluster.nodes[3], journal_files.zero_from, "zeroed")
+        (cluster.nodes[2], journal_files.cut, "truncated"),
+        (cluster.nodes[3], journal_files.zero_from, "zeroed"),
     ):
         for with_entries in (False, True):
             path = journal_files.segments(node.data)[-1]
@@ -141,6 +148,7 @@ def torn_ends(cluster, held):
 
 # Directories and ports
 
+
 def taken(stage, cluster):
     """Directories and ports of other processes are refused."""
     line = CommandLine(stage.binary, cluster.endpoints)
@@ -149,8 +157,7 @@ def taken(stage, cluster):
     elsewhere = [f"127.0.0.1:{cluster.base + 8}", f"127.0.0.1:{cluster.base + 108}"]
 
     def serve(data, client, peer):
-        return ["serve", "--id", "1", "--data", data, "--listen-client", client, "--listen-peer", peer, "--cluster",
-                members]
+        return ["serve", "--id", "1", "--data", data, "--listen-client", client, "--listen-peer", peer, "--cluster", members]
 
     line.failure(73, "directory_locked", *serve(node.data, *elsewhere))
     other = f"{cluster.directory}/other"
@@ -190,9 +197,8 @@ def visit(cluster, held, directory, what):
     cluster.ready()
     began = boot_time()
     message = exit_code(cluster.nodes[3], 78, "wrong_identity", data=directory)
-    say(f"node 3 with the directory of another cluster at {what}: exit 78 after {milliseconds(boot_time() - began)}: "
-        f"{message}")
-    expect_equal(len(cluster.running), 2, "nodes that are still running")
+    say(f"node 3 with the directory of another cluster at {what}: exit 78 after {milliseconds(boot_time() - began)}: {message}")
+    assert len(cluster.running) == 2, "nodes that are still running"
     check_held(cluster, held, "after a start with another cluster's directory")
     cluster.stop()
 
@@ -210,23 +216,23 @@ def wiped(stage, cluster, held):
     end = boot_time() + 3
     while boot_time() < end:
         for status in cluster.statuses().values():
-            expect(status["role"] != "leader", f"a node without data leads: {status}")
-            expect(int(status["cluster"], 16) == 0, f"a node without data belongs to a cluster: {status}")
+            assert status["role"] != "leader", f"a node without data leads: {status}"
+            assert int(status["cluster"], 16) == 0, f"a node without data belongs to a cluster: {status}"
         time.sleep(0.1)
-    expect_equal(len(cluster.running), 2, "nodes without data that are waiting")
+    assert len(cluster.running) == 2, "nodes without data that are waiting"
     line.failure(69, "unreachable", "acquire", "disk/00", "--timeout", "500ms")
     cluster.nodes[1].start()
     began = boot_time()
     for number in (2, 3):
         status = cluster.nodes[number].exit_within(10)
         said = cluster.nodes[number].said()
-        expect_equal(status, 78, f"exit status of node {number} without its data ({said[-300:]})")
-        expect_equal(parsed(said.splitlines()[-1], ["serve"])["error"], "wrong_identity", "error code")
+        assert status == 78, f"exit status of node {number} without its data ({said[-300:]})"
+        assert parsed(said.splitlines()[-1], ["serve"])["error"] == "wrong_identity", "error code"
     took = boot_time() - began
-    expect(cluster.nodes[1].is_running, "the node with its data has ended")
+    assert cluster.nodes[1].is_running, "the node with its data has ended"
     try:
         cluster.client(timeout=0.5).acquire("disk/00", 1)
-        expect(False, "a lease was granted by one of three nodes")
+        assert False, "a lease was granted by one of three nodes"
     except (Refused, UnknownOutcome):
         pass
     for number, kept in copies.items():
@@ -237,8 +243,7 @@ def wiped(stage, cluster, held):
     cluster.ready()
     check_held(cluster, held, "after the directories were restored")
     cluster.agree()
-    say(f"two of three directories deleted: no new cluster in 3 s, exit 78 within {milliseconds(took)} after the start of the "
-        "third node; all leases were held again with the old directories")
-
-
-disk.seconds = 150
+    say(
+        f"two of three directories deleted: no new cluster in 3 s, exit 78 within {milliseconds(took)} after the start of the "
+        "third node; all leases were held again with the old directories"
+    )

@@ -1,12 +1,15 @@
 """Small and full volumes."""
+
 import errno
 import os
 
-import processes
-from client import Refused
-from cluster import Cluster
-from command_line import parsed
-from proof import boot_time, expect, expect_equal, milliseconds, say, wait_for
+import pytest
+
+from harness import processes
+from harness.client import Refused
+from harness.cluster import Cluster
+from harness.command_line import parsed
+from harness.timing import boot_time, milliseconds, say, wait_for
 
 #: The longest possible value, so that few leases fill a segment of the log.
 VALUE = bytes(4096)
@@ -14,7 +17,9 @@ VALUE = bytes(4096)
 TRANSFERRED_WITHIN = 15
 
 
-def full_disk(stage):
+@pytest.mark.timeout(90)
+@pytest.mark.disk
+def test_full_disk(stage):
     """New leases need free space on a majority of the nodes, not necessarily on the leader."""
     if not can_mount(stage):
         say("SKIPPED: this user cannot mount volumes")
@@ -28,20 +33,24 @@ def full_disk(stage):
     granted = acquire(client, "leader", 100)
     began = boot_time()
     wait_for(lambda: cluster.leader().id != leader.id, TRANSFERRED_WITHIN, "another leader")
-    say(f"with a full disk, the leader granted {granted} leases and transferred leadership after "
-        f"{milliseconds(boot_time() - began)}")
+    say(
+        f"with a full disk, the leader granted {granted} leases and transferred leadership after "
+        f"{milliseconds(boot_time() - began)}"
+    )
 
     other = cluster.leader()
     path = fill(other)
     kept = client.acquire("kept", 3600)
     refused = wait_for(lambda: refusal(client), 10, "the refusal of a lease")
-    expect_equal(refused, "disk_low", "error code of the refusal")
-    expect_equal(client.renew([(kept[0], "kept")])[0]["state"], "holding", "renewal while disks are full")
+    assert refused == "disk_low", "error code of the refusal"
+    assert client.renew([(kept[0], "kept")])[0]["state"] == "holding", "renewal while disks are full"
     os.remove(path)
     began = boot_time()
     wait_for(lambda: not refusal(client), 10, "the grant of a lease")
-    say(f"with two full disks, leases are refused; they are granted {milliseconds(boot_time() - began)} after there is space "
-        "again")
+    say(
+        f"with two full disks, leases are refused; they are granted {milliseconds(boot_time() - began)} after there is space "
+        "again"
+    )
     small_volume(stage)
 
 
@@ -72,7 +81,7 @@ def fill(node):
                 while file.write(bytes(size)) == size:
                     pass
             except OSError as error:
-                expect(error.errno == errno.ENOSPC, f"filling {path} failed with {error}")
+                assert error.errno == errno.ENOSPC, f"filling {path} failed with {error}"
     return path
 
 
@@ -97,13 +106,10 @@ def small_volume(stage):
     cluster = Cluster(stage, "small-volume", nodes=1)
     node = cluster.nodes[1]
     start(node, "64m", output="json", snapshot_log=1 << 30)
-    expect_equal(node.exit_within(10), 74, "exit status with a log that does not fit")
+    assert node.exit_within(10) == 74, "exit status with a log that does not fit"
     message = parsed(node.said().splitlines()[-1], ["serve"])["message"]
-    expect("Use --snapshot-log 16777216" in message, f"the message names no size that fits: {message!r}")
+    assert "Use --snapshot-log 16777216" in message, f"the message names no size that fits: {message!r}"
     start(node, "64m")
     cluster.ready()
     acquire(cluster.client(), "small", 10)
     say("a node runs on a volume of 64 MB")
-
-
-full_disk.seconds = 90

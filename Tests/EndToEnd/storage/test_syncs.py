@@ -1,16 +1,16 @@
 """Disk syncs under load, observed with strace."""
+
 import os
 import re
-import shutil
 import struct
 import subprocess
 
-import load
-import processes
-import system_calls
-import wire
-from cluster import Cluster
-from proof import expect, say, wait_for
+import pytest
+
+from harness import load, processes, system_calls, wire
+from harness.cluster import Cluster
+from harness.system_calls import is_traced, need_strace
+from harness.timing import say, wait_for
 
 CONNECTIONS = 64
 SECONDS = 2.0
@@ -18,17 +18,9 @@ COUNTED_SECONDS = 2.0
 GOAL = 2.5
 
 
-def need_strace():
-    """Installs strace if it is missing."""
-    if shutil.which("strace"):
-        return
-    say("strace is missing; installing it with apt-get")
-    for command in (["apt-get", "update", "-qq"], ["apt-get", "install", "-y", "-qq", "strace"]):
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-        expect(done.returncode == 0, f"{' '.join(command)} failed: {done.stderr[-300:]}")
-
-
-def syncs(stage):
+@pytest.mark.timeout(90)
+@pytest.mark.disk
+def test_syncs(stage):
     """A sync covers many log entries, and nothing is acknowledged before it is synced."""
     need_strace()
     # Tracing slows nodes down, so the leader may be replaced. The trace then shows two leaders and is useless.
@@ -37,7 +29,7 @@ def syncs(stage):
             break
         say("the leader was replaced during the trace; retrying")
     else:
-        expect(False, "the leader was replaced in all three attempts")
+        assert False, "the leader was replaced in all three attempts"
     counted(stage)
 
 
@@ -64,27 +56,28 @@ def traced(stage, attempt):
         examination.check_votes()
         examination.check_acknowledgements()
         count = examination.syncs_between(first, last)
-        expect(
-            0 < count < last - first,
-            f"node {number} synced {count} times for {last - first} entries")
-    replies = examined[leader.id].check_replies(
-        [examined[number].journal.history for number in examined if number != leader.id])
-    expect(replies >= answers * 0.9, f"only {replies} of {answers} replies are in the trace")
-    say(f"{last - first} entries in " + ", ".join(
-        f"{examined[number].syncs_between(first, last)} syncs of node {number}" for number in examined)
-        + f" ({(last - first) / examined[leader.id].syncs_between(first, last):.1f} entries per sync on the leader)")
-    say(f"{replies} replies, {sum(e.acknowledgements for e in examined.values())} acknowledgements and "
-        f"{sum(e.votes for e in examined.values())} votes, all sent after the sync that they depend on")
+        assert 0 < count < last - first, f"node {number} synced {count} times for {last - first} entries"
+    replies = examined[leader.id].check_replies([examined[number].journal.history for number in examined if number != leader.id])
+    assert replies >= answers * 0.9, f"only {replies} of {answers} replies are in the trace"
+    say(
+        f"{last - first} entries in "
+        + ", ".join(f"{examined[number].syncs_between(first, last)} syncs of node {number}" for number in examined)
+        + f" ({(last - first) / examined[leader.id].syncs_between(first, last):.1f} entries per sync on the leader)"
+    )
+    say(
+        f"{replies} replies, {sum(e.acknowledgements for e in examined.values())} acknowledgements and "
+        f"{sum(e.votes for e in examined.values())} votes, all sent after the sync that they depend on"
+    )
     return True
 
 
 def stop_traced(node):
     """Sends SIGTERM to the traced node. strace exits with its status."""
     children = processes.children_of(node.pid)
-    expect(len(children) == 1, f"strace of node {node.id} has {len(children)} children")
+    assert len(children) == 1, f"strace of node {node.id} has {len(children)} children"
     os.kill(children[0], 15)
     status = node.exit_within(10)
-    expect(status == 0, f"node {node.id} exited with {status} under strace")
+    assert status == 0, f"node {node.id} exited with {status} under strace"
 
 
 class Examination:
@@ -113,7 +106,7 @@ class Examination:
                 self.journal.synced(call)
             else:
                 self.sent(call)
-        expect(self.journal.batches >= 10, f"{path} contains only {self.journal.batches} batches")
+        assert self.journal.batches >= 10, f"{path} contains only {self.journal.batches} batches"
 
     def sent(self, call):
         """Records replies, acknowledgements and votes with what was synced when they were sent."""
@@ -133,13 +126,13 @@ class Examination:
     def check_acknowledgements(self):
         """A follower acknowledges only entries that are on its own disk."""
         for match, synced in self.acknowledged:
-            expect(match <= synced, f"entries up to {match} were acknowledged when {synced} was synced")
+            assert match <= synced, f"entries up to {match} were acknowledged when {synced} was synced"
         self.acknowledgements = len(self.acknowledged)
 
     def check_votes(self):
         """A vote is on disk before it is sent."""
         for term, synced in self.voted:
-            expect(term <= synced, f"a vote in term {term} was sent when term {synced} was synced")
+            assert term <= synced, f"a vote in term {term} was sent when term {synced} was synced"
         self.votes = len(self.voted)
 
     def check_replies(self, others):
@@ -152,7 +145,7 @@ class Examination:
                 continue
             durable = sum(1 for history in others if durable_at(history, began_at) >= index)
             durable += 1 if synced >= index else 0
-            expect(durable >= 2, f"the acquire at index {index} was answered when it was on {durable} of three disks")
+            assert durable >= 2, f"the acquire at index {index} was answered when it was on {durable} of three disks"
         return len(self.replied)
 
     def syncs_between(self, first, last):
@@ -182,8 +175,10 @@ def counted(stage):
     counter = Counter(leader.pid, cluster.directory)
     answers, took = load.run(leader.client_address, CONNECTIONS, COUNTED_SECONDS)
     count, names = counter.finish()
-    say(f"{count / answers:.2f} system calls per request on {CONNECTIONS} connections (goal {GOAL}; {counter.how}, "
-        f"{answers / took:.0f} requests/s): {names}")
+    say(
+        f"{count / answers:.2f} system calls per request on {CONNECTIONS} connections (goal {GOAL}; {counter.how}, "
+        f"{answers / took:.0f} requests/s): {names}"
+    )
 
 
 class Counter:
@@ -194,8 +189,8 @@ class Counter:
     def __init__(self, pid, directory):
         self.path = f"{directory}/counts"
         self.process = processes.start(
-            ["strace", "-f", "-c", "-p", str(pid), "-o", self.path], stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL)
+            ["strace", "-f", "-c", "-p", str(pid), "-o", self.path], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+        )
         wait_for(lambda: is_traced(pid), 5, "strace to attach")
 
     def finish(self):
@@ -211,11 +206,3 @@ class Counter:
                     counts[found[2]] = int(found[1])
         most = sorted(counts, key=counts.get, reverse=True)[:5]
         return sum(counts.values()), ", ".join(f"{counts[name]} {name}" for name in most)
-
-
-def is_traced(pid):
-    with open(f"/proc/{pid}/status", encoding="ascii", errors="replace") as status:
-        return any(line.startswith("TracerPid:") and line.split()[1] != "0" for line in status)
-
-
-syncs.seconds = 90

@@ -1,6 +1,6 @@
 import Leasehold
 
-// The adapters for other libraries are compiled by `Tools/end-to-end/run swift-server`.
+// The adapters for other libraries are compiled by `Tests/EndToEnd/clients/test_swift_server.py`.
 
 struct Logger {
     let label: String

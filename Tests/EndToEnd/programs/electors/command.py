@@ -1,4 +1,5 @@
 """The command of `consul lock`. It has the output of `elector.go`, and ends with its parent."""
+
 import os
 import signal
 import time

@@ -4,6 +4,7 @@
 
 LEASE_TLS can name a certificate folder.
 """
+
 import os
 import signal
 import sys

@@ -1,0 +1,127 @@
+"""Fixtures and hooks for all end-to-end tests. README.md says how to run and write them."""
+
+import fcntl
+import os
+import random
+import shutil
+import subprocess
+
+import pytest
+
+pytest.register_assert_rewrite("harness")
+
+from harness import network, ports  # noqa: E402
+from harness.cluster import Cluster  # noqa: E402
+from harness.command_line import CommandLine  # noqa: E402
+from harness.paths import BUILD, TOP  # noqa: E402
+from harness.stage import Stage  # noqa: E402
+
+#: Parallel workers inherit it.
+SEED = os.environ.setdefault("END_TO_END_SEED", str(random.getrandbits(32)))
+_open_stages = []
+
+
+def pytest_report_header():
+    return f"END_TO_END_SEED={SEED}"
+
+
+def pytest_sessionstart(session):
+    """Builds the programs, unless LEASEHOLD names a binary. This happens before the workers start, and they inherit the name."""
+    if "LEASEHOLD" in os.environ or session.config.option.collectonly:
+        return
+    for product in ("leasehold", "leasehold-examples", "leasehold-worker"):
+        if subprocess.run(["swift", "build", "-c", "release", "--product", product], cwd=TOP).returncode != 0:
+            pytest.exit("the build failed")
+    os.environ["LEASEHOLD"] = str(BUILD / "release/leasehold")
+
+
+def pytest_collection_modifyitems(items):
+    # A test that runs alone stops the other workers. At the end of the run, they have nothing left to do.
+    items.sort(key=lambda item: item.get_closest_marker("alone") is not None)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_protocol(item):
+    """Seeds the random choices of a test, and lets no other test run beside one that is marked `alone`."""
+    random.seed(f"{SEED} {item.nodeid}")
+    # The wait for the lock does not count towards the test's timeout.
+    with open(__file__, "rb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX if item.get_closest_marker("alone") else fcntl.LOCK_SH)
+        try:
+            return (yield)
+        finally:
+            # Closing the file would not release the lock while a forked process still has the descriptor.
+            fcntl.flock(lock, fcntl.LOCK_UN)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    """Adds the seed and the nodes' logs to the report of a failure."""
+    report = yield
+    if report.failed:
+        report.sections.append(("To repeat the random choices", f"END_TO_END_SEED={SEED}"))
+        for stage in _open_stages:
+            stage.has_failed = True
+            report.sections += stage.logs().items()
+    return report
+
+
+@pytest.fixture(scope="session", autouse=True)
+def port_range():
+    with ports.reserved_range():
+        yield
+
+
+@pytest.fixture(scope="session")
+def binary():
+    """The path of `leasehold`. The examples and the worker are beside it."""
+    return os.path.abspath(os.environ["LEASEHOLD"])
+
+
+def open_stage(request, binary):
+    stage = Stage(binary, on_disk=any(request.node.get_closest_marker(name) for name in ("disk", "nightly")))
+    _open_stages.append(stage)
+    yield stage
+    _open_stages.remove(stage)
+    stage.close()
+
+
+@pytest.fixture
+def stage(request, binary):
+    """A directory for one test. Its clusters must stop cleanly afterwards, and its other processes are killed."""
+    yield from open_stage(request, binary)
+
+
+@pytest.fixture(scope="module")
+def module_stage(request, binary):
+    """A stage for what the tests of one file share. They must not restart its nodes."""
+    yield from open_stage(request, binary)
+
+
+@pytest.fixture
+def cluster(stage):
+    """Three new nodes with a leader, which also serve HTTP."""
+    cluster = Cluster(stage, "cluster", http=True)
+    cluster.start()
+    return cluster
+
+
+@pytest.fixture
+def line(cluster):
+    """The command line, pointed at `cluster`."""
+    return CommandLine(cluster.binary, cluster.endpoints)
+
+
+@pytest.fixture
+def namespace(stage):
+    """Moves the test into a network namespace of its own. Name it before the fixtures that start nodes."""
+    if not network.is_available() or not shutil.which("nft"):
+        pytest.skip("needs iproute2, nftables and the right to create network namespaces")
+    with network.isolated():
+        yield
+
+
+@pytest.fixture
+def lan(namespace):
+    """Machines on one bridge, between which the test can drop packets."""
+    return network.LAN()

@@ -1,0 +1,1 @@
+"""What the tests share: clusters, clients, processes and networks. No test imports another test."""

@@ -1,0 +1,126 @@
+"""Clients of the HTTP interface, and gateways that serve it."""
+
+import http.client
+import json
+import random
+import socket
+
+from harness import processes
+from harness.client import tls_context
+from harness.ports import free_base
+from harness.timing import wait_for
+
+API = "/leasehold/v1/"
+
+
+class Caller:
+    """An HTTP client with one connection. `tls` is a certificate folder, and `token` a bearer token."""
+
+    def __init__(self, address, timeout=30, tls=None, token=None):
+        self.fields = {"Authorization": f"Bearer {token}"} if token else {}
+        self.response = None
+        #: The path below which a proxy serves the interface.
+        self.prefix = ""
+        if tls:
+            self.connection = http.client.HTTPSConnection(address, timeout=timeout, context=tls_context(tls, None))
+        else:
+            self.connection = http.client.HTTPConnection(address, timeout=timeout)
+
+    def send(self, method, path, body=None, **fields):
+        """Sends a request without waiting for its response."""
+        headers = self.fields | {name.replace("_", "-"): value for name, value in fields.items()}
+        self.connection.request(method, self.prefix + path, None if body is None else json.dumps(body), headers)
+
+    def ask(self, method, path, body=None, **fields):
+        """Sends a request. Returns the status and the value of the response."""
+        self.send(method, path, body, **fields)
+        response = self.response = self.connection.getresponse()
+        content = response.read()
+        for name, value in (("X-Content-Type-Options", "nosniff"), ("Cache-Control", "no-store"), ("Leasehold-API", "1")):
+            assert response.getheader(name) == value, name
+        is_json = response.getheader("Content-Type") == "application/json"
+        return response.status, json.loads(content) if is_json and content else content.decode()
+
+    def post(self, path, status=200, **body):
+        """Sends a request that must have this status, and returns the response."""
+        found, value = self.ask("POST", API + path, body)
+        assert found == status, f"status of {path} {body} ({value})"
+        return value
+
+    def get(self, path, status=200):
+        found, value = self.ask("GET", path)
+        assert found == status, f"status of {path} ({value})"
+        return value
+
+
+def events_of(lines):
+    """The objects in a stream of JSON lines, without its heartbeats."""
+    return (json.loads(line) for line in lines if line.strip())
+
+
+def queue_length(caller, name):
+    return caller.get(f"{API}leases/{name}")["waiter_count"]
+
+
+def exchange(address, data, timeout=5):
+    """Sends bytes and returns everything until the connection ends."""
+    host, port = address.split(":")
+    with socket.create_connection((host, int(port)), timeout) as connection:
+        connection.sendall(data)
+        received = b""
+        while True:
+            part = connection.recv(1 << 16)
+            if not part:
+                return received
+            received += part
+
+
+def metrics_of(caller):
+    """The samples of /metrics, by name with labels."""
+    samples = (line.rsplit(" ", 1) for line in caller.get("/metrics").splitlines() if not line.startswith("#"))
+    return {name: float(value) for name, value in samples}
+
+
+def start_gateway(stage, cluster, *flags, port=None):
+    """Starts a gateway, which survives the nodes. Returns its address and its process."""
+    address = f"127.0.0.1:{port or free_base() + 1}"
+    process = processes.start([stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address, *flags])
+    wait_for(lambda: reachable(address), 10, "the gateway")
+    return address, process
+
+
+def reachable(address, **options):
+    try:
+        return Caller(address, **options).get("/livez") == "ok\n"
+    except OSError:
+        return False
+
+
+def refused(caller, method, path, status, code, words="", body=None, **fields):
+    """Sends a request that must fail with this status and code, and with these words in its message."""
+    found, error = caller.ask(method, path, body, **fields)
+    assert (found, error.get("error")) == (status, code), f"response to {method} {path} with {fields} ({error})"
+    assert words in error["message"], f"the message for {path} does not contain {words!r}: {error['message']}"
+
+
+class Library:
+    """Numbers its requests. `fields` returns the header fields of the next one."""
+
+    def __init__(self, address):
+        self.instance, self.sequence = random.getrandbits(63) | 1, 0
+        self.known = Caller(address).get(API + "cluster")
+
+    def fields(self, lowest=1):
+        self.sequence += 1
+        return {
+            "Leasehold_Request": f"{self.instance:016x}-{self.sequence}",
+            "Leasehold_Lowest_Unanswered": str(lowest),
+            "Leasehold_Cluster": self.known["cluster"],
+            "Leasehold_Log_Time": self.known["log_time"],
+        }
+
+
+def post(address, path, body, fields, status=200):
+    found, value = Caller(address).ask("POST", API + path, body, **fields)
+    assert found in (status if isinstance(status, tuple) else [status]), f"{path} {body} got {found}, not {status}: {value}"
+    return value

@@ -1,4 +1,5 @@
 package import LeaseholdBase
+internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
@@ -149,8 +150,11 @@ extension Replica {
             case (.link, .response): try handleForwardedResponse(body, session, now: now)
             case (.link(let node), .ping): try handlePingResponse(body, from: node, session.connection, now: now)
             case (.link(let node), .peerHelloResponse):
-                try handlePeerHelloResponse(body, from: node, session, now: now)
-            case (.link(let node), .connectionError): try handlePeerRefusal(body, from: node, session, now: now)
+                handlePeerHelloResponse(
+                    try PeerHello(decoding: body), from: node, session.connection, now: now.monotonic)
+            case (.link(let node), .connectionError):
+                let refusal = try ConnectionErrorMessage(decoding: body)
+                handlePeerRefusal(refusal, from: node, session.connection, now: now.monotonic)
             case (_, .connectionError): closeConnection(session.connection)
             case (.newClient, _), (.newPeer, _):
                 refuseConnection(session.connection, .handshakeExpected, "a connection begins with a handshake")
@@ -167,10 +171,7 @@ extension Replica {
 
     /// Sends an error and closes the connection.
     mutating func refuseConnection(_ connection: ConnectionID, _ code: ConnectionErrorCode, _ message: String) {
-        output.counters.connectionsRefused &+= 1
-        output.send(to: connection) {
-            ConnectionErrorMessage(code: code, message: message).encodeFrame(into: &$0)
-        }
+        output.refuseConnection(connection, code, message)
         closeConnection(connection)
     }
 

@@ -43,9 +43,34 @@ struct TurnOutput: Sendable {
         send(to: requester.connection) { refusal.encodeFrame(header, into: &$0) }
     }
 
+    /// Tells the other end why its connection is about to be closed.
+    mutating func refuseConnection(_ connection: ConnectionID, _ code: ConnectionErrorCode, _ message: String) {
+        counters.connectionsRefused &+= 1
+        send(to: connection) { ConnectionErrorMessage(code: code, message: message).encodeFrame(into: &$0) }
+    }
+
+    /// Counts a message for or from another data directory, which is dropped.
+    mutating func dropMisdirectedMessage() {
+        hit(.misdirectedMessageDropped)
+        counters.peerMessagesMisdirected &+= 1
+    }
+
     /// Writes a line to the operator's log.
     mutating func log(_ level: LogLevel, _ event: String, _ message: String) {
         effects.append(.log(LogLine(level, event, message)))
+    }
+
+    /// Logs that the cluster uses commands that this version does not support. None of them was applied.
+    mutating func logTooOld(_ message: String) -> StopReason {
+        hit(.stoppedAsTooOld)
+        log(.error, "program_too_old", message)
+        return .programTooOld(message)
+    }
+
+    /// Logs that the data directory does not belong in the cluster.
+    mutating func logWrongIdentity(_ message: String) -> StopReason {
+        log(.error, "wrong_identity", message)
+        return .wrongIdentity(message)
     }
 
     /// Records that a branch was taken.

@@ -1,6 +1,7 @@
 internal import LeaseholdBase
 internal import LeaseholdPeerWire
 internal import LeaseholdWire
+internal import Raft
 
 /// The follower's side of forwarding: requests to the leader, and responses to the clients.
 extension ForwardedRequests {
@@ -76,4 +77,34 @@ extension ForwardedRequests {
 
     /// When the periodic work is due.
     var deadline: MonotonicTime { count > 0 ? nextCheck : .never }
+}
+
+/// The leader's side of forwarding, which keeps no state.
+extension ForwardedRequest {
+    /// Why the node that has received this request does not serve it, if so. Only a leader checks the client's
+    /// credentials: the follower may not know yet that they were revoked.
+    /// - Parameter tokenRefusal: The leader's refusal of the client's bearer token, if any.
+    func refusal(from session: Session, _ raft: borrowing RaftNode, tokenRefusal: Refusal?) -> Refusal? {
+        guard operation?.isForwardable == true else {
+            return Refusal(.notSupported, message: "this node does not serve such a forwarded request")
+        }
+        // In plaintext, nobody has an identity, and no node can claim one for its clients.
+        let canVouch =
+            switch session.principal.kind {
+            case .anonymous: principal.byteCount == 0
+            case .node(let node): raft.membership.member(node) != nil
+            case .client, .administrator, .other: false
+            }
+        guard canVouch else {
+            let message = "the node that forwards the request has not proved that it is a member of the cluster"
+            return Refusal(.denied, message: message)
+        }
+        guard raft.isLeader else { return nil }
+        #if PLANTED_BUGS
+        let tokenRefusal = planted(.forwardedBearerTokenTrusted) ? nil : tokenRefusal
+        #endif
+        if let tokenRefusal { return tokenRefusal }
+        guard actingNode.rawValue != 0, raft.membership.member(actingNode) == nil else { return nil }
+        return Refusal(.unauthenticated, message: "node \(actingNode) was removed, and cannot act for others")
+    }
 }

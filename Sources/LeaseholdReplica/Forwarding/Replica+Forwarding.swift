@@ -122,45 +122,15 @@ extension Replica {
         guard isInitialized, stopState != .stopped else {
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay))
         }
-        guard request.operation?.isForwardable == true else {
-            let message = "this node does not serve such a forwarded request"
-            return refuseRequest(requester, with: Refusal(.notSupported, message: message))
-        }
-        guard session.canForward(requestOf: request.principal, in: raft.membership) else {
-            let message = "the node that forwards the request has not proved that it is a member of the cluster"
-            return refuseRequest(requester, with: Refusal(.denied, message: message))
+        if let refusal = request.refusal(from: session, raft, tokenRefusal: refusal(ofBearerToken: request.bearerToken))
+        {
+            return refuseRequest(requester, with: refusal)
         }
         guard raft.isLeader else {
             output.hit(.forwardedRequestRefused)
             return respondNotLeader(to: requester)
         }
-        if let refusal = refusal(ofForwarded: request.bearerToken) { return refuseRequest(requester, with: refusal) }
-        // The follower may not know yet that the node was removed.
-        guard request.actingNode.rawValue == 0 || raft.membership.member(request.actingNode) != nil else {
-            let message = "node \(request.actingNode) was removed, and cannot act for others"
-            return refuseRequest(requester, with: Refusal(.unauthenticated, message: message))
-        }
         performRequest(request.operation, request.body, requester, as: request.principal, now: now)
-    }
-
-    /// The refusal of a forwarded request, if the client's bearer token was revoked. The follower may not know that.
-    private func refusal(ofForwarded token: BearerTokenID) -> Refusal? {
-        #if PLANTED_BUGS
-        if planted(.forwardedBearerTokenTrusted) { return nil }
-        #endif
-        return refusal(ofBearerToken: token)
-    }
-}
-
-extension Session {
-    /// Whether another node may vouch for the principal of a client. In plaintext, nobody has an identity, and no node
-    /// can claim one for its clients.
-    fileprivate func canForward(requestOf client: RawSpan, in membership: Membership) -> Bool {
-        switch principal.kind {
-        case .anonymous: client.byteCount == 0
-        case .node(let node): membership.member(node) != nil
-        case .client, .administrator, .other: false
-        }
     }
 }
 

@@ -30,7 +30,8 @@ extension Replica {
         guard raft.isLeader, stopState == .running, raft.hasCommittedInTerm, raft.membershipChangeInProgress == nil,
             machine.settings.level < configuration.knownLevel,
             proposals.levelRaise.isAllowed(now: now.monotonic), operations.change == nil,
-            let level = commonLevel, level > machine.settings.level
+            let level = peers.commonLevel(of: raft.membership, upTo: configuration.knownLevel),
+            level > machine.settings.level
         else { return }
         var payload: [UInt8] = []
         Settings.raiseLevel(to: level, newestSeen: appliedLogTime).encode(into: &payload)
@@ -40,18 +41,6 @@ extension Replica {
         }
         output.hit(.levelRaised)
         proposals.levelRaise.appended(at: index)
-    }
-
-    /// The highest level that all members support. `nil` if a member has not reported one.
-    private var commonLevel: UInt64? {
-        var lowest = configuration.knownLevel
-        for member in raft.membership.members where member.id != configuration.id {
-            guard let index = peers.index(of: member.id), peers[index].openConnection != nil,
-                let level = peers[index].knownLevel
-            else { return nil }
-            lowest = min(lowest, level)
-        }
-        return lowest
     }
 
     /// Whether the log may contain a raise of the level that is not applied, by this leader or an earlier one. Then no
@@ -69,45 +58,28 @@ extension Replica {
 
     // MARK: Old versions
 
-    /// Records the levels that another node reports. Those of a removed node cannot stop this one.
-    /// - Returns: False if this node's version is too old for the cluster. Then the node has stopped.
-    mutating func updatePeerLevels(from hello: PeerHello) -> Bool {
-        if let index = peers.index(of: hello.sender.node) { peers[index].knownLevel = hello.levels.supported }
-        guard hello.levels.active > configuration.knownLevel, !raft.isRemoved(hello.sender.node) else { return true }
-        stopAsTooOld(
-            "node \(hello.sender.node) reports that the cluster uses commands of level \(hello.levels.active), and this "
-                + "version supports levels up to \(configuration.knownLevel): start a later version")
-        return false
-    }
-
-    /// Why a node with this supported level cannot be a member, if so.
-    func levelConflict(_ supported: UInt64, of node: NodeID) -> String? {
-        let level = machine.settings.level
-        guard supported < level else { return nil }
-        return "the commands of this cluster have level \(level), and the program of node \(node) understands levels "
-            + "up to \(supported): start a later version of it there"
-    }
-
     /// Why the level forbids a membership change, if so.
     func levelRefusal(for request: MembershipChangeRequest) -> Refusal? {
         let reason: String?
         switch request.change {
-        case .addLearner(let member): reason = levelConflict(request.supportedLevel, of: member.id)
+        case .addLearner(let member): reason = levels.conflict(with: request.supportedLevel, of: member.id)
         case .reconfigure(let promoted, _):
             let reasons = promoted.compactMap { node in
-                peers[node]?.knownLevel.flatMap { levelConflict($0, of: node) }
+                peers[node]?.knownLevel.flatMap { levels.conflict(with: $0, of: node) }
             }
             reason = reasons.first
         case .setAddresses: reason = nil
         }
         return reason.map { Refusal(.levelUnsupported, message: $0) }
     }
+}
 
-    /// Stops the node because the cluster uses commands that this version does not support. None of them was applied.
-    mutating func stopAsTooOld(_ message: String) {
-        output.hit(.stoppedAsTooOld)
-        log(.error, "program_too_old", message)
-        terminate(.programTooOld(message))
+extension CommandLevels {
+    /// Why a node that supports levels up to `supported` cannot be a member, if so.
+    func conflict(with supported: UInt64, of node: NodeID) -> String? {
+        guard supported < active else { return nil }
+        return "the commands of this cluster have level \(active), and the program of node \(node) understands levels "
+            + "up to \(supported): start a later version of it there"
     }
 }
 

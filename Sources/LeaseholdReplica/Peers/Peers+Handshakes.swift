@@ -1,38 +1,147 @@
 internal import LeaseholdBase
+internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// What follows from handshakes: new addresses of members, and refusals.
+/// Handshakes between nodes. A function throws if the handshake shows that this node has to stop.
 extension Peers {
-    /// Learns an address of a member. That of another data directory is ignored.
-    mutating func learnAddress(
-        _ address: String, of node: NodeIdentity, in membership: Membership, now: MonotonicTime,
-        _ output: inout TurnOutput
-    ) {
-        guard let index = index(of: node.node), membership.member(node.node)?.incarnation == node.incarnation,
-            learnAddress(address, of: index, now: now)
-        else { return }
-        output.hit(.addressLearned)
+    /// This node's side of a handshake.
+    func hello(to receiver: NodeIdentity, _ context: PeerContext) -> PeerHello {
+        PeerHello(
+            cluster: context.cluster, sender: own, receiver: receiver, newestSyncedBatch: context.lastSyncedBatch,
+            peerAddress: context.ownAddresses.peer, clientAddress: context.ownAddresses.client, levels: context.levels)
     }
 
-    /// The members that have moved, with their new addresses.
-    ///
-    /// A typing error of an operator must not get into the membership. So each address needs a proof: this leader has
-    /// dialed the member there and completed the handshake, or another member has dialed this leader there.
-    func movedMembers(of membership: Membership, ownAddresses: (peer: String, client: String)) -> [Member] {
-        var moved: [Member] = []
-        for link in links {
-            guard let confirmed = link.confirmedAddresses, var member = membership.member(link.id) else {
-                continue
-            }
-            (member.peerAddress, member.clientAddress) = confirmed
-            moved.append(member)
+    /// Begins the handshake on a dialed connection, or closes it if it is no longer needed.
+    mutating func beginHandshake(
+        with node: NodeID, on connection: ConnectionID, at address: String?, _ context: PeerContext,
+        _ sessions: inout SessionTable, now: MonotonicTime, _ output: inout TurnOutput
+    ) {
+        guard let index = index(of: node) else { return output.append(.close(connection)) }
+        let address = address ?? self[index].addresses.lastDialed
+        guard self[index].recordDial(connection, at: address, now: now) else {
+            return output.append(.close(connection))
         }
-        if isOwnAddressConfirmed, var member = membership.member(own.node) {
-            (member.peerAddress, member.clientAddress) = ownAddresses
-            if member != membership.member(own.node) { moved.append(member) }
+        self[index].advertisedBatch = context.lastSyncedBatch
+        sessions.insert(Session(connection: connection, role: .link(node), openedAt: now))
+        // Before the bootstrap an operator may empty the directory and start again, so any incarnation is accepted.
+        let incarnation = context.isInitialized ? self[index].incarnation : .unknown
+        var hello = hello(to: NodeIdentity(node: node, incarnation: incarnation), context)
+        hello.dialedAddress = address
+        output.send(to: connection) { hello.encodeFrame(isResponse: false, into: &$0) }
+    }
+
+    /// Checks the handshake of a node that has connected to this one.
+    /// - Returns: False if the connection was closed.
+    mutating func accept(
+        _ hello: PeerHello, on session: Session, _ context: PeerContext, _ sessions: inout SessionTable,
+        now: MonotonicTime, _ output: inout TurnOutput
+    ) throws(StopReason) -> Bool {
+        let connection = session.connection
+        // First of all: nothing that the hello says may count if its sender is not who it claims to be.
+        if case .node(let verified) = session.principal.kind, verified != hello.sender.node {
+            let message = "the certificate is that of node \(verified), and not of node \(hello.sender.node)"
+            close(connection, with: (.authentication, message), &sessions, &output)
+            return false
         }
-        return moved
+        let refusal = refusal(of: hello, context)
+        if refusal == nil || refusal?.code == .levelUnsupported { try recordLevels(from: hello, context, &output) }
+        // While it is unknown whose directory this is, a refusal could stop nodes that are in the right cluster.
+        if awaitsClusterConfirmation, refusal != nil || !confirmCluster(by: hello, context, &sessions, &output) {
+            close(connection, &sessions, &output)
+            return false
+        }
+        if let refusal {
+            logRefusal(refusal, of: hello.sender, sessions, now: now, &output)
+            close(connection, with: refusal, &sessions, &output)
+            return false
+        }
+        recordBatch(hello.newestSyncedBatch, of: hello.sender)
+        sessions.update(connection) { $0.role = .peer(hello.sender) }
+        recordAdvertisedAddresses(from: hello, context)
+        if hello.cluster == .uninitialized {
+            addUninitializedPeer(UninitializedPeer(hello: hello, connection: connection))
+        }
+        return true
+    }
+
+    /// Checks the response to this node's handshake. Afterwards messages can be sent.
+    /// - Returns: False if the connection was closed.
+    mutating func acceptResponse(
+        _ hello: PeerHello, on connection: ConnectionID, of index: Int, _ context: PeerContext,
+        _ sessions: inout SessionTable, _ random: inout RandomSource, now: MonotonicTime, _ output: inout TurnOutput
+    ) throws(StopReason) -> Bool {
+        let wrongNode: HandshakeRefusal = (.wrongNode, "another node answers at this address than was meant")
+        let refusal = hello.sender.node == self[index].id ? refusal(of: hello, context) : wrongNode
+        if refusal == nil || refusal?.code == .levelUnsupported { try recordLevels(from: hello, context, &output) }
+        if let refusal {
+            _ = self[index].recordLoss(of: connection, now: now, random: &random)
+            close(connection, with: refusal.code == .levelUnsupported ? refusal : wrongNode, &sessions, &output)
+            return false
+        }
+        recordBatch(hello.newestSyncedBatch, of: hello.sender)
+        recordAdvertisedAddresses(from: hello, context)
+        // What is queued on the replaced connection is still sent.
+        if let replaced = self[index].completeHandshake(on: connection, now: now) {
+            close(replaced, &sessions, &output)
+        }
+        if !context.isInitialized || hello.cluster != .uninitialized {
+            self[index].incarnation = hello.sender.incarnation
+        }
+        return true
+    }
+
+    /// Records the levels that another node reports. Those of a removed node cannot stop this one.
+    private mutating func recordLevels(
+        from hello: PeerHello, _ context: PeerContext, _ output: inout TurnOutput
+    ) throws(StopReason) {
+        if let index = index(of: hello.sender.node) { self[index].knownLevel = hello.levels.supported }
+        guard hello.levels.active > context.levels.supported, !context.raft.isRemoved(hello.sender.node) else { return }
+        throw output.logTooOld(
+            "node \(hello.sender.node) reports that the cluster uses commands of level \(hello.levels.active), and this "
+                + "version supports levels up to \(context.levels.supported): start a later version")
+    }
+
+    // MARK: Refused by this node
+
+    typealias HandshakeRefusal = (code: ConnectionErrorCode, message: String)
+
+    /// Why this node does not talk to another one, if so.
+    private func refusal(of hello: PeerHello, _ context: PeerContext) -> HandshakeRefusal? {
+        if hello.receiver.node != own.node {
+            return (.wrongNode, "node \(hello.receiver.node) was meant, and this is node \(own.node)")
+        }
+        if hello.cluster != .uninitialized, context.cluster != .uninitialized, hello.cluster != context.cluster {
+            return (.wrongCluster, "this node belongs to cluster \(context.cluster), not to \(hello.cluster)")
+        }
+        if let expected = expectedCluster, hello.cluster != .uninitialized, hello.cluster != expected {
+            return (.wrongCluster, "this node expects cluster \(expected), not \(hello.cluster)")
+        }
+        if hello.receiver.incarnation != .unknown, hello.receiver.incarnation != own.incarnation {
+            return (.wrongNode, "another data directory of node \(own.node) was meant")
+        }
+        if context.isInitialized, let member = context.raft.membership.member(hello.sender.node),
+            member.incarnation != hello.sender.incarnation
+        {
+            return (
+                .wrongNode,
+                "the cluster knows node \(member.id) by another data directory; an emptied one joins as a new member: "
+                    + context.joinAdvice
+            )
+        }
+        if context.isInitialized,
+            let reason = context.levels.conflict(with: hello.levels.supported, of: hello.sender.node)
+        {
+            return (.levelUnsupported, reason)
+        }
+        if let newest = newestBatch(of: hello.sender), newest > hello.newestSyncedBatch {
+            return (
+                .diskRolledBack,
+                "the data directory of node \(hello.sender.node) is older than it was: it ends at batch "
+                    + "\(hello.newestSyncedBatch) and had shown \(newest)"
+            )
+        }
+        return nil
     }
 
     /// Whether there is a connection with a certain data directory of another node, in either direction.
@@ -43,9 +152,9 @@ extension Peers {
     }
 
     /// Logs that this node has refused the handshake of another one.
-    mutating func logRefusal(
-        _ refusal: (code: ConnectionErrorCode, message: String), of sender: NodeIdentity,
-        _ sessions: borrowing SessionTable, now: MonotonicTime, _ output: inout TurnOutput
+    private mutating func logRefusal(
+        _ refusal: HandshakeRefusal, of sender: NodeIdentity, _ sessions: borrowing SessionTable, now: MonotonicTime,
+        _ output: inout TurnOutput
     ) {
         switch refusal.code {
         case .levelUnsupported: output.hit(.oldProgramRefused)
@@ -56,10 +165,54 @@ extension Peers {
         // A node that was paused may read a handshake after a later one from the same directory. That says nothing
         // about the disk. If the disk was rolled back, the other node reports that when it stops.
         if refusal.code == .diskRolledBack, isConnected(with: sender, sessions) { return }
-        guard
-            let suppressed = sentRefusals.recordRefusal(of: sender.node, refusal.code, now: now)
-        else { return }
+        guard let suppressed = sentRefusals.recordRefusal(of: sender.node, refusal.code, now: now) else { return }
         let note = RefusalLogLimiter.suppressionNote(suppressed)
         output.log(.warning, "peer_refused", "refused node \(sender.node): \(refusal.message)\(note)")
+    }
+
+    // MARK: Refused by another node
+
+    /// Handles the error with which another node refuses this one.
+    mutating func handleRefusal(
+        _ error: ConnectionErrorMessage, on connection: ConnectionID, of index: Int, _ context: PeerContext,
+        _ sessions: inout SessionTable, _ random: inout RandomSource, now: MonotonicTime, _ output: inout TurnOutput
+    ) throws(StopReason) {
+        let (node, wasInOtherCluster) = (self[index].id, self[index].addresses.isInOtherCluster)
+        // If the listed nodes are in another cluster or in none yet, the list and the directory do not belong together.
+        let isOtherCluster = error.code == .wrongCluster || error.code == .wrongNode && awaitsClusterConfirmation
+        if context.isInitialized, isOtherCluster { self[index].addresses.recordOtherCluster() }
+        _ = self[index].recordLoss(of: connection, now: now, random: &random)
+        close(connection, &sessions, &output)
+        switch error.code {
+        case .diskRolledBack where context.lastSyncedBatch > self[index].advertisedBatch:
+            // One handshake may have overtaken another. The other node may have seen a batch that was written since.
+            output.hit(.staleHandshakeIgnored)
+        case .diskRolledBack:
+            output.log(.error, "disk_rolled_back", error.message)
+            throw .wrongIdentity(error.message)
+        case .levelUnsupported: throw output.logTooOld("node \(node) refuses this one: \(error.message)")
+        case .wrongNode where !context.isInitialized, .wrongCluster where !context.isInitialized:
+            // The cluster knows this node by another data directory. An empty one has forgotten its votes.
+            output.hit(.emptiedDirectoryStopped)
+            throw output.logWrongIdentity("node \(node) refuses this empty data directory: \(error.message)")
+        case _ where isOtherCluster:
+            let message = "node \(node): \(error.message)"
+            if !wasInOtherCluster { output.log(.warning, "refused_by_peer", message) }
+            guard !hasQuorumInOwnCluster(context.raft.membership) else { return }
+            output.log(.error, "wrong_identity", message)
+            throw .wrongIdentity("this data directory is in another cluster than most of its members: \(message)")
+        default:
+            guard let suppressed = receivedRefusals.recordRefusal(of: node, error.code, now: now) else { return }
+            let note = RefusalLogLimiter.suppressionNote(suppressed)
+            output.log(.warning, "refused_by_peer", "node \(node) refuses this one: \(error.message)\(note)")
+        }
+    }
+
+    /// Whether a quorum remains without the members at whose addresses nodes of other clusters answer.
+    ///
+    /// If not, this data directory is in the wrong cluster. A single misconfigured node must not stop healthy ones. Nor
+    /// may emptied directories: they belong to no cluster, and object to the expected directory, not to this one.
+    private func hasQuorumInOwnCluster(_ membership: Membership) -> Bool {
+        membership.isQuorum { voter in !links.contains { $0.id == voter && $0.addresses.isInOtherCluster } }
     }
 }

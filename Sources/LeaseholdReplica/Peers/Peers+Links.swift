@@ -61,8 +61,12 @@ extension Peers {
         }
     }
 
-    /// Closes the connection of a link. It carries no requests or watches that would have to end.
-    private func close(_ connection: ConnectionID, _ sessions: inout SessionTable, _ output: inout TurnOutput) {
+    /// Closes the connection of a link or a handshake. It carries no requests or watches that would have to end.
+    func close(
+        _ connection: ConnectionID, with error: HandshakeRefusal? = nil, _ sessions: inout SessionTable,
+        _ output: inout TurnOutput
+    ) {
+        if let error { output.refuseConnection(connection, error.code, error.message) }
         _ = sessions.remove(connection)
         output.append(.close(connection))
     }
@@ -106,7 +110,16 @@ extension Peers {
                 + "\(max(1, (roundTrip * 6).milliseconds / 1_000 + 1))s or more")
     }
 
-    // MARK: Sending
+    // MARK: Messages
+
+    /// Whether a message is for this data directory, and from the sender's directory that the membership has.
+    ///
+    /// Messages of unknown senders are valid: a lagging node must accept a leader that it does not know yet (trap 34).
+    func isValid(_ envelope: PeerEnvelope, from sender: NodeIdentity, _ raft: borrowing RaftNode) -> Bool {
+        guard envelope.sender == sender, envelope.receiver == own else { return false }
+        guard let member = raft.membership.member(sender.node) else { return true }
+        return member.incarnation == sender.incarnation
+    }
 
     /// Sends a message of consensus. Without a connection it is dropped, which consensus tolerates.
     func send(

@@ -29,11 +29,31 @@ struct UninitializedPeer: Sendable {
     static let maxCount = 8
 }
 
+/// What ``Peers`` needs to know about its node when a connection begins or the membership changes.
+///
+/// Pass it to one call, and do not store it: consensus would copy its log at the next change.
+struct PeerContext {
+    let raft: RaftNode
+    let isInitialized: Bool
+    let cluster: ClusterID
+    let lastSyncedBatch: UInt64
+    let levels: CommandLevels
+    let ownAddresses: (peer: String, client: String)
+
+    /// How an operator adds a node with an empty data directory.
+    var joinAdvice: String {
+        let free = raft.committedMembership.highestID.next
+        return
+            "start it with --id \(free), a new --data directory and --join \(ownAddresses.client) instead of --cluster"
+    }
+}
+
 /// The other nodes: a link to each of them, and what they have said about themselves.
 struct Peers: Sendable {
     /// This node.
     let own: NodeIdentity
-    private let listed: [ListedNode]
+    let listed: [ListedNode]
+    let expectedCluster: ClusterID?
     let driftPartsPerMillion: UInt32
     let electionTimeout: Nanoseconds
     private let timeouts: LinkTimeouts
@@ -68,6 +88,7 @@ struct Peers: Sendable {
     init(configuration: ReplicaConfiguration, incarnation: Incarnation) {
         own = NodeIdentity(node: configuration.id, incarnation: incarnation)
         listed = configuration.listed
+        expectedCluster = configuration.expectedCluster
         driftPartsPerMillion = configuration.clockDriftPartsPerMillion
         electionTimeout = configuration.electionTimeout
         timeouts = LinkTimeouts(electionTimeout: configuration.electionTimeout)
@@ -166,9 +187,6 @@ struct Peers: Sendable {
         return unused
     }
 
-    /// Removes all links, whose connections must have been closed.
-    mutating func removeLinks() { links = [] }
-
     private mutating func updateLink(to member: Member) -> [ConnectionID] {
         guard let index = index(of: member.id) else {
             links.append(makeLink(to: member))
@@ -222,12 +240,45 @@ struct Peers: Sendable {
         return true
     }
 
+    /// Learns an address of a member. That of another data directory is ignored.
+    mutating func learnAddress(
+        _ address: String, of node: NodeIdentity, in membership: Membership, now: MonotonicTime,
+        _ output: inout TurnOutput
+    ) {
+        guard let index = index(of: node.node), membership.member(node.node)?.incarnation == node.incarnation,
+            learnAddress(address, of: index, now: now)
+        else { return }
+        output.hit(.addressLearned)
+    }
+
+    /// The members that have moved, with their new addresses.
+    ///
+    /// A typing error of an operator must not get into the membership. So each address needs a proof: this leader has
+    /// dialed the member there and completed the handshake, or another member has dialed this leader there.
+    func movedMembers(of membership: Membership, ownAddresses: (peer: String, client: String)) -> [Member] {
+        var moved: [Member] = []
+        for link in links {
+            guard let confirmed = link.confirmedAddresses, var member = membership.member(link.id) else {
+                continue
+            }
+            (member.peerAddress, member.clientAddress) = confirmed
+            moved.append(member)
+        }
+        if isOwnAddressConfirmed, var member = membership.member(own.node) {
+            (member.peerAddress, member.clientAddress) = ownAddresses
+            if member != membership.member(own.node) { moved.append(member) }
+        }
+        return moved
+    }
+
     /// Records the addresses that a member advertises in its handshake.
     ///
     /// A member that has moved is dialed there even before the membership has its new addresses: the quorum that must
     /// record them may need it.
-    mutating func recordAdvertisedAddresses(_ hello: PeerHello, of member: Member, ownAddress: String) {
-        guard let index = index(of: member.id) else { return }
+    mutating func recordAdvertisedAddresses(from hello: PeerHello, _ context: PeerContext) {
+        guard context.isInitialized, let member = context.raft.membership.member(hello.sender.node),
+            let index = index(of: member.id)
+        else { return }
         let advertised = (peer: hello.peerAddress, client: hello.clientAddress)
         let isKnown = advertised.peer.isEmpty || member.hasAddresses(advertised)
         let previous = links[index].addresses.advertised
@@ -235,7 +286,9 @@ struct Peers: Sendable {
             advertisedAddressesVersion += 1
         }
         links[index].addresses.advertised = isKnown ? nil : advertised
-        if !hello.dialedAddress.isEmpty, hello.dialedAddress == ownAddress { isOwnAddressConfirmed = true }
+        if !hello.dialedAddress.isEmpty, hello.dialedAddress == context.ownAddresses.peer {
+            isOwnAddressConfirmed = true
+        }
     }
 
     /// The moved members that a node was not told about, as they advertise themselves. From now on it counts as told.
@@ -265,7 +318,8 @@ struct Peers: Sendable {
         unknownPeers.append(peer)
     }
 
-    /// Adds a node with an empty data directory.
+    /// Keeps the handshake of a node with an empty data directory, until it announces the nodes that it lists. It may
+    /// have connected before this node's own bootstrap.
     mutating func addUninitializedPeer(_ peer: UninitializedPeer) {
         uninitializedPeers.removeAll { $0.hello.sender.node == peer.hello.sender.node }
         if uninitializedPeers.count >= UninitializedPeer.maxCount { uninitializedPeers.removeFirst() }
@@ -284,6 +338,20 @@ struct Peers: Sendable {
         unknownPeers.removeAll { $0.connection == connection }
         uninitializedPeers.removeAll { $0.connection == connection }
         return unknownPeers.count < count
+    }
+
+    // MARK: Levels
+
+    /// The highest command level that all members support. `nil` if one has not reported it on an open connection.
+    func commonLevel(of membership: Membership, upTo ownLevel: UInt64) -> UInt64? {
+        var lowest = ownLevel
+        for member in membership.members where member.id != own.node {
+            guard let index = index(of: member.id), links[index].openConnection != nil,
+                let level = links[index].knownLevel
+            else { return nil }
+            lowest = min(lowest, level)
+        }
+        return lowest
     }
 
     // MARK: Rolled-back disks

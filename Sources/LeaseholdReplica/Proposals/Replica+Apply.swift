@@ -29,7 +29,7 @@ extension Replica {
             do throws(UnsupportedCommandError) {
                 try Self.applyEntry(header, of: raft.log, at: stamp, to: &machine, into: &turn.applyOutput)
             } catch {
-                return stopAsTooOld("entry \(index) \(error)")
+                return terminate(output.logTooOld("entry \(index) \(error)"))
             }
             turn.applyWork += machine.workOfLastEntry
             if !turn.applyOutput.events.isEmpty { recordEvents(at: stamp) }

@@ -49,8 +49,8 @@ extension Replica {
         _ body: RawSpan, from sender: NodeIdentity, now: TimeReading
     ) throws(ByteDecodingError) {
         let received = try SnapshotMessageCodec.decode(body)
-        guard isInitialized, stopState == .running, isValid(received.envelope, from: sender) else {
-            return dropMisdirectedMessage()
+        guard isInitialized, stopState == .running, peers.isValid(received.envelope, from: sender, raft) else {
+            return output.dropMisdirectedMessage()
         }
         guard received.term == raft.term else { return }
         switch received.content {
@@ -59,8 +59,12 @@ extension Replica {
             guard raft.leader == sender.node, sender.node != configuration.id, !raft.isRemoved(sender.node) else {
                 return
             }
-            let reply = receivePiece(
-                body.extracting(bytes), at: offset, of: received.reference.id, from: sender.node, now: now)
+            var reply = SnapshotReply.refused
+            do throws(IncomingSnapshot.LoadError) {
+                reply = try snapshots.receivePiece(
+                    body.extracting(bytes), at: offset, of: received.reference.id, from: sender.node, raft, &machine,
+                    &journal, &random, context(at: now.monotonic), &output)
+            } catch { handleLoadError(error, of: received.reference.id) }
             guard let route = peers.route(to: sender.node) else { return output.hit(.messageDroppedWithoutLink) }
             output.send(to: route.connection) {
                 SnapshotMessageCodec.encodeFrame(
@@ -74,27 +78,10 @@ extension Replica {
         }
     }
 
-    private mutating func receivePiece(
-        _ bytes: RawSpan, at offset: Int, of id: SnapshotID, from sender: NodeID, now: TimeReading
-    ) -> SnapshotReply {
-        guard raft.needsSnapshot(id) else {
-            output.hit(.snapshotNotNeeded)
-            return .notNeeded
-        }
-        do throws(IncomingSnapshot.LoadError) {
-            return try snapshots.receivePiece(
-                bytes, at: offset, of: id, from: sender, &machine, &journal, &random, context(at: now.monotonic),
-                &output)
-        } catch {
-            handleLoadError(error, of: id)
-            return .refused
-        }
-    }
-
     private mutating func handleLoadError(_ error: IncomingSnapshot.LoadError, of id: SnapshotID) {
         if error.isUnsupported {
             // The leader would send it again and again, and this node cannot continue with its own state.
-            stopAsTooOld("the cluster's state is of a later version: \(error.description)")
+            terminate(output.logTooOld("the cluster's state is of a later version: \(error.description)"))
         } else {
             log(.error, error.code, "snapshot \(id) cannot be loaded: \(error.description)")
         }
@@ -148,12 +135,5 @@ extension Replica {
         output.counters.snapshotsInstalled &+= 1
         log(.info, "snapshot_installed", "installed the state of entry \(metadata.index)")
         updateLinks()
-    }
-}
-
-extension RaftNode {
-    /// Whether a snapshot has entries that this node neither holds nor knows to be committed.
-    fileprivate func needsSnapshot(_ id: SnapshotID) -> Bool {
-        id.lastIndex > commitIndex && log.term(at: id.lastIndex) != id.lastTerm
     }
 }

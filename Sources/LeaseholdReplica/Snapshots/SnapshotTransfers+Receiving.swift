@@ -2,14 +2,20 @@ internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdPeerWire
+internal import Raft
 
 /// Receives a snapshot from the leader.
 extension SnapshotTransfers {
     /// Receives a piece. The journal writes it to a file, and it is loaded into a second state beside the current one.
     mutating func receivePiece(
-        _ bytes: RawSpan, at offset: Int, of id: SnapshotID, from sender: NodeID, _ machine: inout StateMachine,
-        _ journal: inout Journal, _ random: inout RandomSource, _ context: NodeContext, _ output: inout TurnOutput
+        _ bytes: RawSpan, at offset: Int, of id: SnapshotID, from sender: NodeID, _ raft: borrowing RaftNode,
+        _ machine: inout StateMachine, _ journal: inout Journal, _ random: inout RandomSource, _ context: NodeContext,
+        _ output: inout TurnOutput
     ) throws(IncomingSnapshot.LoadError) -> SnapshotReply {
+        guard raft.needsSnapshot(id) else {
+            output.hit(.snapshotNotNeeded)
+            return .notNeeded
+        }
         // The leader has to create another one.
         guard id != incoming.unloadable else { return .refused }
         // A snapshot of the state that is about to be replaced is useless. Nor may another be begun while this one
@@ -70,5 +76,12 @@ extension SnapshotTransfers {
         output.hit(.snapshotReceiptAbandoned)
         incoming.abandon()
         journal.cancelSnapshot(into: &output.diskEffects)
+    }
+}
+
+extension RaftNode {
+    /// Whether a snapshot has entries that this node neither holds nor knows to be committed.
+    func needsSnapshot(_ id: SnapshotID) -> Bool {
+        id.lastIndex > commitIndex && log.term(at: id.lastIndex) != id.lastTerm
     }
 }

@@ -16,7 +16,7 @@ extension Replica {
         let (envelope, message) = (received.envelope, received.message)
         guard envelope.sender == sender, envelope.receiver.node == configuration.id,
             envelope.receiver.incarnation == .unknown || envelope.receiver.incarnation == identity.incarnation
-        else { return dropMisdirectedMessage() }
+        else { return output.dropMisdirectedMessage() }
         if isInitialized {
             respondToAnnouncement(message, from: sender, now: now)
         } else if stopState == .running {
@@ -58,8 +58,7 @@ extension Replica {
             bootstrap.process?.value.areAllDirectoriesEmpty == true
         else { return }
         let message = "no listed node has the data of cluster \(expected): \(Self.lostClusterAdvice)"
-        log(.error, "wrong_identity", message)
-        terminate(.wrongIdentity(message))
+        terminate(output.logWrongIdentity(message))
     }
 
     /// What an operator does if the data of the expected cluster is missing.
@@ -107,8 +106,7 @@ extension Replica {
             let message =
                 "node \(node) belongs to an existing cluster, which \(reason); an empty directory joins as a new member"
             output.hit(.emptiedDirectoryStopped)
-            log(.error, "wrong_identity", message)
-            terminate(.wrongIdentity(message))
+            terminate(output.logWrongIdentity(message))
         }
     }
 
@@ -125,7 +123,7 @@ extension Replica {
     /// Starts consensus. The cluster's first entry is durable on this node.
     private mutating func startConsensus(with entry: BootstrapEntry, now: TimeReading) {
         do throws(UnsupportedCommandError) { try unsafe machine.begin(with: entry.payload.span.bytes) } catch {
-            return stopAsTooOld("entry \(entry.header.index) \(error)")
+            return terminate(output.logTooOld("entry \(entry.header.index) \(error)"))
         }
         var recovery = RaftRecovery(logMemoryBytes: configuration.logMemoryBytes)
         do throws(RecoveryError) { try recovery.recordBootstrap(entry) } catch {

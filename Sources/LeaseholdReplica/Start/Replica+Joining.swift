@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdJournal
 internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
@@ -12,27 +13,18 @@ internal import Raft
 extension Replica {
     // MARK: In the existing cluster
 
-    /// Keeps the handshake of a node with an empty data directory, until it announces the nodes that it lists. It may
-    /// have connected before this node's own bootstrap.
-    mutating func registerUninitializedPeer(_ hello: PeerHello, on connection: ConnectionID) {
-        guard hello.cluster == .uninitialized else { return }
-        peers.addUninitializedPeer(UninitializedPeer(hello: hello, connection: connection))
-    }
-
     /// Adds a node that is not a member, has an empty data directory and lists this one.
     mutating func addListedNode(_ sender: NodeIdentity, listed: [NodeID], now: TimeReading) {
         guard let peer = peers.uninitializedPeer(sender) else { return }
         let highest = raft.committedMembership.highestID
         guard sender.node > highest else {
             return declineListedNode(
-                peer, "IDs only grow, and node \(highest) has joined this cluster already: \(joinAdvice)")
+                peer, "IDs only grow, and node \(highest) has joined this cluster already: \(peerContext.joinAdvice)")
         }
         guard raft.isLeader, stopState == .running, operations.change == nil, !isLevelChanging else { return }
         // IDs only grow, so a node with a smaller ID could not be added after this one.
         guard !listed.contains(where: { $0 > highest && $0 < sender.node }) else { return }
-        let member = Member(
-            id: sender.node, peerAddress: peer.hello.peerAddress, clientAddress: peer.hello.clientAddress,
-            incarnation: sender.incarnation)
+        let member = peer.hello.member
         switch raft.proposeMembershipChange(.addLearner(member), now: now) {
         case .appended:
             output.hit(.listedNodeAdded)
@@ -51,13 +43,6 @@ extension Replica {
         refuseConnection(peer.connection, .wrongNode, reason)
     }
 
-    /// How an operator adds a node with an empty data directory.
-    var joinAdvice: String {
-        let free = raft.committedMembership.highestID.next
-        return "start it with --id \(free), a new --data directory and --join \(advertisedAddresses.client) instead of "
-            + "--cluster"
-    }
-
     // MARK: In the new node
 
     /// Records that a listed node already belongs to a cluster.
@@ -65,6 +50,16 @@ extension Replica {
         guard !isInitialized, hello.cluster != .uninitialized else { return }
         bootstrap.existingCluster = ExistingCluster(
             cluster: hello.cluster, node: hello.sender.node, clientAddress: hello.clientAddress)
+    }
+
+    /// Adopts the cluster ID from the first node that knows this data directory: the cluster has added this node.
+    mutating func adoptClusterID(from hello: PeerHello) {
+        guard bootstrap.isJoining, cluster == .uninitialized, hello.receiver.incarnation == identity.incarnation
+        else { return }
+        output.hit(.clusterJoined)
+        log(.info, "joined", "joined cluster \(hello.cluster) through node \(hello.sender.node)")
+        journal.setCluster(hello.cluster)
+        closeEarlyClients()
     }
 
     /// Logs that this node waits until an existing cluster adds it.

@@ -11,7 +11,7 @@ extension Replica {
     ///
     /// If the membership in the directory has none of the listed nodes at its listed port, then either the whole
     /// cluster has moved, or the directory belongs to another cluster. A listed node has to confirm the cluster first
-    /// (``Replica/awaitClusterConfirmation()``). If none could, the directory is refused. Only ports are compared,
+    /// (``Peers/awaitClusterConfirmation(_:_:_:)``). If none could, the directory is refused. Only ports are compared,
     /// because the same host can be written in many ways.
     ///
     /// Blocks while it reads and writes the disk.
@@ -65,7 +65,7 @@ extension Replica {
                 found: "cluster \(cluster)")
         }
         if !bootstrap.isJoining, let relocated = raft.membership.relocatedNode(of: configuration.listed) {
-            if canConfirmCluster { return awaitClusterConfirmation() }
+            if peers.awaitClusterConfirmation(peerContext, &sessions, &output) { return }
             throw .wrongIdentity(
                 file: "the data directory",
                 expected: "a cluster with node \(relocated.id) at \(relocated.peerAddress)",
@@ -124,13 +124,9 @@ extension Replica {
         let isJoining = configuration.joinsExistingCluster || wasAdded
         var process: Bootstrap?
         if recovered.recovery.log.lastIndex == .zero, !isJoining {
-            let listed = configuration.listed.map {
-                Member(
-                    id: $0.id, peerAddress: $0.peerAddress, clientAddress: $0.clientAddress, incarnation: .unknown)
-            }
             process = Bootstrap(
                 configuration: BootstrapConfiguration(
-                    id: configuration.id, incarnation: incarnation, listed: listed,
+                    id: configuration.id, incarnation: incarnation, listed: configuration.listed.map(\.member),
                     hasSmallTokens: configuration.hasSmallTokens, expectedCluster: configuration.expectedCluster),
                 seed: self.random.next(), now: now)
         }

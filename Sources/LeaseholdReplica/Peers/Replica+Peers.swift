@@ -1,0 +1,180 @@
+package import LeaseholdBase
+internal import LeaseholdJournal
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+internal import Raft
+
+/// Connects ``Peers`` with the driver, consensus and the journal.
+extension Replica {
+    var peerContext: PeerContext {
+        PeerContext(
+            raft: raft, isInitialized: isInitialized, cluster: cluster, lastSyncedBatch: journal.lastSyncedBatch,
+            levels: levels, ownAddresses: advertisedAddresses)
+    }
+
+    // MARK: Events of the driver
+
+    /// Reports that a dial succeeded.
+    /// - Parameter address: The address that was dialed. By default the last one.
+    package mutating func dialed(
+        _ node: NodeID, _ connection: ConnectionID, at address: String? = nil, now: TimeReading
+    ) {
+        peers.beginHandshake(
+            with: node, on: connection, at: address, peerContext, &sessions, now: now.monotonic, &output)
+    }
+
+    /// Reports that a dial failed: it was refused, timed out, or the host is unreachable.
+    package mutating func dialFailed(_ node: NodeID, now: TimeReading) {
+        guard let index = peers.index(of: node),
+            peers[index].recordDialFailure(now: now.monotonic, random: &random)
+        else { return }
+        reportLostConnection(to: node, now: now)
+    }
+
+    /// Handles the end of a connection that this node had dialed.
+    mutating func handleLinkClosed(_ node: NodeID, _ connection: ConnectionID, now: TimeReading) {
+        guard let index = peers.index(of: node, using: connection) else { return }
+        if peers[index].recordLoss(of: connection, now: now.monotonic, random: &random) {
+            reportLostConnection(to: node, now: now)
+        }
+    }
+
+    /// Tells consensus that a connection was closed or refused. If it was the leader's, the leader may have failed.
+    mutating func reportLostConnection(to node: NodeID, now: TimeReading) {
+        guard isInitialized else { return }
+        raft.step(.connectionLost(node), now: now, into: &turn.raftEffects)
+    }
+
+    // MARK: Handshakes
+
+    /// Handles the handshake of a node that has connected to this one.
+    mutating func handlePeerHello(_ body: RawSpan, _ session: Session, now: TimeReading) throws(ByteDecodingError) {
+        let protocols = try ProtocolRange(ofHello: body)
+        guard let version = protocols.newestCommonVersion(with: .current) else {
+            let reason = ProtocolRange.current.incompatibilityMessage(for: protocols, protocolName: "peer")
+            return refuseConnection(session.connection, .protocolUnsupported, reason)
+        }
+        let hello = try PeerHello(decoding: body)
+        do throws(StopReason) {
+            guard try peers.accept(hello, on: session, peerContext, &sessions, now: now.monotonic, &output) else {
+                return
+            }
+        } catch { return terminate(error) }
+        if peers.registerUnknownPeer(hello, on: session.connection, peerContext) {
+            output.hit(.unknownPeerConnected)
+            adoptClusterID(from: hello)
+            updateLinks()
+        }
+        var response = peers.hello(to: hello.sender, peerContext)
+        response.protocols = ProtocolRange(oldest: version, newest: version)
+        output.send(to: session.connection) { response.encodeFrame(isResponse: true, into: &$0) }
+    }
+
+    /// Handles the response to this node's handshake.
+    mutating func handlePeerHelloResponse(
+        _ hello: PeerHello, from node: NodeID, _ connection: ConnectionID, now: MonotonicTime
+    ) {
+        guard let link = peers.index(of: node, using: connection) else { return closeConnection(connection) }
+        do throws(StopReason) {
+            let isOpen = try peers.acceptResponse(
+                hello, on: connection, of: link, peerContext, &sessions, &random, now: now, &output)
+            if isOpen { recordExistingCluster(from: hello) }
+        } catch { terminate(error) }
+    }
+
+    /// Handles the error with which another node refuses this one.
+    mutating func handlePeerRefusal(
+        _ refusal: ConnectionErrorMessage, from node: NodeID, _ connection: ConnectionID, now: MonotonicTime
+    ) {
+        guard let link = peers.index(of: node, using: connection) else { return closeConnection(connection) }
+        do throws(StopReason) {
+            try peers.handleRefusal(
+                refusal, on: connection, of: link, peerContext, &sessions, &random, now: now, &output)
+        } catch { terminate(error) }
+    }
+
+    // MARK: Links
+
+    mutating func updateLinks() { peers.updateLinks(peerContext, &sessions, &output) }
+
+    /// Updates the links if the membership has changed since the last time.
+    mutating func updateLinksIfMembershipChanged() {
+        guard isInitialized else { return }
+        let version = raft.contactsVersion
+        let hasChanged = version != peers.linkedVersion
+        peers.linkedVersion = version
+        if hasChanged {
+            updateLinks()
+            enforceCredentials()
+        }
+        // A commit changes no link, but it decides whether this node was removed.
+        if operations.recordCommittedMembership(raft.membershipChangeInProgress == nil) || hasChanged { logRemoval() }
+    }
+
+    /// Forgets the unknown nodes of a connection that has ended.
+    mutating func forgetPeers(on connection: ConnectionID) {
+        if peers.forgetPeers(on: connection) { updateLinks() }
+    }
+
+    // MARK: Periodic work
+
+    /// Does the periodic work for other nodes, and tells consensus when this node's clock starts or stops to differ.
+    mutating func maintainPeers(now: TimeReading) {
+        switch stopState {
+        case .running, .transferringLeadership:
+            let requestsDiskSpace = now.monotonic < health.diskSpace.requestedUntil
+            peers.maintain(requestsDiskSpace: requestsDiskSpace, &sessions, &random, now: now.monotonic, &output)
+        case .closingJournal, .stopped: break
+        }
+        if let others = peers.updateClockStatus(in: raft.membership, &output) {
+            raft.step(.clockChecked(differingFrom: others), now: now, into: &turn.raftEffects)
+            processRaftEffects(now: now)
+        }
+        if raft.isLeader { peers.logClockVerdicts(&output) }
+    }
+
+    // MARK: Messages
+
+    /// Handles a message of consensus from a node whose handshake is complete.
+    mutating func handleRaftMessage(
+        _ body: RawSpan, from sender: NodeIdentity, now: TimeReading
+    ) throws(ByteDecodingError) {
+        let received = try RaftMessageCodec.decode(body, into: &turn.entries)
+        guard isInitialized, peers.isValid(received.envelope, from: sender, raft) else {
+            return output.dropMisdirectedMessage()
+        }
+        if sender.node == raft.leader { health.staleness.recordLeaderContact(at: now.monotonic) }
+        #if PLANTED_BUGS
+        if planted(.readyWithoutRoundTrip), sender.node == raft.leader {
+            health.readiness.recordRoundTrip(begunAt: now.monotonic, leaderApplied: .zero, ownApplied: appliedIndex)
+        }
+        #endif
+        let entries = turn.entries
+        raft.step(.received(from: sender.node, received.message, entries), now: now, into: &turn.raftEffects)
+    }
+
+    /// Handles a probe: returns it with a report.
+    mutating func handlePeerPing(_ body: RawSpan, _ session: Session, now: TimeReading) throws(ByteDecodingError) {
+        var ping = try PeerPing(decoding: body)
+        ping.report = PeerPing.Report(
+            clock: now.monotonic, applied: max(appliedIndex, committedIndex), isDiskLow: journal.isDiskLow)
+        if ping.requestsDiskSpace {
+            journal.requestSpaceCheck()
+            ping.requestsDiskSpace = false
+        }
+        output.send(to: session.connection) { ping.encodeFrame(into: &$0) }
+    }
+
+    /// Handles the response to a probe. That of the leader shows how far this node is behind.
+    mutating func handlePingResponse(
+        _ body: RawSpan, from node: NodeID, _ connection: ConnectionID, now: TimeReading
+    ) throws(ByteDecodingError) {
+        let response = try PeerPing(decoding: body)
+        guard let probe = peers.handleProbeResponse(response, from: node, connection, now: now.monotonic, &output),
+            node == raft.leader
+        else { return }
+        health.staleness.recordProgress(
+            leaderApplied: probe.applied, ownApplied: appliedIndex, probedAt: probe.sentAt, now: now.monotonic)
+        health.readiness.recordRoundTrip(begunAt: probe.sentAt, leaderApplied: probe.applied, ownApplied: appliedIndex)
+    }
+}

@@ -5,9 +5,7 @@ internal import Raft
 
 /// Who connects to a listener of the driver.
 package enum ListenerKind: Sendable {
-    /// Clients.
     case client
-    /// Other nodes.
     case peer
 }
 

@@ -27,7 +27,6 @@ extension Replica {
     package func isClient(_ connection: ConnectionID) -> Bool {
         if case .client? = sessions[connection]?.role { true } else { false }
     }
-    /// The number of watches.
     package var watchCount: Int { watches.count }
     /// The bytes of recent events.
     package var eventLogByteCount: Int { watches.log.byteCount }

@@ -5,7 +5,6 @@ internal import Raft
 
 /// A node of the `--cluster` list.
 package struct ListedNode: Hashable, Sendable {
-    /// The node's ID.
     package var id: NodeID
     /// The address for other nodes: `host:port`, `[v6]:port` or `unix:path`.
     package var peerAddress: String
@@ -121,7 +120,6 @@ package struct ReplicaConfiguration: Sendable {
 }
 
 extension ReplicaConfiguration {
-    /// Sets the heartbeat and the election timeout.
     package mutating func setElectionTiming(_ timing: ElectionTiming) {
         heartbeat = timing.heartbeat
         electionTimeout = timing.electionTimeout

@@ -36,14 +36,12 @@ package enum LogLevel: String, Sendable {
 
 /// A line of the operator's log.
 package struct LogLine: Sendable {
-    /// The severity.
     package var level: LogLevel
     /// The stable name of the event, in snake case.
     package var event: String
     /// The details, for people.
     package var message: String
 
-    /// Creates a line.
     package init(_ level: LogLevel, _ event: String, _ message: String) {
         self.level = level
         self.event = event

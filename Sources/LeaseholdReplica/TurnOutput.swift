@@ -17,10 +17,8 @@ struct TurnOutput: Sendable {
     var counters = ReplicaCounters()
     /// The counters for Prometheus.
     var metrics = Boxed(ReplicaMetrics())
-    /// The coverage marks that were hit.
     private(set) var marks = MarkSet<ReplicaMark>()
 
-    /// Adds an effect.
     mutating func append(_ effect: ReplicaEffect) { effects.append(effect) }
 
     /// Sends the bytes that `encode` appends, if any.

@@ -77,7 +77,6 @@ struct Admission: Sendable {
             && pools[pool].usage(of: ticket.owner) == 0
     }
 
-    /// Takes the units of a ticket.
     mutating func take(_ ticket: Ticket) {
         pools[Self.pool(ticket.resource, isUrgent: ticket.isUrgent)].take(ticket.units, for: ticket.owner)
     }

@@ -22,7 +22,6 @@ struct HeldBackPrincipals: Sendable {
     private var loggedCount: UInt64 = 0
     private var nextLine = MonotonicTime.zero
 
-    /// Counts a refusal.
     mutating func record(_ ticket: Admission.Ticket, of principal: RawSpan) {
         refusalCount += 1
         let position = entries.firstIndex { $0.owner == ticket.owner } ?? add(ticket, principal)

@@ -2,22 +2,18 @@ internal import LeaseholdBase
 
 /// Writes audit lines: JSON objects, one per line. Members without a value are left out.
 struct AuditLineWriter: Sendable {
-    /// The lines.
     var bytes: [UInt8] = []
     /// The second of the last time that was written, and its text. Most lines repeat it.
     private var second = UInt64.max
     private var secondText: [UInt8] = []
 
-    /// Begins a line.
     mutating func begin() { bytes.append(UInt8(ascii: "{")) }
 
-    /// Ends a line.
     mutating func end() {
         bytes.append(UInt8(ascii: "}"))
         bytes.append(UInt8(ascii: "\n"))
     }
 
-    /// Adds a number.
     mutating func add(_ key: String, _ value: UInt64) {
         addKey(key)
         bytes.append(contentsOf: String(value).utf8)

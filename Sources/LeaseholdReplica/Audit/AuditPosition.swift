@@ -8,7 +8,6 @@ package struct AuditPosition: Hashable, Sendable {
     /// An empty file.
     package static let start = AuditPosition(index: 0)
 
-    /// Creates a position.
     package init(index: UInt64, lineCount: Int? = nil) {
         self.index = index
         self.lineCount = lineCount

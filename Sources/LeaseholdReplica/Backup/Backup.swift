@@ -8,7 +8,6 @@ package import Raft
 ///
 /// Backup files have the format of the snapshots that nodes store and send to each other.
 package struct Backup: Sendable {
-    /// The metadata.
     package let header: SnapshotHeader
     /// The members as of that entry.
     package let membership: Membership

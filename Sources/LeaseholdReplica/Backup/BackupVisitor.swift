@@ -9,7 +9,6 @@ internal import Raft
 /// Later entries are counted and left out. A majority that is gone may have committed them, or another leader may have
 /// replaced them long ago. Only if the node alone is a quorum is everything on its disk committed.
 struct BackupVisitor: JournalVisitor {
-    /// The state.
     private(set) var machine: StateMachine
     /// The last entry in the state.
     private(set) var position = LogPosition.zero

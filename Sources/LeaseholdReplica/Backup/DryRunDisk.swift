@@ -6,7 +6,6 @@ internal import LeaseholdJournal
 /// A recovery writes only at its end, and reads nothing that it has written. So it has the same result as on the real
 /// disk. Reading a file after a discarded change fails, because its contents would be wrong.
 struct DryRunDisk<Base: Disk>: Disk {
-    /// The real disk.
     private(set) var base: Base
     private var changedFiles: [String] = []
 

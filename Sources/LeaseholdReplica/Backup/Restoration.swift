@@ -11,7 +11,6 @@ package import Raft
 /// one. So each restore creates a cluster of its own with a random ID. Nodes of different clusters refuse each other,
 /// and so does a node of the old cluster that returns later.
 package struct Restoration: Sendable {
-    /// The identity of the new data directory.
     package let identity: DirectoryIdentity
     /// The metadata of the snapshot that the journal begins with.
     package let header: SnapshotHeader

@@ -9,7 +9,6 @@ package struct StoppedNode: Sendable {
     /// The state as of the last entry that the node knew to be committed, or as of the end of its log if that was
     /// requested.
     package let backup: Backup
-    /// The identity of the data directory.
     package let owner: DirectoryIdentity
     /// How many entries follow the last one that the node knew to be committed.
     ///

@@ -46,14 +46,12 @@ struct PendingRefusals: Sendable {
     private(set) var watchCount = 0
     private var askedCount: UInt64 = 0
 
-    /// Whether no client waits.
     var isEmpty: Bool { waiting.isEmpty && covered.isEmpty }
     /// The number of bearer tokens that wait.
     var tokenCount: Int { waiting.count + covered.count - watchCount }
     /// Whether the next read can begin.
     var needsCheck: Bool { check == nil && !waiting.isEmpty }
 
-    /// Adds a client.
     mutating func add(_ client: Client) {
         waiting.append(client)
         if client.isWatch { watchCount += 1 }

@@ -7,7 +7,6 @@ internal import Raft
 
 /// Handshakes and requests of clients.
 extension Replica {
-    /// Handles the handshake of a client.
     mutating func handleClientHello(
         _ body: RawSpan, _ session: Session, now: TimeReading
     ) throws(ByteDecodingError) {
@@ -50,7 +49,6 @@ extension Replica {
         for connection in sessions.clientConnections { closeConnection(connection) }
     }
 
-    /// Handles a ping of a client.
     mutating func handleClientPing(_ body: RawSpan, _ session: Session) throws(ByteDecodingError) {
         let ping = try Ping(decoding: body)
         let pong = Pong(correlation: ping.correlation, logTime: appliedLogTime, leader: leaderHint)
@@ -107,7 +105,6 @@ extension Replica {
 
     // MARK: Responses
 
-    /// The header of a response.
     func responseHeader(for requester: Requester, _ kind: ResponseKind) -> ResponseHeader {
         ResponseHeader(correlation: requester.correlation, logTime: appliedLogTime, kind: kind)
     }
@@ -148,7 +145,6 @@ extension Replica {
         }
     }
 
-    /// Responds with the status of this node.
     private mutating func respondStatus(to requester: Requester, now: TimeReading) {
         let role: NodeRole
         switch raft.currentRole {

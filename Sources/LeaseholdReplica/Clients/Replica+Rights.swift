@@ -172,7 +172,6 @@ extension Replica {
 
     func isBlocked(_ principal: Principal) -> Bool { unsafe machine.rights.isBlocked(principal.bytes.span.bytes) }
 
-    /// Refuses the connection of a blocked principal.
     mutating func refuseBlocked(_ connection: ConnectionID, _ principal: Principal) {
         output.hit(.blockedPrincipalRefused)
         refuseIdentity(

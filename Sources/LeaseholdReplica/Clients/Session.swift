@@ -7,7 +7,6 @@ struct Session: Sendable {
     enum Role: Sendable {
         /// A client whose handshake is not complete.
         case newClient
-        /// A client.
         case client(ClientInstance)
         /// Another node whose handshake is not complete.
         case newPeer
@@ -21,7 +20,6 @@ struct Session: Sendable {
     enum Credential: Sendable {
         /// The connection itself, by a certificate or by being anonymous.
         case connection
-        /// A bearer token.
         case bearerToken(BearerTokenID)
         /// A node of the cluster, which has verified the client and acts for it.
         case member(NodeID)
@@ -31,11 +29,9 @@ struct Session: Sendable {
     struct PendingHandshake: Sendable {
         /// The run of the client.
         var client: ClientInstance
-        /// The protocol version for the connection.
         var protocolVersion: UInt16
     }
 
-    /// The connection.
     let connection: ConnectionID
     /// Who is at the other end.
     var role: Role
@@ -131,7 +127,6 @@ struct SessionTable: Sendable {
 
     // MARK: Changes
 
-    /// Adds a session.
     mutating func insert(_ session: Session) {
         let slot = session.connection.slot
         precondition(slot <= 1 << 20, "a driver's table is no larger than its limit of connections")
@@ -160,7 +155,6 @@ struct SessionTable: Sendable {
         clients.insert(UInt32(connection.slot), hash: hash(client.rawValue))
     }
 
-    /// Removes a session.
     @discardableResult
     mutating func remove(_ connection: ConnectionID) -> Session? {
         guard let session = self[connection] else { return nil }

@@ -11,13 +11,11 @@ struct ForwardedRequests: Sendable {
         var connection: ConnectionID
     }
 
-    /// One request.
     struct Request: Sendable {
         /// The client that waits for the response.
         var requester: Requester
         /// Where the request was sent.
         var route: Route
-        /// When it was sent.
         var sentAt: MonotonicTime
         /// When the client stops waiting.
         var expiresAt: MonotonicTime

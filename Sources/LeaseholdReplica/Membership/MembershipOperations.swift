@@ -8,13 +8,11 @@ struct PendingMembershipChange: Sendable {
     /// How long they wait.
     static let timeout: Nanoseconds = .seconds(60)
 
-    /// The change.
     let change: MembershipChange
     /// Whether to make the change even if the new voters have no quorum that responds.
     let isForced: Bool
     /// Who requested the change first. Empty without an identity.
     let principal: Principal
-    /// When the change was requested.
     let requestedAt: MonotonicTime
     /// Whether the change is in the log.
     ///
@@ -29,7 +27,6 @@ struct PendingMembershipChange: Sendable {
 
 /// A leadership transfer that an operator waits for.
 struct PendingTransfer: Sendable {
-    /// The operator.
     let requester: Requester
     /// When the outcome is reported as unknown.
     let expiresAt: MonotonicTime
@@ -85,12 +82,10 @@ struct MembershipOperations: Sendable {
 
     // MARK: Leadership transfers
 
-    /// Begins to wait for a transfer.
     mutating func beginTransfer(_ requester: Requester, expiresAt: MonotonicTime) {
         transfer = PendingTransfer(requester: requester, expiresAt: expiresAt)
     }
 
-    /// Ends the transfer.
     mutating func finishTransfer() { transfer = nil }
 
     /// When an operation needs attention.

@@ -49,7 +49,6 @@ extension Replica {
         proposals.levelRaise.inFlight != nil || raft.log.term(at: appliedIndex) != raft.term
     }
 
-    /// Logs a change of the level.
     mutating func logLevelChange() {
         let level = machine.settings.level
         guard health.hasLevelChanged(to: level) else { return }

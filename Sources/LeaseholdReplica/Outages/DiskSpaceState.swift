@@ -36,7 +36,6 @@ struct DiskSpaceState: Sendable {
         return now >= nextTransfer
     }
 
-    /// Records that a transfer begins.
     mutating func transferStarted(now: MonotonicTime) { nextTransfer = now + ReplicaLimits.diskTransferInterval }
 
     /// Whether a change of the disk's state should be logged now.

@@ -8,7 +8,6 @@ struct NodeHealth: Sendable {
     var readiness = ReadinessTracker()
     /// Which outages there are, and which were logged.
     var outages: OutageMonitor
-    /// Free disk space.
     var diskSpace = DiskSpaceState()
     /// The command level that was logged last.
     private var loggedLevel: UInt64

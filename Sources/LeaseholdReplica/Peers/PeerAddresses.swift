@@ -12,7 +12,6 @@ struct PeerAddresses: Sendable {
 
     /// The address of the open connection.
     private(set) var connected = ""
-    /// The address of the last dial.
     private(set) var lastDialed = ""
     /// The address of the connection whose handshake is in progress.
     private var handshake: String?

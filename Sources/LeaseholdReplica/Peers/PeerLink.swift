@@ -61,11 +61,9 @@ struct PeerLink: Sendable {
     /// How many dials to one node may be in progress.
     static let maxDials = 8
 
-    /// The other node.
     let id: NodeID
     /// The incarnation of the other node, if known.
     var incarnation: Incarnation
-    /// The addresses of the other node.
     var addresses: PeerAddresses
 
     /// The connection in use.
@@ -126,7 +124,6 @@ struct PeerLink: Sendable {
     /// All connections of the link, whether their handshake is complete or not.
     var connections: [ConnectionID] { [state, replacement].compactMap { $0?.connection } }
 
-    /// Whether a connection belongs to the link.
     func uses(_ connection: ConnectionID) -> Bool {
         state.connection == connection || replacement?.connection == connection
     }
@@ -243,7 +240,6 @@ struct PeerLink: Sendable {
     /// Makes the next probe due at once.
     mutating func requestProbe(now: MonotonicTime) { nextProbe = min(nextProbe, now) }
 
-    /// Records that a probe was sent.
     mutating func recordProbe(_ correlation: CorrelationID, now: MonotonicTime) {
         pendingProbe = (now, correlation)
         nextProbe = now + probeInterval(now: now)
@@ -259,7 +255,6 @@ struct PeerLink: Sendable {
         replacement = nil
     }
 
-    /// Records what the other node reported about its disk.
     mutating func recordDiskReport(isLow: Bool?) { isDiskLow = isLow }
 
     /// Begins to dial another connection beside the open one.
@@ -347,7 +342,6 @@ struct PeerLink: Sendable {
 }
 
 extension PeerLink.State {
-    /// The connection, if there is one.
     var connection: ConnectionID? {
         switch self {
         case .handshaking(let connection, _), .open(let connection): connection

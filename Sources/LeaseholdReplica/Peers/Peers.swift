@@ -20,7 +20,6 @@ struct UnknownPeer: Sendable {
 
 /// A node with an empty data directory that has connected.
 struct UninitializedPeer: Sendable {
-    /// Its handshake.
     let hello: PeerHello
     /// The connection of its handshake.
     let connection: ConnectionID
@@ -103,7 +102,6 @@ struct Peers: Sendable {
         return nil
     }
 
-    /// The link at a position.
     subscript(index: Int) -> PeerLink {
         _read { yield links[index] }
         _modify { yield &links[index] }

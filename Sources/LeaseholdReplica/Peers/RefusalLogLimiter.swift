@@ -21,7 +21,6 @@ package struct RefusalLogLimiter: Sendable {
     /// In the order in which they were logged. The first is forgotten first.
     private var logged: [LoggedRefusal] = []
 
-    /// Creates a limiter that remembers nothing.
     package init() {}
 
     /// Records a refusal.

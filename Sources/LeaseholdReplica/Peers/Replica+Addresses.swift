@@ -5,16 +5,13 @@ internal import Raft
 
 /// A node and the address at which another node or a client has met it.
 package struct KnownPeer: Hashable, Sendable {
-    /// Its cluster.
     package var cluster: ClusterID
-    /// Its ID.
     package var node: NodeID
     /// Its data directory.
     package var incarnation: Incarnation
     /// Its address for other nodes, as it advertises it.
     package var peerAddress: String
 
-    /// Creates a peer from its identity and address.
     package init(cluster: ClusterID, node: NodeID, incarnation: Incarnation, peerAddress: String) {
         self.cluster = cluster
         self.node = node

@@ -39,9 +39,7 @@ struct PendingProposals: Sendable {
     /// What all commands may add to the state.
     private(set) var growth = PendingGrowth()
 
-    /// The number of requests.
     var count: Int { requests.count }
-    /// Whether no request waits.
     var isEmpty: Bool { entries.isEmpty }
 
     /// Adds a command that was appended.

@@ -15,7 +15,6 @@ struct Proposals: Sendable {
         /// Whether the leader may propose one now.
         func isAllowed(now: MonotonicTime) -> Bool { inFlight == nil && now >= earliest }
 
-        /// Records that one was appended.
         mutating func appended(at index: LogIndex) { inFlight = index }
 
         /// Proposes none before this time.
@@ -99,7 +98,6 @@ struct Proposals: Sendable {
         return result
     }
 
-    /// Removes the renewals of this turn.
     mutating func removeRenewals() { renewals.removeAll() }
 
     // MARK: Results

@@ -12,7 +12,6 @@ struct RenewalBatch: Sendable {
     private(set) var requests: [PendingProposals.Request] = []
     private var claimCount = 0
 
-    /// Whether there are no renewals.
     var isEmpty: Bool { requests.isEmpty }
     /// The size of the payload, in bytes.
     var byteCount: Int { payload.count }

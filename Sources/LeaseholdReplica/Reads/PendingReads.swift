@@ -13,13 +13,11 @@ enum ReadQuery: Sendable {
     case token(FencingToken, name: [UInt8])
     /// The past holders of a lease.
     case history(name: [UInt8])
-    /// The queue of a lease.
     case queue(name: [UInt8])
     /// One record, or a page of them.
     indirect case records(RecordsRequest)
     /// The replicated settings, and the quotas for names that this principal may read.
     case settings(reader: [UInt8])
-    /// The members of the cluster.
     case members
     /// Who may do what.
     case rights
@@ -44,7 +42,6 @@ enum ReadQuery: Sendable {
 ///    each. The queues take turns, and each sends about as many bytes (deficit round robin, without the deficit).
 /// 3. If its connection is under backpressure, it is paused until the connection has sent what is queued.
 struct PendingReads: Sendable {
-    /// One read.
     struct Read: Sendable {
         var number: ReadNumber
         var requester: Requester
@@ -107,13 +104,10 @@ struct PendingReads: Sendable {
     private var paused: [PausedRead] = []
     /// The bytes of responses to reads in this turn, with a surcharge for large leases.
     private(set) var bytesThisTurn = 0
-    /// The number of reads.
     private(set) var count = 0
 
-    /// The number of paused reads.
     var pausedCount: Int { paused.count }
 
-    /// Adds a read.
     mutating func add(_ read: Read) {
         unconfirmed.append(read)
         count += 1
@@ -186,7 +180,6 @@ struct PendingReads: Sendable {
         bytesOfFirstLane = max(0, bytesOfFirstLane + bytes)
     }
 
-    /// Begins another turn.
     mutating func beginTurn() { bytesThisTurn = 0 }
 
     // MARK: Backpressure

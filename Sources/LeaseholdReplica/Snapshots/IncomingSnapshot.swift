@@ -18,7 +18,6 @@ struct IncomingSnapshot: Sendable {
         var isUnsupported: Bool { code == "not_supported" }
     }
 
-    /// The snapshot.
     let id: SnapshotID
     /// The node that has sent the last piece. It may have lost its leadership when everything has arrived.
     var sender: NodeID
@@ -93,14 +92,12 @@ struct IncomingSnapshotState: Sendable {
 
     /// Whether there is a complete state that consensus has not installed or refused yet.
     var hasReceived: Bool { received != nil }
-    /// Whether a snapshot is being loaded.
     var isLoading: Bool { loading != nil }
     /// How many bytes of the current snapshot were loaded.
     var loadedBytes: Int { loading?.loadedBytes ?? 0 }
     /// When the snapshot is abandoned without another piece.
     var deadline: MonotonicTime { lastPieceAt + Self.timeout }
 
-    /// Records that a piece has arrived.
     mutating func recordPiece(now: MonotonicTime) { lastPieceAt = now }
 
     /// Begins to load a snapshot, unless it is already being loaded.

@@ -100,7 +100,6 @@ struct OutgoingSnapshot: Sendable {
 struct OutgoingSnapshots: Sendable {
     private var transfers: [OutgoingSnapshot] = []
 
-    /// The number of transfers.
     var count: Int { transfers.count }
     /// Whether no snapshot is being sent.
     var isEmpty: Bool { transfers.isEmpty }
@@ -132,7 +131,6 @@ struct OutgoingSnapshots: Sendable {
         transfers.reversed().filter { $0.nextSend <= now }.map(\.node)
     }
 
-    /// Ends all transfers.
     mutating func removeAll() { transfers.removeAll() }
 }
 

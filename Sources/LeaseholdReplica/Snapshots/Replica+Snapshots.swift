@@ -8,7 +8,6 @@ internal import Raft
 
 /// Connects ``SnapshotTransfers`` with consensus, and installs received snapshots.
 extension Replica {
-    /// Does the periodic work for snapshots.
     mutating func maintainSnapshots(now: TimeReading) {
         // Releases the log that the journal has removed: only entries before a durable snapshot (trap 37).
         let removed = journal.firstIndex.previous

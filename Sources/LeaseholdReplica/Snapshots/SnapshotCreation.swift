@@ -13,7 +13,6 @@ struct SnapshotCreation: Sendable {
         case writing
     }
 
-    /// The progress.
     var stage = Stage.idle
     /// When the last snapshot was begun, or when the node started.
     private(set) var startedAt: MonotonicTime

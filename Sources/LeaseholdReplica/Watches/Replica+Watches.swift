@@ -69,7 +69,6 @@ extension Replica {
         watches.cancel(request.watch, of: requester.connection)
     }
 
-    /// Handles a client's acknowledgement of events.
     mutating func handlePushAcknowledgement(_ body: RawSpan, _ session: Session) throws(ByteDecodingError) {
         watches.acknowledge(try PushAcknowledgement(decoding: body).bytes, by: session.connection)
     }

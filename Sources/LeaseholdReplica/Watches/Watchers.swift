@@ -13,7 +13,6 @@ internal import LeaseholdWire
 /// served from the ``EventLog`` on its own until it has caught up. If the log has discarded its next event, the watch
 /// ends, and the client must resync. So slow clients cost no memory and delay nobody.
 struct Watchers: Sendable {
-    /// One watch.
     struct Watch: BitwiseCopyable, Sendable {
         var connection: ConnectionID
         /// The correlation number of the watch request, which identifies the watch on its connection.
@@ -126,7 +125,6 @@ struct Watchers: Sendable {
         hash = SeededHash(seed: hashSeed)
     }
 
-    /// The number of watches.
     var count: Int { watches.count }
 
     /// The number of watches that count against the share of a principal.

@@ -18,7 +18,6 @@ struct Watches: Sendable {
 
     /// The recent events.
     private(set) var log: EventLog
-    /// The watches.
     private(set) var watchers: Watchers
     /// The requests that follow each waiting claim, oldest first. An element is removed when its claim leaves the
     /// queue. Never iterated.
@@ -29,10 +28,8 @@ struct Watches: Sendable {
         self.watchers = watchers
     }
 
-    /// The number of watches.
     var count: Int { watchers.count }
 
-    /// The number of watches of a connection.
     func count(of connection: ConnectionID) -> Int { watchers[connection]?.watches.count ?? 0 }
 
     // MARK: Events

@@ -31,8 +31,6 @@ package enum ReplicaLimits {
     package static let frameTimeout: Nanoseconds = .seconds(10)
     /// How often an open connection to another node is probed.
     package static let linkProbeInterval: Nanoseconds = .milliseconds(500)
-    /// How long the response to a probe may take before the connection is replaced.
-    package static let linkProbeTimeout: Nanoseconds = .seconds(1)
     /// The delay after which a refused client may retry.
     package static let retryDelay: Nanoseconds = .milliseconds(100)
 

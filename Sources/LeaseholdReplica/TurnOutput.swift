@@ -36,7 +36,6 @@ struct TurnOutput: Sendable {
     /// Refuses one attempt of a client. A denial has to be audited too, so it goes through the replica.
     mutating func refuse(_ requester: Requester, with refusal: Refusal, _ context: NodeContext) {
         metrics.value.countRefusal(refusal.code.name)
-        counters.requestsRefused &+= 1
         let header = context.responseHeader(for: requester, .refused)
         send(to: requester.connection) { refusal.encodeFrame(header, into: &$0) }
     }
@@ -45,12 +44,6 @@ struct TurnOutput: Sendable {
     mutating func refuseConnection(_ connection: ConnectionID, _ code: ConnectionErrorCode, _ message: String) {
         counters.connectionsRefused &+= 1
         send(to: connection) { ConnectionErrorMessage(code: code, message: message).encodeFrame(into: &$0) }
-    }
-
-    /// Counts a message for or from another data directory, which is dropped.
-    mutating func dropMisdirectedMessage() {
-        hit(.misdirectedMessageDropped)
-        counters.peerMessagesMisdirected &+= 1
     }
 
     /// Writes a line to the operator's log.
@@ -91,20 +84,12 @@ struct TurnOutput: Sendable {
 
 /// Counters since the start of the process, for operators and tests.
 package struct ReplicaCounters: Hashable, Sendable {
-    /// Peer messages dropped because they name another incarnation of the sender or the receiver.
-    package var peerMessagesMisdirected: UInt64 = 0
     /// Connections that this node closed with an error.
     package var connectionsRefused: UInt64 = 0
-    /// Requests refused without being proposed.
-    package var requestsRefused: UInt64 = 0
-    /// Requests answered `unknown`, because this node lost its leadership or its connection to the leader.
-    package var requestsUnknown: UInt64 = 0
     /// Client requests forwarded to the leader.
     package var requestsForwarded: UInt64 = 0
     /// Empty entries proposed to advance the log time.
     package var pulses: UInt64 = 0
-    /// Entries applied.
-    package var entriesApplied: UInt64 = 0
     /// Snapshots from leaders that replaced the state.
     package var snapshotsInstalled: UInt64 = 0
 }

@@ -29,7 +29,7 @@ struct PeerLinkTests {
             return
         }
         link.beginReplacement(now: late)
-        let end = link.pendingProbe.map { $0.at + ReplicaLimits.linkProbeTimeout } ?? .never
+        let end = link.pendingProbe.map { $0.at + .seconds(1) } ?? .never
         guard case .wait = link.nextAction(now: end - Nanoseconds(1)) else {
             Issue.record("the connection was closed too early")
             return

@@ -22,11 +22,6 @@ extension Replica {
         audit?.refusals.record("connect", address: address, note: reason, count: count)
     }
 
-    /// Audits the entry that was applied last.
-    mutating func auditEntry(_ header: EntryHeader) {
-        audit?.recordEntry(header, of: raft.log, turn.applyOutput)
-    }
-
     /// Audits that a request was denied by the rules.
     mutating func auditDenial(_ error: LeaseError) {
         guard audit != nil, case .denied(let principal, let right, let name, _) = error else { return }

@@ -104,7 +104,7 @@ extension Replica {
     /// token may be new. Any node accepts a known caller, so that it can read status and metrics during an outage.
     mutating func handleCallerCheck(_ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
         guard let caller = try? CallerIdentity(decoding: body) else {
-            return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
+            return refuseRequest(requester, with: .unreadable)
         }
         guard status(of: caller) != .refused else {
             return addRead(.caller(caller), from: requester, as: principal, now: now)

@@ -119,7 +119,6 @@ extension Replica {
     mutating func refuseInvalidRequest(_ requester: Requester, with error: LeaseError) {
         auditDenial(error)
         output.metrics.value.countRefusal(error.code)
-        output.counters.requestsRefused &+= 1
         let header = responseHeader(for: requester, .invalidRequest)
         output.send(to: requester.connection) { header.encodeFrame(invalidRequest: error, into: &$0) }
     }
@@ -137,12 +136,8 @@ extension Replica {
         if planted(.unknownAsNotDone) { return respondNotLeader(to: requester) }
         #endif
         output.hit(.unknownOutcomeReported)
-        output.counters.requestsUnknown &+= 1
         let header = responseHeader(for: requester, .unknown)
-        output.send(to: requester.connection) { bytes in
-            let start = header.begin(in: &bytes)
-            FrameWriter.finish(at: start, in: &bytes)
-        }
+        output.send(to: requester.connection) { header.encodeFrame(body: RawSpan(), into: &$0) }
     }
 
     private mutating func respondStatus(to requester: Requester, now: TimeReading) {
@@ -179,6 +174,10 @@ extension Replica {
             FrameWriter.finish(at: start, in: &bytes)
         }
     }
+}
+
+extension Refusal {
+    static var unreadable: Refusal { Refusal(.malformed, message: "the request cannot be read") }
 }
 
 extension RawSpan {

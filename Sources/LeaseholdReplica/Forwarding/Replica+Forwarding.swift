@@ -105,7 +105,6 @@ extension Replica {
         }
         #endif
         output.hit(.forwardedAttemptLost)
-        output.counters.requestsUnknown &+= 1
         let (header, hint) = (responseHeader(for: requester, .attemptOutcomeUnknown), leaderHint)
         output.send(to: requester.connection) { hint.encodeAttemptOutcomeUnknownFrame(header, into: &$0) }
     }

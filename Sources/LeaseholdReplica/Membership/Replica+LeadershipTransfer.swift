@@ -10,7 +10,7 @@ extension Replica {
     /// still leads after an election timeout (trap 23).
     mutating func handleTransferRequest(_ body: RawSpan, _ requester: Requester, now: TimeReading) {
         guard let request = try? TransferRequest(decoding: body) else {
-            return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
+            return refuseRequest(requester, with: .unreadable)
         }
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
         if request.target == configuration.id { return respondTransferred(to: requester) }

@@ -15,7 +15,7 @@ extension Replica {
         _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
     ) {
         guard let request = try? MembershipChangeRequest(decoding: body) else {
-            return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
+            return refuseRequest(requester, with: .unreadable)
         }
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
         switch operations.join(request.change, requester) {
@@ -120,10 +120,11 @@ extension Replica {
     }
 }
 
+private func list(_ nodes: [NodeID]) -> String { nodes.map(\.description).joined(separator: ", ") }
+
 extension MembershipChange {
     /// A short description for people.
     var summary: String {
-        func list(_ nodes: [NodeID]) -> String { nodes.map(\.description).joined(separator: ", ") }
         switch self {
         case .addLearner(let member): return "adding node \(member.id) at \(member.peerAddress)"
         case .reconfigure(let promoted, []): return "promoting \(list(promoted))"
@@ -138,7 +139,6 @@ extension MembershipChange {
 extension Refusal {
     /// The refusal of a membership change by consensus, for operators.
     init(_ refusal: MembershipRefusal, retryAfter: Nanoseconds) {
-        func list(_ nodes: [NodeID]) -> String { nodes.map(\.description).joined(separator: ", ") }
         switch refusal {
         case .notLeader, .transferring, .nothingCommittedInTerm: self.init(.notReady, retryAfter: retryAfter)
         case .changeInProgress(let index):

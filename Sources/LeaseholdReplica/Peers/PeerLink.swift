@@ -89,7 +89,7 @@ struct PeerLink: Sendable {
     /// The highest command level that the other node supports, as of its last handshake.
     var knownLevel: UInt64?
     /// Whether the other node's disk was low when it last reported it. `nil` if it has not done so on this connection.
-    private(set) var isDiskLow: Bool?
+    var isDiskLow: Bool?
     /// The other node's clock, compared with this node's.
     var clock: ClockComparison
     /// The version of the moved members' addresses that the other node was sent last.
@@ -254,8 +254,6 @@ struct PeerLink: Sendable {
         if case .handshaking = replacement { return }
         replacement = nil
     }
-
-    mutating func recordDiskReport(isLow: Bool?) { isDiskLow = isLow }
 
     /// Begins to dial another connection beside the open one.
     mutating func beginReplacement(now: MonotonicTime) {

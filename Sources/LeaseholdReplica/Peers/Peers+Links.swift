@@ -84,7 +84,7 @@ extension Peers {
     ) -> (sentAt: MonotonicTime, applied: LogIndex)? {
         guard let index = index(of: node, using: connection) else { return nil }
         guard response.correlation != PeerPing.unsolicited else {
-            self[index].recordDiskReport(isLow: response.report?.isDiskLow)
+            self[index].isDiskLow = response.report?.isDiskLow
             return nil
         }
         defer { self[index].recordProbeResponse() }
@@ -93,7 +93,7 @@ extension Peers {
         warnIfDistant(index, &output)
         guard let report = response.report else { return nil }
         self[index].clock.recordExchange(sentAt: probe.at, reading: report.clock, receivedAt: now)
-        self[index].recordDiskReport(isLow: report.isDiskLow)
+        self[index].isDiskLow = report.isDiskLow
         return (probe.at, report.applied)
     }
 

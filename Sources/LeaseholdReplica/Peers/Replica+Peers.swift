@@ -141,7 +141,7 @@ extension Replica {
     ) throws(ByteDecodingError) {
         let received = try RaftMessageCodec.decode(body, into: &turn.entries)
         guard isInitialized, peers.isValid(received.envelope, from: sender, raft) else {
-            return output.dropMisdirectedMessage()
+            return output.hit(.misdirectedMessageDropped)
         }
         if sender.node == raft.leader { health.staleness.recordLeaderContact(at: now.monotonic) }
         #if PLANTED_BUGS

@@ -33,7 +33,7 @@ extension Replica {
             }
             turn.applyWork += machine.workOfLastEntry
             if !turn.applyOutput.events.isEmpty { recordEvents(at: stamp) }
-            auditEntry(header)
+            audit?.recordEntry(header, of: raft.log, turn.applyOutput)
             if raft.isLeader, header.term == raft.term {
                 output.metrics.value.countEntry(header, turn.applyOutput, log: raft.log, now: now.wall)
             }
@@ -48,7 +48,6 @@ extension Replica {
                 watches.recordFirstIndex(index)
             }
             applied = AppliedPosition(index: index, logTime: header.logTime)
-            output.counters.entriesApplied &+= 1
             proposals.entryApplied(index, term: header.term)
             respondToCompletedProposals()
             logLevelChange()

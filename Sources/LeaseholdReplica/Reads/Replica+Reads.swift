@@ -20,7 +20,7 @@ extension Replica {
             switch error {
             case .invalidName: return refuseInvalidRequest(requester, with: .nameInvalid)
             case .malformed:
-                return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
+                return refuseRequest(requester, with: .unreadable)
             }
         }
         if isStale { return respondFromOwnState(to: query, from: requester, as: principal, now: now) }

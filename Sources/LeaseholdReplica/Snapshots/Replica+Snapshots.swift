@@ -49,7 +49,7 @@ extension Replica {
     ) throws(ByteDecodingError) {
         let received = try SnapshotMessageCodec.decode(body)
         guard isInitialized, stopState == .running, peers.isValid(received.envelope, from: sender, raft) else {
-            return output.dropMisdirectedMessage()
+            return output.hit(.misdirectedMessageDropped)
         }
         guard received.term == raft.term else { return }
         switch received.content {

@@ -16,7 +16,7 @@ extension Replica {
         let (envelope, message) = (received.envelope, received.message)
         guard envelope.sender == sender, envelope.receiver.node == configuration.id,
             envelope.receiver.incarnation == .unknown || envelope.receiver.incarnation == identity.incarnation
-        else { return output.dropMisdirectedMessage() }
+        else { return output.hit(.misdirectedMessageDropped) }
         if isInitialized {
             respondToAnnouncement(message, from: sender, now: now)
         } else if stopState == .running {

@@ -13,7 +13,7 @@ extension Replica {
         _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
     ) {
         guard let claims = try? FollowClaimsRequest(decoding: body).claims else {
-            return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
+            return refuseRequest(requester, with: .unreadable)
         }
         // A claim ID is the index of its acquire. A follower applies that entry a moment after the leader.
         guard claims.allSatisfy({ $0.rawValue <= appliedIndex.rawValue }),

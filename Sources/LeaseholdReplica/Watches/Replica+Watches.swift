@@ -7,9 +7,8 @@ internal import Raft
 extension Replica {
     /// Handles a request to watch leases. Every node serves watches, up to the entries that it has applied.
     mutating func handleWatchRequest(_ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
-        let request: WatchRequest
-        do throws(ByteDecodingError) { request = try WatchRequest(decoding: body) } catch {
-            return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
+        guard let request = try? WatchRequest(decoding: body) else {
+            return refuseRequest(requester, with: .unreadable)
         }
         let nameError =
             request.isPrefix
@@ -64,7 +63,7 @@ extension Replica {
     /// Handles a request to end a watch. There is no response.
     mutating func handleCancelWatchRequest(_ body: RawSpan, _ requester: Requester) {
         guard let request = try? CancelWatchRequest(decoding: body) else {
-            return refuseRequest(requester, with: Refusal(.malformed, message: "the request cannot be read"))
+            return refuseRequest(requester, with: .unreadable)
         }
         watches.cancel(request.watch, of: requester.connection)
     }

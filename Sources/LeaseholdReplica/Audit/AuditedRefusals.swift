@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 
 /// Refusals that have no entry in the log: of connections, and of requests without the necessary right.

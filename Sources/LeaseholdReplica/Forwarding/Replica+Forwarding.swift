@@ -1,5 +1,3 @@
-internal import LeaseModel
-internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdPeerWire
 internal import LeaseholdWire

@@ -1,5 +1,4 @@
 internal import LeaseholdBase
-internal import Raft
 
 /// A membership change that operators wait for.
 struct PendingMembershipChange: Sendable {

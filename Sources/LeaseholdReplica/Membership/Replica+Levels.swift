@@ -1,7 +1,6 @@
 package import LeaseModel
 package import LeaseStateMachine
 internal import LeaseholdBase
-internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 

@@ -1,5 +1,4 @@
 internal import LeaseholdBase
-internal import Raft
 
 /// What this node does about low disks, its own and others.
 struct DiskSpaceState: Sendable {

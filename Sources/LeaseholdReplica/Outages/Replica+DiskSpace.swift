@@ -1,7 +1,6 @@
 internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdPeerWire
-internal import LeaseholdWire
 internal import Raft
 
 /// New leases need disk space on a majority of the nodes, not on the leader.

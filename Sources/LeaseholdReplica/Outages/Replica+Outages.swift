@@ -1,7 +1,5 @@
-internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
-internal import LeaseholdWire
 internal import Raft
 
 /// Logs what this node can no longer reach, and how long that has lasted.

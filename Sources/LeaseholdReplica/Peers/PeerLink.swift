@@ -1,5 +1,4 @@
 internal import LeaseholdBase
-internal import LeaseholdWire
 internal import Raft
 
 /// How long a node waits on its connections to others.

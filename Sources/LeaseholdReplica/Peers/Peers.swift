@@ -1,5 +1,4 @@
 internal import LeaseholdBase
-internal import LeaseholdJournal
 internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft

@@ -1,8 +1,6 @@
-internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdJournal
-internal import LeaseholdWire
 internal import Raft
 
 /// A snapshot from a leader, loaded as far as it has arrived.

@@ -1,7 +1,6 @@
 internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdWire
-internal import Raft
 
 /// A snapshot that is being sent to one peer, piece by piece. The next piece is read after the peer has confirmed the
 /// one before, and no sooner than the rate limit allows.

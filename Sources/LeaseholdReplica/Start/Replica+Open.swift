@@ -2,7 +2,6 @@ internal import LeaseModel
 internal import LeaseStateMachine
 package import LeaseholdBase
 package import LeaseholdJournal
-internal import LeaseholdWire
 internal import Raft
 
 extension Replica {

@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdWire

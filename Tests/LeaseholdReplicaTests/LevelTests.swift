@@ -5,6 +5,7 @@ import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
+import Simulator
 import Testing
 
 struct LevelTests {
@@ -140,6 +141,47 @@ struct LevelTests {
         #expect(try reopened(node, knowing: 2).machine.settings.level == 2)
         let error = #expect(throws: JournalError.self) { try reopened(node, knowing: 1) }
         #expect(error?.code == "not_supported" && error?.description.contains("levels up to 1") == true)
+    }
+
+    @Test func backupKeepsTheLevel() throws {
+        var node = try raised()
+        // The next entries record in the journal that the raise is committed.
+        for sequence in 1...3 as ClosedRange<UInt64> { _ = try node.acquire("jobs/\(sequence)", sequence: sequence) }
+
+        // From the log of a stopped node.
+        var disk = node.disk
+        disk.endProcess()
+        let stopped = try StoppedNode(recoveredFrom: &disk, seed: 3, knownLevel: 2).backup
+        #expect(stopped.machine.settings.level == 2 && stopped.machine.digest == node.replica.machine.digest)
+        let logError = #expect(throws: BackupError.self) {
+            try StoppedNode(recoveredFrom: &disk, seed: 3, knownLevel: 1)
+        }
+        #expect(logError?.code == "not_supported")
+
+        // From a running node.
+        let file = try node.downloadAll(try node.beginDownload(atLeast: node.replica.appliedIndex))
+        func read(_ file: [UInt8], knowing level: UInt64) throws -> Backup {
+            var reader = BackupReader(name: "saved", hashSeed: 3, knownLevel: level)
+            try reader.feed(file.span.bytes)
+            return try reader.finish().0
+        }
+        for file in [stopped.file().bytes, file] {
+            let error = #expect(throws: JournalError.self) { try read(file, knowing: 1) }
+            #expect(error?.code == "not_supported" && error?.description.contains("levels up to 1") == true)
+
+            let (_, directory) = try RestorationTests.restored(try read(file, knowing: 2))
+            var configuration = ReplicaConfiguration(id: RestorationTests.node.id, listed: [RestorationTests.node])
+            func open(knowing level: UInt64) throws -> Replica {
+                var disk = directory
+                configuration.knownLevel = level
+                return try Replica.open(configuration, disk: &disk, seed: 9, now: node.now)
+            }
+            // No turn has run, so the level comes from the backup and not from a new raise.
+            let restored = try open(knowing: 2).machine
+            #expect(restored.settings.level == 2 && restored.leaseCount == 3)
+            let startError = #expect(throws: JournalError.self) { try open(knowing: 1) }
+            #expect(startError?.code == "not_supported")
+        }
     }
 
     @Test func clientsCannotUseClusterInstances() throws {

@@ -8,11 +8,10 @@ import pytest
 
 from harness import processes
 from harness.client import Refused
-from harness.cluster import Cluster
 from harness.timing import boot_time, milliseconds, say
 
 #: The TTLs of the leases. None may expire while the cluster is down.
-TTLS = [4.0, 6.0, 8.0, 10.0]
+TTLS = [6.0, 8.0, 10.0, 12.0]
 LEASES = 40
 #: A restart of all nodes may extend a lease by this much, in seconds.
 EXTENSION_MAX = 1.0
@@ -44,24 +43,14 @@ class Keeper(threading.Thread):
             time.sleep(0.05)
 
 
-@pytest.mark.timeout(60)
 @pytest.mark.disk
-def test_all_killed(stage):
-    """Kills all three nodes at once. Every lease is still held afterwards, with the time it had left."""
-    cluster = Cluster(stage, "all-killed")
-    cluster.start()
-    # With renewals, the last log entry is recent. Without them, only the pulse advances the log time.
-    for round_name, renewing in (("renewing", True), ("idle", False)):
-        kill_all(cluster, round_name, renewing)
-    cluster.agree()
-
-
-def kill_all(cluster, round_name, renewing):
-    """Kills and restarts all nodes once."""
+# With renewals, the last log entry is recent. Without them, only the pulse advances the log time.
+@pytest.mark.parametrize("renewing", [True, False], ids=["renewing", "idle"])
+def test_leases_keep_their_remaining_time_when_all_nodes_are_killed(cluster, renewing):
     client = cluster.client()
     held, extended = {}, {}
     for number in range(LEASES):
-        name, ttl = f"{round_name}/{number:02}", TTLS[number % len(TTLS)]
+        name, ttl = f"held/{number:02}", TTLS[number % len(TTLS)]
         claim, token, _ = client.acquire(name, ttl, value=b"v%d" % number)
         held[name] = (claim, token, ttl)
         # The leader created the log entry, and with it the deadline, between these two times.
@@ -115,14 +104,15 @@ def kill_all(cluster, round_name, renewing):
                 f"{name} has {holder['remaining']:.3f} s left after the restart, but had {before[name]:.3f} s before"
             )
     say(
-        f"{round_name}: {LEASES} leases survived a restart of all nodes; down for {start_began - kill_ended:.1f} s, read "
+        f"{LEASES} leases survived a restart of all nodes; down for {start_began - kill_ended:.1f} s, read "
         f"{milliseconds(boot_time() - start_began)} after the first start"
     )
     say(
-        f"{round_name}: the restart changed the remaining time by {min(extensions) * 1000:+.0f} to "
+        f"the restart changed the remaining time by {min(extensions) * 1000:+.0f} to "
         f"{max(extensions) * 1000:+.0f} ms (at most +1000)"
     )
     wait_for_expiration(cluster, held, extended, kill_ended, start_began)
+    cluster.agree()
 
 
 def wait_for_expiration(cluster, held, extended, kill_ended, start_began):

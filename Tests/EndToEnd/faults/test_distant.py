@@ -1,7 +1,5 @@
 """Nodes in different regions, with a round trip of half a second."""
 
-import pytest
-
 from harness.cluster import Cluster
 from harness.command_line import NODE, STATUS, CommandLine
 from harness.relay import Relay
@@ -10,13 +8,11 @@ from harness.timing import boot_time, milliseconds, say
 ONE_WAY = 250
 
 
-@pytest.mark.timeout(70)
-def test_distant(stage):
-    """With a round trip of 500 ms and a longer election timeout, the leader is stable and grants leases."""
+def test_distant_nodes_keep_their_leader_with_a_longer_election_timeout(stage, request):
     cluster = Cluster(stage, "distant", election_timeout="3s")
     for node in cluster.nodes.values():
         listen = f"127.0.0.1:{cluster.base + 104 + node.id}"
-        Relay(node.peer_address, [listen], delay=ONE_WAY / 1000)
+        request.addfinalizer(Relay(node.peer_address, [listen], delay=ONE_WAY / 1000).close)
         node.start(listen_peer=listen)
     leader = cluster.ready(seconds=30)
     client = cluster.client(timeout=10.0, attempt=5.0)

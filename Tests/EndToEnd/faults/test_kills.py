@@ -6,8 +6,7 @@ import time
 import pytest
 
 from harness import history, processes
-from harness.cluster import Cluster
-from harness.command_line import BENCH, CommandLine
+from harness.command_line import BENCH
 from harness.timing import boot_time, milliseconds, percentile, say
 from harness.workload import Bench, caught_up, report_benches, report_writers, verify
 
@@ -17,10 +16,9 @@ FAILOVERS = 5
 WORKLOADS = ("acquire", "renew", "cycle")
 
 
-def kills(stage, name, is_victim_leader):
-    cluster = Cluster(stage, name)
-    cluster.start()
-    line = CommandLine(stage.binary, cluster.endpoints)
+@pytest.mark.timeout(150)
+@pytest.mark.parametrize("is_victim_leader", [True, False], ids=["leader", "follower"])
+def test_kills_under_load_lose_nothing_and_tokens_increase(cluster, line, is_victim_leader):
     writers = [history.Writer(cluster, str(number)) for number in range(WRITERS)]
     benches = [Bench(line, workload, cluster.directory) for workload in WORKLOADS]
     for load in writers + benches:
@@ -49,18 +47,9 @@ def kills(stage, name, is_victim_leader):
     verify(cluster, writers)
     report_benches(line, benches)
     say(f"all nodes at index {index} with digest {digest}")
-    return cluster
 
 
-@pytest.mark.timeout(150)
-def test_leader_kills(stage):
-    """Kills the leader ten times under load. Nothing acknowledged is lost, and tokens increase."""
-    failover(stage, kills(stage, "leader-kills", True))
-
-
-def failover(stage, cluster):
-    """Runs the failover workload of bench, which kills and restarts nodes by itself."""
-    line = CommandLine(stage.binary, cluster.endpoints)
+def test_bench_kills_and_restarts_leaders_to_measure_failovers(cluster, line):
     try:
         result = line.value(BENCH, "bench", "--workload", "failover", "--rounds", str(FAILOVERS), seconds=60)
     finally:
@@ -79,9 +68,3 @@ def failover(stage, cluster):
             node.start()
     cluster.ready()
     cluster.agree()
-
-
-@pytest.mark.timeout(150)
-def test_follower_kills(stage):
-    """Kills a follower ten times under load. Nothing acknowledged is lost, and tokens increase."""
-    kills(stage, "follower-kills", False)

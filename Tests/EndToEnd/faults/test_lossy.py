@@ -1,47 +1,32 @@
 """Nodes whose network loses packets."""
 
-import shutil
-
-import pytest
-
 from harness import network, processes
 from harness.cluster import Cluster
 from harness.gateway import API, Caller, metrics_of, start_gateway
-from harness.timing import Timeout, boot_time, milliseconds, say, wait_for
+from harness.timing import boot_time, milliseconds, say, wait_for
 
 LOSS_PERCENT = 20
 #: TCP alone doubles its retransmission timeout with every loss, and stalls a link for three seconds and more.
 SLOWEST_GRANT = 2.5
 
 
-@pytest.mark.timeout(60)
-def test_lossy(stage):
-    """If a fifth of the packets between nodes is lost, no grant waits for seconds."""
-    if not network.is_available() or not shutil.which("nft"):
-        say("not checked: this scenario needs nftables, and the right to create a network namespace")
-        return
-    with network.isolated():
-        cluster = Cluster(stage, "lossy")
-        cluster.start()
-        client = cluster.client(timeout=10.0, attempt=5.0)
-        ports = f"{cluster.base + 101}-{cluster.base + 103}"
-        rules = "; ".join(f"tcp {side} {ports} numgen random mod 100 < {LOSS_PERCENT} drop" for side in ("sport", "dport"))
-        network.configure("nft", f"table ip loss {{ chain input {{ type filter hook input priority 0; {rules}; }}; }}")
-        began, times = boot_time(), []
-        while boot_time() < began + 8:
-            start = boot_time()
-            client.acquire(f"lossy/{len(times)}", 60)
-            times.append(boot_time() - start)
-        network.configure("nft", "delete table ip loss")
-        cluster.stop()
-        stalled_direction(stage)
-    if max(times) > SLOWEST_GRANT:
-        raise Timeout(f"a grant took {milliseconds(max(times))}")
+def test_grants_stay_fast_when_a_fifth_of_the_packets_is_lost(namespace, cluster):
+    client = cluster.client(timeout=10.0, attempt=5.0)
+    ports = f"{cluster.base + 101}-{cluster.base + 103}"
+    rules = "; ".join(f"tcp {side} {ports} numgen random mod 100 < {LOSS_PERCENT} drop" for side in ("sport", "dport"))
+    network.configure("nft", f"table ip loss {{ chain input {{ type filter hook input priority 0; {rules}; }}; }}")
+    began, times = boot_time(), []
+    while boot_time() < began + 8:
+        start = boot_time()
+        client.acquire(f"lossy/{len(times)}", 60)
+        times.append(boot_time() - start)
+    network.configure("nft", "delete table ip loss")
+    assert max(times) <= SLOWEST_GRANT, f"a grant took {milliseconds(max(times))}"
     say(f"{len(times)} grants with {LOSS_PERCENT} % packet loss, the slowest in {milliseconds(max(times))}")
 
 
-def stalled_direction(stage):
-    """A client replaces a connection on which its requests are stuck, although its watch still receives reports.
+def test_client_replaces_a_connection_that_is_stalled_in_one_direction(namespace, stage):
+    """The requests are stuck, but the client's watch still receives reports.
 
     After an outage, TCP resumes each direction on its own, and one can wait half a minute longer than the other.
     """
@@ -62,4 +47,3 @@ def stalled_direction(stage):
     began = boot_time()
     caller.get(f"{API}leases/a")
     say(f"a read got past a connection that was stalled in one direction after {milliseconds(boot_time() - began)}")
-    cluster.stop()

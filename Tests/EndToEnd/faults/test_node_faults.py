@@ -249,9 +249,9 @@ class Site:
 
 @pytest.mark.timeout(1800)
 @pytest.mark.nightly
-def test_node_faults(stage):
+def test_clients_keep_and_hand_over_leases_while_one_node_fails(stage):
     """Python, `consul lock` and client-go keep leases of 15 s, and hand them over, while one node of three fails."""
-    assert network.LAN.is_available(), "this scenario needs nftables, and the right to create network namespaces"
+    assert network.LAN.is_available(), "this test needs nftables, and the right to create network namespaces"
     programs = packages.consul_program(), build_go_elector()
     plan = list(itertools.islice(itertools.cycle(itertools.product(KINDS, ("leader", "follower"))), FAULTS))
     random.shuffle(plan)

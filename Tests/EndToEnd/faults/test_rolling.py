@@ -3,8 +3,6 @@
 import signal
 import time
 
-import pytest
-
 from harness import history
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
@@ -15,8 +13,7 @@ ROUNDS = 2
 PAUSE = 0.3
 
 
-@pytest.mark.timeout(120)
-def test_rolling(stage):
+def test_rolling_restart_loses_no_lease(stage):
     """Restarts every node in turn under load. No lease is lost, and clients wait no longer than for one transfer."""
     cluster = Cluster(stage, "rolling", snapshot_log=2 << 20)
     cluster.start()

@@ -113,7 +113,7 @@ class Hold:
 @pytest.mark.timeout(420)
 @pytest.mark.alone
 @pytest.mark.nightly
-def test_soak(stage):
+def test_sdk_keeps_its_leases_through_minutes_of_failovers(stage):
     """Clients keep 10,000 leases, and acquire and release others, while the leader is killed every 30 seconds."""
     need_strace()
     cluster = Cluster(stage, "soak", snapshot_log=SNAPSHOT_LOG)

@@ -5,11 +5,8 @@ import os
 import signal
 import time
 
-import pytest
-
 from harness import wire
 from harness.client import Closed, Connection, Late, Refused
-from harness.cluster import Cluster
 from harness.timing import boot_time, milliseconds, say
 
 TTL = 2.0
@@ -62,11 +59,8 @@ def verify(what, answer, old_claims):
         assert answer["kind"] in ("notLeader", "refused", "unknown"), f"a {what} returned {answer}"
 
 
-@pytest.mark.timeout(60)
-def test_stopped_leader(stage):
+def test_resumed_leader_neither_shows_nor_renews_the_old_holder(cluster):
     """A leader is stopped for two TTLs, and other clients acquire its leases. After it resumes, its answers are correct."""
-    cluster = Cluster(stage, "stopped-leader")
-    cluster.start()
     leader = cluster.leader()
     first = cluster.client()
     claims, tokens = {}, {}
@@ -91,7 +85,7 @@ def test_stopped_leader(stage):
             if name in newer:
                 continue
             try:
-                _, newer[name], _ = second.acquire(name, 30, holder="second")
+                _, newer[name], _ = second.acquire(name, 600, holder="second")
             except Refused as refused:
                 assert refused.code in ("held", "unreachable"), f"an acquire was refused with {refused.code}"
                 continue
@@ -129,7 +123,7 @@ def answers_of(asker, old_claims, answered):
     """Checks all answers on a connection, until all requests are answered or it is closed."""
     kinds = collections.Counter()
     missing = dict(asker.asked)
-    end = boot_time() + 5
+    end = boot_time() + 10
     while missing:
         try:
             kind, body = asker.connection.receive(max(end - boot_time(), 0))

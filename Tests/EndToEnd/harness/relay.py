@@ -28,7 +28,9 @@ class Relay:
         threading.Thread(target=self._accept, daemon=True).start()
 
     def close(self):
-        """Closes all connections and refuses new ones."""
+        """Closes all connections and refuses new ones. Does nothing the second time."""
+        if self._open is None:
+            return
         self._listener.shutdown(socket.SHUT_RDWR)
         self._listener.close()
         with self._lock:

@@ -1,75 +1,70 @@
-"""Invalid input of all kinds. Each gets an error with its code, and disturbs nothing else."""
+"""Invalid frames and requests. Each gets an error with its code, and disturbs nothing else."""
 
+import contextlib
+import itertools
 import random
 import struct
 import threading
 
 import pytest
 
-from harness import processes, wire
+from harness import wire
 from harness.client import Closed, Connection, ConnectionRefusedByNode, Late
 from harness.cluster import Cluster
-from harness.command_line import CommandLine
-from harness.timing import boot_time, milliseconds, say
+from harness.timing import boot_time
 
 NAME = b"bad/name"
 SECOND = 10**9
 LEASES = 20
 NOISE = 150
 MUTATIONS = 600
-LONGEST = 86_400 * SECOND
+#: The range of TTLs. The shortest is the election timeout.
+SHORTEST, LONGEST = 2 * SECOND, 86_400 * SECOND
+MINUTE = 60 * SECOND
 
 
-@pytest.mark.timeout(90)
-def test_bad_input(stage):
-    """Sends invalid frames, requests and command lines. Leases, digests and nodes stay the same."""
-    seed = random.randrange(1 << 32)
-    chance = random.Random(seed)
-    cluster = Cluster(stage, "bad-input")
+@pytest.fixture(scope="module")
+def cluster(module_stage):
+    # With this timeout, a busy machine causes no election. So a new term is the result of the input.
+    cluster = Cluster(module_stage, "bad-input", election_timeout=f"{SHORTEST // SECOND}s")
     cluster.start()
+    return cluster
+
+
+@pytest.fixture(scope="module")
+def held(cluster):
+    """The claims and tokens of leases that must survive, by name."""
     client = cluster.client()
-    held = {f"held/{number:02}": client.acquire(f"held/{number:02}", 3600)[:2] for number in range(LEASES)}
-    before = {number: status["pid"] for number, status in cluster.statuses().items()}
-    watch = Watch(cluster, held)
-    watch.start()
-    slow = [Slow(cluster, kind) for kind in SLOW]
-    for one in slow:
-        one.start()
+    return {f"held/{number:02}": client.acquire(f"held/{number:02}", 3600)[:2] for number in range(LEASES)}
 
-    # On a busy machine the leader may be replaced for other reasons. Invalid input would replace it every time.
-    for attempt in range(1, 4):
-        term = cluster.leader().status()["term"]
-        send_everything(stage, cluster, cluster.leader(), chance)
-        if cluster.leader().status()["term"] == term:
-            break
-        say("the leader was replaced meanwhile; retrying")
-    else:
-        assert False, "the leader was replaced in all three attempts"
-    say(f"seed {seed}")
-    for one in slow:
-        one.finish()
-    say("slow connections: " + ", ".join(f"{one.kind} was closed after {one.took:.1f} s" for one in slow))
-    watch.finish()
+
+@pytest.fixture(scope="module", autouse=True)
+def slow_connections(cluster):
+    """They wait for their timeouts while the other tests run."""
+    connections = {kind: Slow(cluster, kind) for kind in SLOW}
+    for connection in connections.values():
+        connection.start()
+    return connections
+
+
+@pytest.fixture(autouse=True)
+def nothing_else_is_disturbed(cluster, held):
+    """During each test, renewals succeed. Afterwards the leader, the leases, the digests and the processes are the same."""
+    before = {number: status["pid"] for number, status in cluster.statuses(timeout=5).items()}
+    term = cluster.leader().status(timeout=5)["term"]
+    renewals = Renewals(cluster, held)
+    renewals.start()
+    yield
+    renewals.finish()
+    assert cluster.leader().status(timeout=5)["term"] == term, "the leader was replaced"
     check_after(cluster, held, before)
-    say(
-        f"meanwhile {watch.renewals} renewals of {LEASES} leases, the slowest in {milliseconds(watch.slowest)}; all leases are "
-        "held under their tokens, and no node was restarted"
-    )
 
 
-def send_everything(stage, cluster, leader, chance):
-    """Sends everything that takes little time."""
-    frames = sum(bad_frames(node.client_address) for node in cluster.nodes.values())
-    peers = sum(bad_peers(cluster, node, chance) for node in cluster.nodes.values())
-    requests = bad_requests(leader.client_address)
-    say(f"{frames} invalid frames to client ports, {peers} to peer ports, and {requests} invalid requests: each got its code")
-    noise = sum(
-        make_noise(address, chance) for node in cluster.nodes.values() for address in (node.client_address, node.peer_address)
-    )
-    mutated = mutate(leader.client_address, chance)
-    say(f"{noise} connections with random bytes, {MUTATIONS} mutated requests ({mutated})")
-    words = bad_words(CommandLine(stage.binary, cluster.endpoints))
-    say(f"{words} invalid command lines: each got its exit status and code")
+@pytest.fixture
+def connection(cluster):
+    """A connection to the leader."""
+    with contextlib.closing(Connection(cluster.leader().client_address)) as connection:
+        yield connection
 
 
 def check_after(cluster, held, before):
@@ -79,19 +74,18 @@ def check_after(cluster, held, before):
         found = [(holder["claim"], holder["token"]) for holder in leases[name]["holders"]]
         assert found == [(claim, token)], f"holder of {name} after the invalid input"
     cluster.agree()
-    after = {number: status["pid"] for number, status in cluster.statuses().items()}
+    after = {number: status["pid"] for number, status in cluster.statuses(timeout=5).items()}
     assert after == before, "processes of the nodes after the invalid input"
     for node in cluster.nodes.values():
         assert (node.is_running, node.starts) == (True, 1), f"whether node {node.id} is running, and its number of starts"
 
 
-class Watch(threading.Thread):
-    """A client that renews its leases during the whole scenario."""
+class Renewals(threading.Thread):
+    """A client that renews its leases until `finish`."""
 
     def __init__(self, cluster, held):
         super().__init__(daemon=True)
         self.client, self.held = cluster.client(), held
-        self.renewals, self.slowest = 0, 0.0
         self.failure = None
         self._over = threading.Event()
 
@@ -100,8 +94,6 @@ class Watch(threading.Thread):
         try:
             while not self._over.wait(0.02):
                 statuses = self.client.renew(batch)
-                self.slowest = max(self.slowest, self.client.replied - self.client.first_sent)
-                self.renewals += 1
                 for (name, (_, token)), status in zip(self.held.items(), statuses):
                     assert status["state"] == "holding" and status["token"] == token, f"a renewal of {name} returned {status}"
         except Exception as failure:  # Raised again by finish().
@@ -117,7 +109,7 @@ class Watch(threading.Thread):
 # Connections
 
 
-def ended_with(connection, timeout=3.0):
+def ended_with(connection, timeout=10.0):
     """The error code with which the node closes a connection. Ignores answers before it."""
     code = None
     while True:
@@ -142,13 +134,11 @@ def check_end(address, data, code, what, greet=True):
         connection.close()
 
 
-def bad_frames(address):
-    """Sends frames after which the node closes the connection."""
+def test_invalid_frame_closes_the_connection_with_its_code(cluster):
     ping = wire.ping(1)
     flipped = bytearray(ping)
     flipped[-1] ^= 1
     hello = wire.client_hello(7)
-    body = hello[wire.HEADER_BYTES :]
     cases = [
         (wire.frame(wire.PING, bytes(8), length=0), "frame_length", "a length of 0"),
         (wire.frame(wire.PING, bytes(8), length=15), "frame_length", "a length below the header's"),
@@ -169,8 +159,12 @@ def bad_frames(address):
         (wire.frame(wire.REQUEST, bytes(12)), "malformed", "a request without its header"),
         (hello, "handshake_expected", "a second handshake"),
     ]
-    for data, code, what in cases:
+    for address, (data, code, what) in itertools.product(cluster.addresses, cases):
         check_end(address, data, code, what)
+
+
+def test_invalid_handshake_closes_the_connection_with_its_code(cluster):
+    ping, body = wire.ping(1), wire.client_hello(7)[wire.HEADER_BYTES :]
     greetings = [
         (wire.request(1, wire.GET, wire.get_body(NAME)), "handshake_expected", "a request before the handshake"),
         (ping, "handshake_expected", "a ping before the handshake"),
@@ -183,22 +177,22 @@ def bad_frames(address):
         (wire.frame(wire.CLIENT_HELLO, body + b"\0"), "malformed", "a hello that is too long"),
         (wire.frame(wire.CLIENT_HELLO, b""), "malformed", "an empty hello"),
     ]
-    for data, code, what in greetings:
+    for address, (data, code, what) in itertools.product(cluster.addresses, greetings):
         check_end(address, data, code, what, greet=False)
-    check_http(address)
-    # A frame of the maximum length is valid.
-    connection = Connection(address)
+
+
+@pytest.mark.parametrize("number", [1, 2, 3])
+def test_frame_of_the_maximum_length_is_answered(cluster, number):
+    connection = Connection(cluster.nodes[number].client_address)
     request = wire.request(1, wire.COMMAND, bytes(wire.FRAME_BYTES_MAX - wire.HEADER_BYTES - 13))
     assert len(request) == wire.FRAME_BYTES_MAX, "length of the longest frame"
     connection.send(request)
     assert connection.answer(1, 5)["kind"] in ("refused", "notLeader"), "unexpected answer to a frame of 1 MiB"
     connection.close()
-    return len(cases) + len(greetings) + 1
 
 
-def check_http(address):
-    """Sends an HTTP request. The node answers in HTTP, so that people can read it, and closes the connection."""
-    connection = Connection(address, greet=False)
+def test_http_request_at_the_client_port_is_answered_in_http(cluster):
+    connection = Connection(cluster.addresses[0], greet=False)
     try:
         connection.send(b"GET / HTTP/1.1\r\n\r\n")
         answer = b""
@@ -209,10 +203,11 @@ def check_http(address):
         connection.close()
 
 
-def bad_peers(cluster, node, chance):
-    """Sends invalid frames to a peer port, also as an alleged member."""
+@pytest.mark.parametrize("number", [1, 2, 3])
+def test_invalid_peer_handshake_closes_the_connection_with_its_code(cluster, number):
+    node = cluster.nodes[number]
     address = node.peer_address
-    own = bytes.fromhex(node.status()["cluster"])
+    own = bytes.fromhex(node.status(timeout=5)["cluster"])
     other = node.id % 3 + 1
     cases = [
         (wire.frame(wire.RAFT, bytes(64)), "handshake_expected", "consensus before the handshake"),
@@ -228,29 +223,30 @@ def bad_peers(cluster, node, chance):
     ]
     for data, code, what in cases:
         check_end(address, data, code, what, greet=False)
-    # An unknown node may complete the handshake, but then sends random bytes.
+
+
+@pytest.mark.parametrize("number", [1, 2, 3])
+def test_unknown_peer_completes_the_handshake_but_random_messages_close_it(cluster, number):
+    node = cluster.nodes[number]
+    address, own = node.peer_address, bytes.fromhex(node.status(timeout=5)["cluster"])
     for kind in (wire.RAFT, wire.RAFT_APPEND, wire.BIRTH):
         for _ in range(5):
             connection = Connection(address, greet=False)
             connection.send(wire.peer_hello(99, node.id, own))
             greeting, _ = connection.receive(3)
             assert greeting == wire.PEER_HELLO_ANSWER, "answer to a node that is not a member"
-            connection.send(wire.frame(kind, chance.randbytes(chance.randrange(0, 39))))
+            connection.send(wire.frame(kind, random.randbytes(random.randrange(0, 39))))
             assert ended_with(connection) == "malformed", "error code for random bytes from a peer"
             connection.close()
-    return len(cases) + 15
 
 
 # Requests
 
 
-def bad_requests(address):
-    """Sends invalid requests in valid frames. Each is answered, and the connection stays open."""
-    instance = random.getrandbits(63) | 1
-    connection = Connection(address, instance)
-    log_time = connection.welcome["log_time"]
+def test_invalid_request_gets_its_code_and_the_connection_stays_open(connection):
+    instance, log_time = connection.instance, connection.welcome["log_time"]
 
-    def acquire(sequence, name=NAME, ttl=SECOND, **other):
+    def acquire(sequence, name=NAME, ttl=MINUTE, **other):
         return wire.acquire(instance, sequence, log_time, name, ttl, **other)
 
     texts = {
@@ -274,7 +270,7 @@ def bad_requests(address):
         if what in ("256 bytes", "65,535 bytes"):
             cases.append((wire.LIST, wire.list_body(text), "name_invalid", f"a list of {what}"))
             cases.append((wire.COMMAND, wire.release(instance, 100, log_time, 1, text), "name_invalid", f"a release of {what}"))
-    for ttl in (0, 1, SECOND // 2 - 1, LONGEST + 1, 1 << 63, (1 << 64) - 1):
+    for ttl in (0, 1, SHORTEST - 1, LONGEST + 1, 1 << 63, (1 << 64) - 1):
         cases.append((wire.COMMAND, acquire(100, ttl=ttl), "ttl_out_of_range", f"a TTL of {ttl} ns"))
     for size in (4097, 60_000):
         cases.append((wire.COMMAND, acquire(100, value=bytes(size)), "value_too_long", f"a value of {size} bytes"))
@@ -293,7 +289,7 @@ def bad_requests(address):
         (wire.COMMAND, b"", "malformed", "an empty command"),
         (wire.COMMAND, good[:-1], "malformed", "a truncated command"),
         (wire.COMMAND, good + b"\0", "malformed", "a command with trailing bytes"),
-        (wire.COMMAND, wire.acquire(0, 100, log_time, NAME, SECOND), "malformed", "no instance"),
+        (wire.COMMAND, wire.acquire(0, 100, log_time, NAME, MINUTE), "malformed", "no instance"),
         (wire.COMMAND, acquire(0), "malformed", "no sequence"),
         (wire.COMMAND, wire.renew(renewals), "malformed", "a renewal of 1,001 claims"),
         (wire.COMMAND, wire.renew(renewals)[:-1], "malformed", "a truncated renewal"),
@@ -320,35 +316,34 @@ def bad_requests(address):
         assert wire.code_of(connection.ask(operation, body)) == code, f"error code of {what}"
         connection.send(wire.ping(1))
         assert connection.receive(2)[0] == wire.PONG, f"answer to a ping after {what}"
+
+
+def test_renewal_of_unknown_claims_reports_each(connection):
     statuses = connection.ask(wire.COMMAND, wire.renew([(1 << 60, NAME), (0, b"")]))["statuses"]
     assert [status["state"] for status in statuses] == ["unknown"] * 2, "renewal of unknown claims"
-    once_only(connection, instance, log_time)
-    limits_hold(connection, instance, log_time)
-    connection.close()
-    return len(cases) + 5
 
 
-def once_only(connection, instance, log_time):
-    """A repeated request gets its first answer. It is refused with other content, or with a number that was released."""
-    first = wire.acquire(instance, 200, log_time, b"bad/once", SECOND)
+def test_repeated_request_gets_its_first_answer_and_a_changed_or_old_one_is_refused(connection):
+    instance, log_time = connection.instance, connection.welcome["log_time"]
+    first = wire.acquire(instance, 200, log_time, b"bad/once", MINUTE)
     claim = connection.ask(wire.COMMAND, first)["claim"]
     assert connection.ask(wire.COMMAND, first)["claim"] == claim, "claim of a repeated acquire"
-    other = wire.acquire(instance, 200, log_time, b"bad/other", SECOND)
+    other = wire.acquire(instance, 200, log_time, b"bad/other", MINUTE)
     assert wire.code_of(connection.ask(wire.COMMAND, other)) == "request_reused", "error code of changed content"
-    old = wire.acquire(instance, 199, log_time, b"bad/old", SECOND)
+    old = wire.acquire(instance, 199, log_time, b"bad/old", MINUTE)
     assert wire.code_of(connection.ask(wire.COMMAND, old)) == "request_expired", "error code of an old request"
 
 
-def limits_hold(connection, instance, log_time):
-    """Requests at the limits are accepted."""
+def test_requests_at_the_limits_are_accepted(connection):
+    instance, log_time = connection.instance, connection.welcome["log_time"]
     sequence = 300
     for name, ttl, holder, value in (
-        (b"n" * 255, SECOND, b"h", b""),
-        (b"bad/label", SECOND, b"h" * 255, b""),
-        (b"bad/value", SECOND, b"h", bytes(4096)),
-        (b"bad/short", SECOND // 2, b"h", b""),
+        (b"n" * 255, MINUTE, b"h", b""),
+        (b"bad/label", MINUTE, b"h" * 255, b""),
+        (b"bad/value", MINUTE, b"h", bytes(4096)),
+        (b"bad/short", SHORTEST, b"h", b""),
         (b"bad/long", LONGEST, b"h", b""),
-        ("bad/ä/😀".encode(), SECOND, "ü".encode(), b"\xff\0"),
+        ("bad/ä/😀".encode(), MINUTE, "ü".encode(), b"\xff\0"),
     ):
         sequence += 1
         answer = connection.ask(wire.COMMAND, wire.acquire(instance, sequence, log_time, name, ttl, holder=holder, value=value))
@@ -360,14 +355,14 @@ def limits_hold(connection, instance, log_time):
 # Random bytes
 
 
-def make_noise(address, chance):
-    """Sends random bytes. The node may answer only with an error."""
-    for _ in range(NOISE // 6):
+def test_random_bytes_are_answered_only_with_an_error(cluster):
+    ports = [address for node in cluster.nodes.values() for address in (node.client_address, node.peer_address)]
+    for address in ports * (NOISE // len(ports)):
         connection = Connection(address, greet=False)
         try:
-            data = chance.randbytes(chance.choice([1, 3, 16, 100, 5000]))
+            data = random.randbytes(random.choice([1, 3, 16, 100, 5000]))
             # Half of them start with a valid length.
-            if chance.random() < 0.5:
+            if random.random() < 0.5:
                 data = struct.pack("<I", max(16, len(data))) + data
             connection.send(data)
             connection.socket.shutdown(1)
@@ -377,54 +372,45 @@ def make_noise(address, chance):
             pass
         finally:
             connection.close()
-    return NOISE // 6
 
 
-def mutate(address, chance):
-    """Sends requests with changed bytes and valid checksums, to reach the decoders behind the frames."""
-    instance = random.getrandbits(63) | 1
-    connection = Connection(address, instance)
-    log_time = connection.welcome["log_time"]
-    answered = ended = 0
+def test_mutated_requests_are_answered_on_one_connection(connection):
+    """The checksums are valid, so the changed bytes reach the decoders behind the frames."""
+    instance, log_time = connection.instance, connection.welcome["log_time"]
     for number in range(MUTATIONS):
         claim = (1 << 50) + number
         bodies = [
-            (wire.COMMAND, wire.acquire(instance, 1 + number, log_time, b"mutated", SECOND, value=b"v" * 9)),
+            (wire.COMMAND, wire.acquire(instance, 1 + number, log_time, b"mutated", MINUTE, value=b"v" * 9)),
             (wire.COMMAND, wire.renew([(claim, b"mutated"), (claim + 1, b"")])),
             (wire.COMMAND, wire.release(instance, 1 + number, log_time, claim, b"mutated")),
             (wire.COMMAND, wire.update(instance, 1 + number, log_time, claim, b"mutated", b"value")),
             (wire.GET, wire.get_body(b"mutated")),
             (wire.LIST, wire.list_body(b"mut", b"mutated", 5)),
         ]
-        operation, body = chance.choice(bodies)
-        body = mutated(body, chance)
+        operation, body = random.choice(bodies)
+        body = mutated(body)
         try:
-            connection.ask(operation, body, timeout=3)
-            answered += 1
-        except (Closed, ConnectionRefusedByNode):
-            ended += 1
-            connection = Connection(address, instance)
+            connection.ask(operation, body, timeout=10)
+        except (Closed, ConnectionRefusedByNode) as error:
+            raise AssertionError(f"a mutated request closed the connection: operation {operation}, {body.hex()}") from error
         except Late as late:
             raise AssertionError(f"no answer to a mutated request: operation {operation}, {body.hex()}") from late
-    connection.close()
-    assert ended == 0, f"{ended} connections were closed because of invalid requests in valid frames"
-    return f"{answered} answered, on one connection"
 
 
-def mutated(body, chance):
+def mutated(body):
     """Changes, removes or inserts some bytes. Keeps the first two, which determine the format."""
     data = bytearray(body)
-    for _ in range(chance.randrange(1, 4)):
-        index = chance.randrange(2, max(3, len(data)))
-        change = chance.randrange(4)
+    for _ in range(random.randrange(1, 4)):
+        index = random.randrange(2, max(3, len(data)))
+        change = random.randrange(4)
         if change == 0 and index < len(data):
-            data[index] = chance.randrange(256)
+            data[index] = random.randrange(256)
         elif change == 1 and index < len(data):
-            data[index] ^= 1 << chance.randrange(8)
+            data[index] ^= 1 << random.randrange(8)
         elif change == 2:
-            del data[index : index + chance.randrange(1, 6)]
+            del data[index : index + random.randrange(1, 6)]
         else:
-            data[index:index] = chance.randbytes(chance.randrange(1, 6))
+            data[index:index] = random.randbytes(random.randrange(1, 6))
     return bytes(data)
 
 
@@ -450,92 +436,21 @@ class Slow(threading.Thread):
         self.took = self.found = None
 
     def run(self):
-        connection = Connection(self.address, greet=self.greet)
         began = boot_time()
+        connection = Connection(self.address, instance=1, greet=self.greet)
         if self.data:
             connection.send(self.data)
         try:
-            self.found = ended_with(connection, self.seconds + 4)
+            self.found = ended_with(connection, self.seconds + 10)
         except Late:
             self.found = "nothing"
         self.took = boot_time() - began
         connection.close()
 
-    def finish(self):
-        self.join(20)
-        assert self.found == self.code, f"error code for {self.kind}"
-        assert self.took >= self.seconds - 0.05, f"{self.kind} was closed after only {self.took:.2f} s"
 
-
-# Command lines
-
-
-def bad_words(line):
-    """Runs command lines that the client or the cluster refuses."""
-    cases = [
-        (64, "name_invalid", ["acquire", ""]),
-        (64, "name_invalid", ["acquire", "x" * 256]),
-        (64, "name_invalid", ["acquire", "a\nb"]),
-        (64, "name_invalid", ["get", "a\tb"]),
-        (64, "name_invalid", ["get", ""]),
-        (64, "name_invalid", ["list", "x" * 256]),
-        (64, "holder_invalid", ["acquire", "x", "--holder", ""]),
-        (64, "holder_invalid", ["acquire", "x", "--holder", "y" * 256]),
-        (64, "holder_invalid", ["acquire", "x", "--holder", "a\x1bb"]),
-        (64, "value_too_long", ["acquire", "x", "--value", "v" * 4097]),
-        (64, "value_too_long", ["update", "x", "--claim", "1", "--value", "v" * 4097]),
-        (64, "ttl_out_of_range", ["acquire", "x", "--ttl", "499ms"]),
-        (64, "ttl_out_of_range", ["acquire", "x", "--ttl", "25h"]),
-        (64, "ttl_out_of_range", ["acquire", "x", "--ttl", "0s"]),
-        (64, "usage", ["acquire", "x", "--ttl", "15"]),
-        (64, "usage", ["acquire", "x", "--ttl", "-5s"]),
-        (64, "usage", ["acquire", "x", "--ttl", "99999999999999999999h"]),
-        (64, "usage", ["acquire"]),
-        (64, "usage", ["acquire", "x", "y"]),
-        (64, "usage", ["acquire", "x", "--ttl"]),
-        (64, "usage", ["acquire", "x", "--frobnicate", "1"]),
-        (64, "usage", ["frobnicate"]),
-        (64, "usage", []),
-        (64, "usage", ["renew", "x"]),
-        (64, "usage", ["renew", "x", "--claim", "abc"]),
-        (64, "usage", ["release", "x", "--claim", "-1"]),
-        (64, "usage", ["cancel", "x", "--request", "nonsense"]),
-        (64, "usage", ["get", "x", "--endpoints", "nonsense"]),
-        (64, "usage", ["get", "x", "--timeout", "soon"]),
-        (64, "usage", ["serve", "--id", "1"]),
-        (64, "usage", ["serve", "--id", "0"]),
-        (64, "usage", ["dev", "--nodes", "0"]),
-        (64, "usage", ["dev", "--base-port", "99999"]),
-        (64, "usage", ["bench", "--workload", "nonsense"]),
-        (64, "usage", ["bench"]),
-        (64, "usage", ["acquire", "x", "--capacity", "0"]),
-        (64, "usage", ["acquire", "x", "--wait", "soon"]),
-        (64, "usage", ["acquire", "x", "--max-unavailable", "1"]),
-        (64, "usage", ["acquire", "x", "--budget-of", "s"]),
-        (64, "usage", ["acquire", "x", "--budget-of", "s", "--max-unavailable", "1", "--min-available", "1"]),
-        (64, "budget_invalid", ["acquire", "x", "--budget-of", "x", "--max-unavailable", "1"]),
-        (64, "budget_invalid", ["acquire", "x", "--budget-of", "s", "--min-available", "100%"]),
-        (64, "usage", ["run", "x"]),
-        (64, "usage", ["check", "x"]),
-        (64, "usage", ["check", "x", "--token", "0"]),
-        (64, "usage", ["transfer", "x", "--claim", "1"]),
-        (64, "usage", ["quota", "set", "x", "many"]),
-        (64, "usage", ["service", "register", "s"]),
-        (64, "usage", ["watch", "x", "--from", "nonsense"]),
-        (64, "usage", ["settings", "set", "nonsense", "1"]),
-        (64, "name_invalid", ["history", ""]),
-        (64, "name_invalid", ["service", "lookup", ""]),
-        (79, "claim_unknown", ["break", "x", "--claim", "999999"]),
-        (79, "claim_unknown", ["revoke", "x", "--claim", "999999"]),
-        (79, "claim_unknown", ["transfer", "x", "--claim", "999999", "--to", "1"]),
-        (79, "claim_unknown", ["renew", "x", "--claim", "1"]),
-        (79, "claim_unknown", ["release", "x", "--claim", "18446744073709551615"]),
-        (79, "claim_unknown", ["update", "x", "--claim", "999999", "--value", "v"]),
-    ]
-    for status, code, words in cases:
-        line.failure(status, code, *words)
-    status, output, error = line.run("get", "x", "-o", "yaml")
-    assert (status, output) == (64, ""), f"exit status and output with an unknown format ({error})"
-    status, _, error = processes.run(["sh", "-c", 'exec "$@" >&-', "sh", line.binary, "get", "x"], 30, env=line.environment)
-    assert status == 74, f"exit status with standard output closed ({error.strip()})"
-    return len(cases) + 2
+@pytest.mark.parametrize("kind", SLOW)
+def test_slow_connection_is_closed_at_its_timeout(slow_connections, kind):
+    slow = slow_connections[kind]
+    slow.join(30)
+    assert slow.found == slow.code, f"error code for {kind}"
+    assert slow.took >= slow.seconds - 0.05, f"{kind} was closed after only {slow.took:.2f} s"

@@ -6,7 +6,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.command_line import BENCH, CommandLine
-from harness.timing import Timeout, boot_time, milliseconds, say
+from harness.timing import boot_time, milliseconds, say
 
 COUNT = 256_000
 TTL = 3
@@ -14,30 +14,14 @@ TTL = 3
 RENEWAL_LIMIT = 0.3
 
 
-@pytest.mark.timeout(90)
 @pytest.mark.alone
-def test_mass_expiration(stage):
-    """A single node answers renewals while 256,000 leases expire."""
+def test_node_answers_renewals_while_many_leases_expire(stage):
     cluster = Cluster(stage, "single", nodes=1)
     cluster.start()
     client = cluster.client(timeout=10)
     claim = client.acquire("kept", 60)[0]
-    result = CommandLine(cluster.binary, cluster.endpoints).value(
-        BENCH,
-        "bench",
-        "--workload",
-        "acquire",
-        "--connections",
-        "16",
-        "--depth",
-        "256",
-        "--count",
-        str(COUNT),
-        "--ttl",
-        f"{TTL}s",
-        "--prefix",
-        "mass/",
-    )
+    words = f"bench --workload acquire --connections 16 --depth 256 --count {COUNT} --ttl {TTL}s --prefix mass/".split()
+    result = CommandLine(cluster.binary, cluster.endpoints).value(BENCH, *words)
     assert result["ops"] >= COUNT, f"only {result['ops']} leases were acquired"
     end, slowest = boot_time() + TTL + 2, 0
     while boot_time() < end:
@@ -46,6 +30,5 @@ def test_mass_expiration(stage):
         slowest = max(slowest, boot_time() - began)
         time.sleep(0.005)
     assert not client.list("mass/"), "leases outlive their TTL"
-    if slowest > RENEWAL_LIMIT:
-        raise Timeout(f"a renewal took {milliseconds(slowest)}")
+    assert slowest <= RENEWAL_LIMIT, f"a renewal took {milliseconds(slowest)}"
     say(f"the slowest renewal took {milliseconds(slowest)}")

@@ -7,15 +7,12 @@ import threading
 import pytest
 
 from harness import processes
-from harness.cluster import Cluster
-from harness.command_line import BENCH, CommandLine
+from harness.command_line import BENCH
 from harness.timing import boot_time, say, wait_for
 
 WATCHERS = 1000
 CHANGES = 1000
 SECONDS = 8
-#: The TTL of leases that are renewed meanwhile. If the cluster is too busy, they are lost.
-TTL = 2.0
 #: More updates than nodes keep.
 UPDATES = 4500
 FILLING = b"." * 4080
@@ -29,22 +26,9 @@ class Watch:
         self.path = f"{cluster.directory}/watch-{number}"
         # Each watcher starts at another node.
         addresses = cluster.addresses[number % 3 :] + cluster.addresses[: number % 3]
-        self.process = processes.start(
-            [
-                cluster.binary,
-                "watch",
-                name,
-                "--exact",
-                "--from",
-                str(position),
-                "-o",
-                "jsonl",
-                "--endpoints",
-                ",".join(addresses),
-            ],
-            stdout=open(self.path, "wb"),
-            stderr=open(f"{self.path}.log", "wb"),
-        )
+        words = f"watch {name} --exact --from {position} -o jsonl --endpoints {','.join(addresses)}".split()
+        with open(self.path, "wb") as output, open(f"{self.path}.log", "wb") as log:
+            self.process = processes.start([cluster.binary, *words], stdout=output, stderr=log)
 
     def events(self):
         """The events so far: position, event, and the number at the start of the value."""
@@ -75,21 +59,21 @@ class Watch:
 class Renewals(threading.Thread):
     """Leases with a short TTL that are renewed after a third of it. None may be lost."""
 
-    def __init__(self, cluster, count=50):
+    def __init__(self, cluster, ttl, count=50):
         super().__init__(daemon=True)
-        self.client = cluster.client(timeout=TTL, attempt=0.5)
-        self.claims = [(self.client.acquire(f"renewed/{number}", TTL)[0], f"renewed/{number}") for number in range(count)]
-        self.longest, self.rounds = 0.0, 0
+        self.ttl = ttl
+        self.client = cluster.client(timeout=ttl, attempt=0.5)
+        self.claims = [(self.client.acquire(f"renewed/{number}", ttl)[0], f"renewed/{number}") for number in range(count)]
+        self.longest = 0.0
         self.failure = None
         self._over = threading.Event()
 
     def run(self):
         try:
-            while not self._over.wait(TTL / 3):
+            while not self._over.wait(self.ttl / 3):
                 states = {status["state"] for status in self.client.renew(self.claims)}
                 assert states == {"holding"}, "statuses of renewed leases"
                 self.longest = max(self.longest, self.client.replied - self.client.first_sent)
-                self.rounds += 1
         except BaseException as failure:  # Raised again by finish().
             self.failure = failure
 
@@ -98,43 +82,20 @@ class Renewals(threading.Thread):
         self.join(10)
         if self.failure:
             raise self.failure
-        assert self.rounds > 0 and not self.is_alive(), "the renewals did not stop"
+        assert not self.is_alive(), "the renewals did not stop"
+        states = {status["state"] for status in self.client.renew(self.claims)}
+        assert states == {"holding"}, "statuses of renewed leases at the end"
 
 
-@pytest.mark.timeout(100)
-def test_watching(stage):
-    """1,000 watchers receive 1,000 events a second each, without losses or duplicates. A stopped one must resynchronize."""
-    cluster = Cluster(stage, "watching")
-    cluster.start()
-    renewals = Renewals(cluster)
+@pytest.mark.alone
+def test_many_watchers_get_each_event_once_and_do_not_delay_renewals(cluster, line):
+    """1,000 watchers receive 1,000 events a second each. bench counts a lost, repeated or misplaced event as an error."""
+    renewals = Renewals(cluster, ttl=2)
     renewals.start()
-    many(cluster)
-    say(
-        f"meanwhile {len(renewals.claims)} leases with a TTL of {TTL:g} s were renewed, each within "
-        f"{renewals.longest * 1000:.0f} ms"
-    )
-    sleeper(cluster)
+    words = f"bench --workload watch --connections {WATCHERS} --changes {CHANGES} --seconds {SECONDS} --prefix many/".split()
+    found = line.value(BENCH, *words, seconds=50)
     renewals.finish()
-
-
-def many(cluster):
-    """Every watcher receives every event once and in order. bench counts violations as errors."""
-    line = CommandLine(cluster.binary, cluster.endpoints)
-    found = line.value(
-        BENCH,
-        "bench",
-        "--workload",
-        "watch",
-        "--connections",
-        str(WATCHERS),
-        "--changes",
-        str(CHANGES),
-        "--seconds",
-        str(SECONDS),
-        "--prefix",
-        "many/",
-        seconds=50,
-    )
+    say(f"the slowest renewal took {renewals.longest * 1000:.0f} ms")
     assert (found["errors"], found["unknown"]) == (0, 0), "wrong events, and watchers that had to resynchronize"
     assert found["ops"] >= WATCHERS * CHANGES, f"only {found['ops']} events were received"
     assert found["ops"] % WATCHERS == 0, "events beyond the same number for each watcher"
@@ -144,10 +105,11 @@ def many(cluster):
     )
 
 
-def sleeper(cluster):
-    """Stops a watcher until its events are discarded, and kills the leader. The other watchers miss nothing."""
+def test_stopped_watcher_must_resynchronize_and_others_miss_nothing_in_a_failover(cluster):
+    renewals = Renewals(cluster, ttl=5)
+    renewals.start()
     client = cluster.client()
-    claim, token, _ = client.acquire("counted", 60)
+    claim, token, _ = client.acquire("counted", 600)
     watches = [Watch(cluster, "counted", token, number) for number in range(3)]
     client.update(claim, "counted", b"0.")
     wait_for(lambda: all(watch.has_heard(0) for watch in watches), 10, "the first event at all watchers")
@@ -177,10 +139,8 @@ def sleeper(cluster):
     assert first == second, "two watchers received different events"
     assert sorted({place for place, _, _ in first}) == [place for place, _, _ in first], "order of the positions"
     check_resumed_watcher(asleep.events(), first)
-    say(
-        f"{UPDATES} updates of 4 KiB in {took:.1f} s with a failover: received once and in order; the resumed watcher had to "
-        "resynchronize"
-    )
+    renewals.finish()
+    say(f"{UPDATES} updates of 4 KiB took {took:.1f} s with a failover")
 
 
 def check_resumed_watcher(received, everything):

@@ -4,10 +4,7 @@ import random
 import threading
 import time
 
-import pytest
-
 from harness.client import Refused, UnknownOutcome
-from harness.cluster import Cluster
 from harness.timing import boot_time, percentile, say, wait_for
 
 TTLS = [0.5, 0.7, 1.0, 1.5, 2.5, 4.0]
@@ -103,15 +100,13 @@ def contend(cluster, tenures, disturb=None):
     return late, sum(contender.polls for contender in contenders)
 
 
-@pytest.mark.timeout(75)
-def test_never_early(stage):
-    """No lease is granted again before its TTL has passed, even if the leader is killed meanwhile."""
-    cluster = Cluster(stage, "never-early")
-    cluster.start()
+def test_lease_is_never_granted_again_before_its_ttl(cluster):
     tenures = hold(cluster, "quiet", TTLS)
     late, polls = contend(cluster, tenures)
     report("all nodes running", tenures, late, polls)
 
+
+def test_new_leader_never_grants_a_lease_before_its_ttl(cluster):
     # A new leader takes over the log time, so grants can only be later.
     tenures = hold(cluster, "failover", TTLS[2:])
 

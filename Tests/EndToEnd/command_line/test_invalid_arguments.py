@@ -1,0 +1,90 @@
+"""Command lines that the client or the cluster refuses. Each gets its exit status and error code."""
+
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+
+CASES = [
+    (64, "name_invalid", ["acquire", ""]),
+    (64, "name_invalid", ["acquire", "x" * 256]),
+    (64, "name_invalid", ["acquire", "a\nb"]),
+    (64, "name_invalid", ["get", "a\tb"]),
+    (64, "name_invalid", ["get", ""]),
+    (64, "name_invalid", ["list", "x" * 256]),
+    (64, "holder_invalid", ["acquire", "x", "--holder", ""]),
+    (64, "holder_invalid", ["acquire", "x", "--holder", "y" * 256]),
+    (64, "holder_invalid", ["acquire", "x", "--holder", "a\x1bb"]),
+    (64, "value_too_long", ["acquire", "x", "--value", "v" * 4097]),
+    (64, "value_too_long", ["update", "x", "--claim", "1", "--value", "v" * 4097]),
+    (64, "ttl_out_of_range", ["acquire", "x", "--ttl", "499ms"]),
+    (64, "ttl_out_of_range", ["acquire", "x", "--ttl", "25h"]),
+    (64, "ttl_out_of_range", ["acquire", "x", "--ttl", "0s"]),
+    (64, "usage", ["acquire", "x", "--ttl", "15"]),
+    (64, "usage", ["acquire", "x", "--ttl", "-5s"]),
+    (64, "usage", ["acquire", "x", "--ttl", "99999999999999999999h"]),
+    (64, "usage", ["acquire"]),
+    (64, "usage", ["acquire", "x", "y"]),
+    (64, "usage", ["acquire", "x", "--ttl"]),
+    (64, "usage", ["acquire", "x", "--frobnicate", "1"]),
+    (64, "usage", ["frobnicate"]),
+    (64, "usage", []),
+    (64, "usage", ["renew", "x"]),
+    (64, "usage", ["renew", "x", "--claim", "abc"]),
+    (64, "usage", ["release", "x", "--claim", "-1"]),
+    (64, "usage", ["cancel", "x", "--request", "nonsense"]),
+    (64, "usage", ["get", "x", "--endpoints", "nonsense"]),
+    (64, "usage", ["get", "x", "--timeout", "soon"]),
+    (64, "usage", ["serve", "--id", "1"]),
+    (64, "usage", ["serve", "--id", "0"]),
+    (64, "usage", ["dev", "--nodes", "0"]),
+    (64, "usage", ["dev", "--base-port", "99999"]),
+    (64, "usage", ["bench", "--workload", "nonsense"]),
+    (64, "usage", ["bench"]),
+    (64, "usage", ["acquire", "x", "--capacity", "0"]),
+    (64, "usage", ["acquire", "x", "--wait", "soon"]),
+    (64, "usage", ["acquire", "x", "--max-unavailable", "1"]),
+    (64, "usage", ["acquire", "x", "--budget-of", "s"]),
+    (64, "usage", ["acquire", "x", "--budget-of", "s", "--max-unavailable", "1", "--min-available", "1"]),
+    (64, "budget_invalid", ["acquire", "x", "--budget-of", "x", "--max-unavailable", "1"]),
+    (64, "budget_invalid", ["acquire", "x", "--budget-of", "s", "--min-available", "100%"]),
+    (64, "usage", ["run", "x"]),
+    (64, "usage", ["check", "x"]),
+    (64, "usage", ["check", "x", "--token", "0"]),
+    (64, "usage", ["transfer", "x", "--claim", "1"]),
+    (64, "usage", ["quota", "set", "x", "many"]),
+    (64, "usage", ["service", "register", "s"]),
+    (64, "usage", ["watch", "x", "--from", "nonsense"]),
+    (64, "usage", ["settings", "set", "nonsense", "1"]),
+    (64, "name_invalid", ["history", ""]),
+    (64, "name_invalid", ["service", "lookup", ""]),
+    (79, "claim_unknown", ["break", "x", "--claim", "999999"]),
+    (79, "claim_unknown", ["revoke", "x", "--claim", "999999"]),
+    (79, "claim_unknown", ["transfer", "x", "--claim", "999999", "--to", "1"]),
+    (79, "claim_unknown", ["renew", "x", "--claim", "1"]),
+    (79, "claim_unknown", ["release", "x", "--claim", "18446744073709551615"]),
+    (79, "claim_unknown", ["update", "x", "--claim", "999999", "--value", "v"]),
+]
+
+
+@pytest.fixture(scope="module")
+def cluster(module_stage):
+    cluster = Cluster(module_stage, "cluster", nodes=1)
+    cluster.start()
+    return cluster
+
+
+@pytest.mark.parametrize("code", sorted({code for _, code, _ in CASES}))
+def test_invalid_command_fails_with_its_status_and_code(line, code):
+    for status, _, words in (case for case in CASES if case[1] == code):
+        line.failure(status, code, *words)
+
+
+def test_unknown_output_format_is_refused(line):
+    status, output, error = line.run("get", "x", "-o", "yaml")
+    assert (status, output) == (64, ""), f"exit status and output with an unknown format ({error})"
+
+
+def test_closed_standard_output_is_an_error(line):
+    status, _, error = processes.run(["sh", "-c", 'exec "$@" >&-', "sh", line.binary, "get", "x"], 30, env=line.environment)
+    assert status == 74, f"exit status with standard output closed ({error.strip()})"

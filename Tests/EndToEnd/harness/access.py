@@ -51,7 +51,7 @@ def new_token(admin, principal="client/worker"):
 def refusal(address, **options):
     """The code with which a node refuses a connection; None if it accepts it."""
     try:
-        Connection(address, **options).close()
+        Connection(address, **{"timeout": 10} | options).close()
         return None
     except ConnectionRefusedByNode as error:
         return error.code

@@ -90,7 +90,7 @@ def concatenate(target, *sources):
 def reason(node, identity):
     """Why a node refuses an identity."""
     try:
-        Connection(node.client_address, tls=identity).close()
+        Connection(node.client_address, tls=identity, timeout=10).close()
     except ConnectionRefusedByNode as refusal:
         assert refusal.code == "authentication", f"code of the refusal of {identity}"
         return str(refusal)

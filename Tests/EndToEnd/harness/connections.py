@@ -64,7 +64,7 @@ MINUTE = 60 * 10**9
 
 def greet(node, identity, sender, **fields):
     """Connects to a peer port, as the node with the status `sender`. Returns the connection and the first frame."""
-    connection = Connection(node.peer_address, tls=identity, protocol="leasehold-peer", greet=False)
+    connection = Connection(node.peer_address, tls=identity, protocol="leasehold-peer", greet=False, timeout=10)
     connection.send(
         wire.peer_hello(sender["id"], node.id, bytes.fromhex(sender["cluster"]), sender["incarnation"], batch=10**9, **fields)
     )

@@ -60,14 +60,14 @@ class Worker:
                 self.send()
 
 
-def run(address, connections, seconds):
-    """Keeps all connections busy for some seconds. Returns the number of answers and the time."""
+def run(address, connections, seconds, at_least=0):
+    """Keeps all connections busy for some seconds and `at_least` answers. Returns the number of answers and the time."""
     workers = [Worker(address, number) for number in range(connections)]
     selector = selectors.DefaultSelector()
     for worker in workers:
         selector.register(worker.socket, selectors.EVENT_READ, worker)
     began, answers = boot_time(), 0
-    while boot_time() < began + seconds:
+    while boot_time() < began + seconds or answers < at_least:
         for key, _ in selector.select(0.5):
             answers += key.data.take()
     took = boot_time() - began

@@ -59,6 +59,11 @@ def sign(folder, identity, uri, begin, end, usage="clientAuth"):
         assert status == 0, f"exit status of {' '.join(command[:2])} ({error})"
 
 
+def openssl_client(address, identity, *flags):
+    """The command that connects with OpenSSL."""
+    return ["openssl", "s_client", "-connect", address, "-cert", f"{identity}/tls.crt", "-key", f"{identity}/tls.key", *flags]
+
+
 def unfinished_handshakes(address):
     """Connections that send nothing, or only the first 1 to 4 bytes of a hello, end after 5 s."""
     host, port = address.split(":")

@@ -13,7 +13,7 @@ extension ForwardedRequests {
     ) {
         guard sessions[client]?.usesForwarding == false else { return }
         sessions.update(client) { $0.usesForwarding = true }
-        guard shouldLog(now: now) else { return }
+        guard logThrottle.allow(now: now) else { return }
         output.log(
             .info, "forwarding",
             "clients of this node cannot reach the leader, node \(leader), directly; their requests are forwarded")

@@ -40,7 +40,7 @@ struct ForwardedRequests: Sendable {
     private(set) var nextCheck = MonotonicTime.never
     /// Whether some requests were sent over another route than the current one.
     private var hasOtherRoutes = false
-    private var nextLog = MonotonicTime.zero
+    var logThrottle = Throttle(interval: ReplicaLimits.forwardingLogInterval)
 
     /// The shortest time between two searches for expired requests.
     private static let checkInterval = Nanoseconds.milliseconds(100)
@@ -103,15 +103,6 @@ struct ForwardedRequests: Sendable {
         entries[slot] = nil
         freeSlots.append(slot)
         count -= 1
-    }
-
-    // MARK: The operator's log
-
-    /// Whether to log now that requests are forwarded. Returns true at most once per interval.
-    mutating func shouldLog(now: MonotonicTime) -> Bool {
-        guard now >= nextLog else { return false }
-        nextLog = now + ReplicaLimits.forwardingLogInterval
-        return true
     }
 
     /// The invariants that do not hold. O(1).

@@ -49,7 +49,8 @@ struct MembershipOperations: Sendable {
     private(set) var transfer: PendingTransfer?
     /// The leader that was announced last.
     var announcedLeader: NodeID?
-    private var nextAddressCheck = MonotonicTime.zero
+    /// When the leader looks for members with new addresses.
+    var addressCheck = Throttle(interval: ReplicaLimits.addressCheckInterval)
     private var isMembershipCommitted = false
     private var isRemovalLogged = false
 
@@ -97,13 +98,6 @@ struct MembershipOperations: Sendable {
     }
 
     // MARK: Periodic checks
-
-    /// Whether the leader has to look for members with new addresses.
-    mutating func isAddressCheckDue(now: MonotonicTime) -> Bool {
-        guard now >= nextAddressCheck else { return false }
-        nextAddressCheck = now + ReplicaLimits.addressCheckInterval
-        return true
-    }
 
     /// Records whether the current membership is committed.
     /// - Returns: Whether that has changed.

@@ -7,18 +7,11 @@ struct DiskSpaceState: Sendable {
     /// The term in which this node leads, and when it may transfer leadership because its disk is low.
     private var term = Term.zero
     private var nextTransfer = MonotonicTime.zero
-    /// Whether the last log line said that the disk is low, and when the next line may follow.
+    /// Whether the last log line said that the disk is low.
     private var isLowLogged = false
-    private var nextLog = MonotonicTime.zero
+    private var lowLog = Throttle(interval: ReplicaLimits.diskLowLogInterval)
     private var wasLow = false
-    private var nextStallLog = MonotonicTime.zero
-
-    /// Whether to log now that a leader's disk is stalled. True at most once in ten seconds.
-    mutating func shouldLogStall(now: MonotonicTime) -> Bool {
-        guard now >= nextStallLog else { return false }
-        nextStallLog = now + .seconds(10)
-        return true
-    }
+    var stallLog = Throttle(interval: .seconds(10))
 
     /// Whether the disk is low, and was not at the last call.
     mutating func hasBecomeLow(_ isLow: Bool) -> Bool { !exchange(&wasLow, with: isLow) && isLow }
@@ -39,8 +32,8 @@ struct DiskSpaceState: Sendable {
 
     /// Whether a change of the disk's state should be logged now.
     mutating func shouldLog(isLow: Bool, now: MonotonicTime) -> Bool {
-        guard isLow != isLowLogged, now >= nextLog else { return false }
-        (isLowLogged, nextLog) = (isLow, now + ReplicaLimits.diskLowLogInterval)
+        guard isLow != isLowLogged, lowLog.allow(now: now) else { return false }
+        isLowLogged = isLow
         return true
     }
 }

@@ -11,7 +11,8 @@ struct NodeHealth: Sendable {
     var diskSpace = DiskSpaceState()
     /// The command level that was logged last.
     private var loggedLevel: UInt64
-    private var nextDirectoryCheck = MonotonicTime.zero
+    /// A turn is taken every second at least, so this check needs no deadline.
+    var directoryCheck = Throttle(interval: ReplicaLimits.directoryCheckInterval)
 
     /// - Parameter level: The current command level, which needs no log line.
     init(electionTimeout: Nanoseconds, level: UInt64, startedAt now: MonotonicTime) {
@@ -24,14 +25,6 @@ struct NodeHealth: Sendable {
     mutating func hasLevelChanged(to level: UInt64) -> Bool {
         guard level != loggedLevel else { return false }
         loggedLevel = level
-        return true
-    }
-
-    /// Whether the data directory has to be checked now. A turn is taken every second at least, so this needs no
-    /// deadline.
-    mutating func isDirectoryCheckDue(now: MonotonicTime) -> Bool {
-        guard now >= nextDirectoryCheck else { return false }
-        nextDirectoryCheck = now + ReplicaLimits.directoryCheckInterval
         return true
     }
 }

@@ -19,7 +19,7 @@ package struct Outage: Sendable {
     private let reportAfter: Nanoseconds
     private var startedAt: MonotonicTime?
     private var isReported = false
-    private var lastReport: MonotonicTime?
+    private var reports = Throttle(interval: reportInterval)
     private var unreportedCount = 0
 
     /// Creates the state of a subject that is up.
@@ -35,19 +35,14 @@ package struct Outage: Sendable {
         }
         let lasted = now - startedAt
         if isDown {
-            guard !isReported, lasted >= reportAfter, isReportAllowed(at: now) else { return nil }
+            guard !isReported, lasted >= reportAfter, reports.allow(now: now) else { return nil }
             defer { unreportedCount = 0 }
-            (isReported, lastReport) = (true, now)
+            isReported = true
             return .started(lasted: lasted, unreported: unreportedCount)
         }
         defer { (self.startedAt, isReported) = (nil, false) }
         if isReported { return .ended(lasted: lasted) }
         if lasted >= reportAfter { unreportedCount += 1 }
         return nil
-    }
-
-    private func isReportAllowed(at now: MonotonicTime) -> Bool {
-        guard let lastReport else { return true }
-        return now - lastReport >= Self.reportInterval
     }
 }

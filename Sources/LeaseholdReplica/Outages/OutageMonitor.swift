@@ -16,7 +16,8 @@ struct OutageMonitor: Sendable {
     var quarantine = Outage(reportAfter: .zero)
     /// The last applied entry at the last check.
     var lastApplied = LogIndex.zero
-    private var lastDivergenceReport: MonotonicTime?
+    /// Limits the log lines about a conflict with the leader's log.
+    var divergenceLog = Throttle(interval: Outage.reportInterval)
 
     /// - Parameter electionTimeout: The shortest one. An election may need several.
     init(electionTimeout: Nanoseconds) {
@@ -37,13 +38,6 @@ struct OutageMonitor: Sendable {
 
     /// Forgets the nodes to which there is no link.
     mutating func removePeers(where isGone: (NodeID) -> Bool) { peers.removeAll { isGone($0.node) } }
-
-    /// Whether a conflict with the leader's log should be logged now.
-    mutating func shouldReportDivergence(now: MonotonicTime) -> Bool {
-        if let lastDivergenceReport, now - lastDivergenceReport < Outage.reportInterval { return false }
-        lastDivergenceReport = now
-        return true
-    }
 }
 
 /// Whether another node is connected.

@@ -44,7 +44,7 @@ extension Replica {
 
     /// Logs changes of the disk's state, and transfers leadership to a voter with free space.
     mutating func checkDiskSpace(now: TimeReading) {
-        if raft.isLeader, raft.isDiskStalled, health.diskSpace.shouldLogStall(now: now.monotonic) {
+        if raft.isLeader, raft.isDiskStalled, health.diskSpace.stallLog.allow(now: now.monotonic) {
             log(
                 .warning, "disk_slow",
                 "entries have waited for the journal for half an election timeout, so this leader lets another node "

@@ -67,7 +67,7 @@ extension Replica {
     /// One of the two data directories has lost acknowledged writes, and it is not known which. So this node keeps its
     /// log and does not follow.
     private mutating func reportDivergence(now: MonotonicTime) {
-        guard let divergence = raft.takeDivergence(), health.outages.shouldReportDivergence(now: now) else { return }
+        guard let divergence = raft.takeDivergence(), health.outages.divergenceLog.allow(now: now) else { return }
         log(
             .error, "log_diverged",
             "entry \(divergence.index) is committed on this node in term \(divergence.ownTerm), but the leader, node "

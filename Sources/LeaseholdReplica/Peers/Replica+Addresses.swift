@@ -71,7 +71,7 @@ extension Replica {
 
     /// Records the new addresses of members in the membership.
     mutating func recordMovedMembers(now: TimeReading) {
-        guard raft.isLeader, operations.isAddressCheckDue(now: now.monotonic) else { return }
+        guard raft.isLeader, operations.addressCheck.allow(now: now.monotonic) else { return }
         guard stopState == .running, operations.change == nil, raft.membershipChangeInProgress == nil else { return }
         let moved = peers.movedMembers(of: raft.membership, ownAddresses: advertisedAddresses)
         guard !moved.isEmpty, case .appended = raft.proposeAddressChanges(moved, now: now) else { return }

@@ -91,13 +91,4 @@ struct PendingRefusals: Sendable {
         defer { (check, covered) = (nil, []) }
         return covered
     }
-
-    /// When the node must look at the clients, at the latest. The last turn ended at `end`.
-    func deadline(after end: MonotonicTime) -> MonotonicTime {
-        switch check {
-        case nil: waiting.isEmpty ? .never : end
-        case .asking(_, _, let until), .applying(_, let until): until
-        case .confirming: .never
-        }
-    }
 }

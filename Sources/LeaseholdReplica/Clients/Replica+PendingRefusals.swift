@@ -66,6 +66,15 @@ extension Replica {
         }
     }
 
+    /// When the next check has to begin, or the current one times out.
+    var refusalCheckDeadline: MonotonicTime {
+        switch pendingRefusals.check {
+        case nil: pendingRefusals.needsCheck ? turn.endedAt : .never
+        case .asking(_, _, let until), .applying(_, let until): until
+        case .confirming: .never
+        }
+    }
+
     /// Ends the current check, and returns its clients that are still connected.
     private mutating func takeCheckedClients() -> [PendingRefusals.Client] {
         let clients = pendingRefusals.finish()

@@ -88,7 +88,7 @@ struct MembershipOperations: Sendable {
 
     mutating func finishTransfer() { transfer = nil }
 
-    /// When an operation needs attention.
+    /// When ``Replica/checkPendingTransfer(now:)`` or ``Replica/checkPendingChange(now:)`` is due.
     func deadline(electionTimeout: Nanoseconds) -> MonotonicTime {
         var deadline = transfer?.expiresAt ?? .never
         if let change {

@@ -5,7 +5,6 @@ internal import Raft
 /// What a component needs to know about its node during one call.
 struct NodeContext: BitwiseCopyable {
     let now: MonotonicTime
-    /// When the last turn ended.
     let turnEndedAt: MonotonicTime
     let applied: AppliedPosition
     let term: Term
@@ -13,7 +12,6 @@ struct NodeContext: BitwiseCopyable {
     /// Whether the node takes part in consensus, and was not asked to stop.
     let isServing: Bool
 
-    /// The header of a response from this node.
     func responseHeader(for requester: Requester, _ kind: ResponseKind) -> ResponseHeader {
         ResponseHeader(correlation: requester.correlation, logTime: applied.logTime, kind: kind)
     }

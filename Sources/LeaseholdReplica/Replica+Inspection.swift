@@ -28,7 +28,6 @@ extension Replica {
         if case .client? = sessions[connection]?.role { true } else { false }
     }
     package var watchCount: Int { watches.count }
-    /// The bytes of recent events.
     package var eventLogByteCount: Int { watches.log.byteCount }
     /// All events after this position can still be sent to watches.
     package var oldestWatchPosition: EventPosition { watches.log.floor }

@@ -49,7 +49,6 @@ package struct LogLine: Sendable {
     }
 }
 
-/// Why a node stops.
 package enum StopReason: Error, Hashable, Sendable {
     /// A stop was requested, and the node has transferred its leadership and closed the journal.
     case requested

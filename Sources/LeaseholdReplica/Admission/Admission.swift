@@ -136,7 +136,6 @@ package struct AdmissionLimits: Sendable {
     package var ordinary = Capacities()
     /// For renewals and their like.
     package var urgent = Capacities()
-    /// Watches.
     package var watches = ReplicaLimits.watches
     /// The least work that a command is charged. With it, a few commands fill a pool.
     package var minProposalWork = 0

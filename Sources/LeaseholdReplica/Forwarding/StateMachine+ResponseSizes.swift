@@ -34,7 +34,6 @@ extension StateMachine {
         return ReplicaLimits.forwardedResponseBytes
     }
 
-    /// The estimated size of the records in the response to a command.
     private func estimatedRecordBytes(inResponseTo body: RawSpan, for principal: RawSpan) -> Int {
         guard recordCount > 0, let command = try? CommandView(body), command.wantedRecordCount > 0,
             command.acts(onlyFor: principal)

@@ -39,7 +39,6 @@ struct MembershipOperations: Sendable {
         case joined
         /// The same change is in progress, and too many operators wait for it.
         case tooManyRequesters
-        /// The change is not in progress.
         case notInProgress
     }
 
@@ -47,7 +46,6 @@ struct MembershipOperations: Sendable {
     private(set) var change: PendingMembershipChange?
     /// The leadership transfer in progress.
     private(set) var transfer: PendingTransfer?
-    /// The leader that was announced last.
     var announcedLeader: NodeID?
     /// When the leader looks for members with new addresses.
     var addressCheck = Throttle(interval: ReplicaLimits.addressCheckInterval)

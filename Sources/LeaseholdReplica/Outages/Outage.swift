@@ -9,7 +9,6 @@ package struct Outage: Sendable {
     package enum Report: Hashable, Sendable {
         /// The outage has lasted this long, and continues. `unreported` earlier ones were not logged.
         case started(lasted: Nanoseconds, unreported: Int)
-        /// The outage is over.
         case ended(lasted: Nanoseconds)
     }
 

@@ -207,7 +207,6 @@ struct PeerLink: Sendable {
         return replaced == connection ? nil : replaced
     }
 
-    /// The connection whose handshake has timed out, if any.
     func timedOutHandshake(now: MonotonicTime) -> ConnectionID? {
         guard case .handshaking(let connection, let since) = attempt, handshakeDeadline(since: since) <= now else {
             return nil

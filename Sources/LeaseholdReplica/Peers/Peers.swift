@@ -13,7 +13,6 @@ struct UnknownPeer: Sendable {
     /// The connection of its handshake. When that ends, the peer is forgotten.
     let connection: ConnectionID
 
-    /// How many are kept.
     static let maxCount = 8
 }
 

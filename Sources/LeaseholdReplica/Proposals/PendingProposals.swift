@@ -74,7 +74,6 @@ struct PendingProposals: Sendable {
         }
     }
 
-    /// Removes all requests.
     mutating func removeAll() -> [Request] {
         entries.removeAll()
         growth = PendingGrowth()

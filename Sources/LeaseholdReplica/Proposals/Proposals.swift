@@ -25,7 +25,6 @@ struct Proposals: Sendable {
 
     /// Empty entries that advance the log time.
     var pulse = Internal()
-    /// Raises of the command level.
     var levelRaise = Internal()
     /// Raises of the minimum TTL. Only its `earliest` is used: the state machine shows when one was applied.
     var minimumTTLRaise = Internal()

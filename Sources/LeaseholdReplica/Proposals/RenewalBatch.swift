@@ -13,7 +13,6 @@ struct RenewalBatch: Sendable {
     private var claimCount = 0
 
     var isEmpty: Bool { requests.isEmpty }
-    /// The size of the payload, in bytes.
     var byteCount: Int { payload.count }
 
     /// Whether another renewal fits into the same entry.

@@ -9,7 +9,6 @@ enum ReadQuery: Sendable {
     case get(name: [UInt8], after: ClaimID)
     /// A page of leases. With a reader, the page also has the principals of the holders, if it is an administrator.
     case list(prefix: [UInt8], after: [UInt8], limit: Int, principalsFor: [UInt8]?)
-    /// The status of a fencing token.
     case token(FencingToken, name: [UInt8])
     /// The past holders of a lease.
     case history(name: [UInt8])

@@ -91,7 +91,6 @@ struct IncomingSnapshotState: Sendable {
     /// Whether there is a complete state that consensus has not installed or refused yet.
     var hasReceived: Bool { received != nil }
     var isLoading: Bool { loading != nil }
-    /// How many bytes of the current snapshot were loaded.
     var loadedBytes: Int { loading?.loadedBytes ?? 0 }
     /// When the snapshot is abandoned without another piece.
     var deadline: MonotonicTime { lastPieceAt + Self.timeout }

@@ -56,7 +56,6 @@ struct OutgoingSnapshot: Sendable {
     /// Sends a waiting piece at once, because consensus asks again.
     mutating func sendSoon(now: MonotonicTime) { nextSend = min(nextSend, now) }
 
-    /// Waits until this time.
     mutating func pause(until time: MonotonicTime) {
         stage = .waiting
         nextSend = time

@@ -18,7 +18,6 @@ struct SnapshotDownloads: Sendable {
     static let maxClients = 2
     /// How long a client counts as active after its last request.
     static let clientTimeout: Nanoseconds = .seconds(10)
-    /// How many pieces may be queued.
     static let maxQueuedPieces = 4
 
     private var clients: [(connection: ConnectionID, lastRequestAt: MonotonicTime)] = []

@@ -5,7 +5,6 @@ internal import Raft
 
 /// Snapshots of this node's own state. They are written during normal work, a limited number of bytes in each turn.
 extension SnapshotTransfers {
-    /// Whether to begin a snapshot now.
     func isCreationDue(_ journal: borrowing Journal, _ context: NodeContext) -> Bool {
         guard creation.isIdle, context.now >= creation.nextStart else { return false }
         let (current, now) = (journal.snapshot?.id, context.now)
@@ -20,7 +19,6 @@ extension SnapshotTransfers {
             || isDamaged(current) && !situation.isBusy && situation.logBytes > 0
     }
 
-    /// Whether a snapshot was found damaged.
     func isDamaged(_ id: SnapshotID?) -> Bool { id != nil && id == creation.damagedSnapshot }
 
     /// Captures the state.

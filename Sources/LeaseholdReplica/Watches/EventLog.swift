@@ -49,7 +49,6 @@ struct EventLog: Sendable {
     var first: Int { older.first }
     /// The number of the next event.
     var end: Int { newer.end }
-    /// The size of the events, in bytes.
     var byteCount: Int { older.bytes.count + newer.bytes.count }
 
     /// The position from which a watch must resync, because the events after its own are not kept. Nil if they are.

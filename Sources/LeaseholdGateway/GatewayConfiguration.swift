@@ -3,7 +3,6 @@ package import LeaseholdBase
 internal import LeaseholdHTTP
 package import LeaseholdSystem
 
-/// The configuration of a ``Gateway``.
 package struct GatewayConfiguration: Sendable {
     /// The node in the same process. The thread of the gateway calls its functions.
     package struct Node: Sendable {
@@ -42,7 +41,6 @@ package struct GatewayConfiguration: Sendable {
     package var reportHeldBack: @Sendable (_ notice: String) -> Void = { _ in }
     /// How long the cluster may take to answer a request.
     package var requestTimeout = Nanoseconds.seconds(10)
-    /// The limit on connections.
     package var maxConnections = HTTPLimits.connections
 
     /// The limit on identities with connections to the nodes. It shrinks with the limit on connections.
@@ -52,7 +50,6 @@ package struct GatewayConfiguration: Sendable {
     /// The most file descriptors that the gateway needs, including those for refused clients, nodes and itself.
     package var neededDescriptors: Int { maxConnections + maxNodeConnections + 72 }
 
-    /// Creates a configuration with default values.
     package init(endpoint: Endpoint, cluster: [Endpoint], version: String) {
         self.endpoint = endpoint
         self.cluster = cluster

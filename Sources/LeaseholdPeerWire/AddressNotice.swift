@@ -8,7 +8,6 @@ package struct AddressNotice: Hashable, Sendable {
     /// The members with their new addresses. At most ``WireLimits/statusMembers``.
     package var members: [Member]
 
-    /// Creates a notice.
     package init(members: [Member]) { self.members = members }
 
     /// Appends the message as a complete frame.
@@ -26,7 +25,6 @@ package struct AddressNotice: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a frame's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let count = Int(try reader.byte())

@@ -7,7 +7,6 @@ package struct PeerHello: Hashable, Sendable {
     package var protocols: ProtocolRange
     /// The sender's cluster, or uninitialized.
     package var cluster: ClusterID
-    /// The sender.
     package var sender: NodeIdentity
     /// The intended receiver. Its incarnation is unknown until the sender has learned it.
     package var receiver: NodeIdentity
@@ -26,7 +25,6 @@ package struct PeerHello: Hashable, Sendable {
     /// response.
     package var dialedAddress: String
 
-    /// Memberwise initializer.
     package init(
         protocols: ProtocolRange = .current, cluster: ClusterID,
         sender: NodeIdentity, receiver: NodeIdentity, newestSyncedBatch: UInt64, peerAddress: String,
@@ -81,14 +79,10 @@ package struct PeerHello: Hashable, Sendable {
 /// It contains both incarnations. A message from or for an earlier data directory of a node is detected and dropped
 /// (trap 36).
 @frozen package struct PeerEnvelope: Hashable, Sendable {
-    /// The encoded size in bytes.
     package static let byteCount = 32
-    /// The sender.
     package var sender: NodeIdentity
-    /// The intended receiver.
     package var receiver: NodeIdentity
 
-    /// Creates an envelope.
     @inlinable package init(sender: NodeIdentity, receiver: NodeIdentity) {
         self.sender = sender
         self.receiver = receiver

@@ -15,7 +15,6 @@ internal import LeaseholdWire
         /// Whether the node has no disk space for new leases.
         package var isDiskLow: Bool
 
-        /// Memberwise initializer.
         @inlinable package init(clock: MonotonicTime, applied: LogIndex, isDiskLow: Bool = false) {
             self.clock = clock
             self.applied = applied
@@ -33,7 +32,6 @@ internal import LeaseholdWire
     /// Asks a node with a low disk to check for free space now, because leases were refused. Only in requests.
     package var requestsDiskSpace: Bool
 
-    /// Memberwise initializer.
     @inlinable package init(correlation: CorrelationID, report: Report? = nil, requestsDiskSpace: Bool = false) {
         self.correlation = correlation
         self.report = report
@@ -53,7 +51,6 @@ internal import LeaseholdWire
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a frame's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         correlation = CorrelationID(try reader.uint64())

@@ -6,7 +6,6 @@ package import Raft
 package struct ReceivedRaftMessage: Hashable, Sendable {
     /// The sender and the intended receiver.
     package var envelope: PeerEnvelope
-    /// The message.
     package var message: RaftMessage
 }
 

@@ -18,7 +18,6 @@ package enum SnapshotReply: Hashable, Sendable {
 
 /// A received message about a snapshot.
 package struct ReceivedSnapshotMessage: Hashable, Sendable {
-    /// The contents of the message.
     package enum Content: Hashable, Sendable {
         /// Bytes of the file from an offset on, as a range of the frame's body. May be empty.
         case piece(offset: Int, bytes: Range<Int>)
@@ -28,11 +27,8 @@ package struct ReceivedSnapshotMessage: Hashable, Sendable {
 
     /// The sender and the intended receiver.
     package var envelope: PeerEnvelope
-    /// The sender's term.
     package var term: Term
-    /// The snapshot.
     package var reference: SnapshotReference
-    /// The contents.
     package var content: Content
 }
 

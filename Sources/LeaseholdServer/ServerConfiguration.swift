@@ -2,13 +2,10 @@ package import LeaseholdBase
 package import LeaseholdReplica
 package import LeaseholdSystem
 
-/// The configuration of a server process.
 package struct ServerConfiguration: Sendable {
-    /// The configuration of the node.
     package var replica: ReplicaConfiguration
     /// The data directory. It is created if it does not exist.
     package var directory: String
-    /// The endpoint for clients.
     package var clientEndpoint: Endpoint
     /// The endpoint for other nodes.
     package var peerEndpoint: Endpoint
@@ -34,7 +31,6 @@ package struct ServerConfiguration: Sendable {
     /// only if that is set.
     package var takeRefusedCallers: (@Sendable () -> RefusedCallers)?
 
-    /// Creates an instance from its fields.
     package init(
         replica: ReplicaConfiguration, directory: String, clientEndpoint: Endpoint, peerEndpoint: Endpoint,
         knownPeers: KnownPeers? = nil

@@ -2,7 +2,6 @@ package import LeaseholdBase
 
 /// A bearer token: a secret that identifies a client, like a certificate. The state contains only its hash.
 package struct BearerToken: Hashable, Sendable {
-    /// Identifies the token.
     package var id: BearerTokenID
     /// The client that the token identifies: always `client/…`, so that a stolen token cannot create others or change
     /// rights.
@@ -14,7 +13,6 @@ package struct BearerToken: Hashable, Sendable {
     /// When the token was created, for information only.
     package var createdAt: WallTime
 
-    /// Creates a value from its fields.
     package init(id: BearerTokenID, principal: String, note: String, creator: String, createdAt: WallTime) {
         self.id = id
         self.principal = principal
@@ -94,12 +92,10 @@ extension BearerToken {
 
 /// A part of the list of all bearer tokens, in the order of their IDs.
 package struct BearerTokenPage: Hashable, Sendable {
-    /// The tokens.
     package var tokens: [BearerToken]
     /// Whether more tokens follow.
     package var hasMore: Bool
 
-    /// Creates a value from its fields.
     package init(tokens: [BearerToken], hasMore: Bool) {
         self.tokens = tokens
         self.hasMore = hasMore

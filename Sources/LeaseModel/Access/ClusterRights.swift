@@ -146,7 +146,6 @@ package struct ClusterRights: Hashable, Sendable {
         return distinct.map { String(decoding: $0, as: UTF8.self) }
     }
 
-    /// Whether a principal is blocked.
     package func isBlocked(_ principal: RawSpan) -> Bool {
         guard !blockedNames.isEmpty else { return false }
         let position = blockedPosition(of: principal)

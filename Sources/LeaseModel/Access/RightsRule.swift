@@ -29,12 +29,10 @@ package enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
 package struct RightsRule: Hashable, Sendable {
     /// A principal, or the beginning of several ones followed by `*`.
     package var principal: String
-    /// What the rule allows.
     package var right: Right
     /// The beginning of the lease names. Empty for all leases.
     package var prefix: String
 
-    /// Creates a value from its fields.
     package init(principal: String, right: Right, prefix: String) {
         self.principal = principal
         self.right = right

@@ -25,7 +25,6 @@ package struct Command: Hashable, Sendable {
         case cancel(Cancel)
         /// Replaces the value of a claim. Token and deadline do not change.
         case update(Update)
-        /// Changes replicated settings.
         case settings([SettingChange])
         /// Ends any client's claim, on behalf of an administrator.
         case forceEnd(ForcedEnd)
@@ -52,10 +51,8 @@ package struct Command: Hashable, Sendable {
 
     /// Identifies the request. Not encoded for an operation that is not deduplicated.
     package var header: RequestHeader
-    /// What the command does.
     package var operation: Operation
 
-    /// Creates a command.
     package init(_ header: RequestHeader, _ operation: Operation) {
         self.header = header
         self.operation = operation

@@ -2,13 +2,11 @@ package import LeaseholdBase
 
 /// A command read in place from borrowed bytes. Reading it allocates no memory, except to check a list of rules.
 package struct CommandView: ~Escapable {
-    /// The kind of the operation.
     package let kind: CommandKind
     /// How clients and nodes treat the command.
     package let traits: CommandTraits
     /// The header. All its fields are zero in a renewal.
     package let header: RequestHeaderView
-    /// What the command does.
     package let operation: OperationView
     /// Everything after the header. It must be the same in all attempts of a request.
     package let content: RawSpan

@@ -12,7 +12,6 @@ package struct RequestHeader: Hashable, Sendable {
     /// The authenticated identity of the client; empty without authentication.
     package var principal: String
 
-    /// Creates a value from its fields.
     package init(
         request: RequestID, lowestUnanswered: RequestSequence, newestSeen: LogTime, principal: String = ""
     ) {

@@ -47,7 +47,6 @@ package struct Settings: Hashable, Sendable {
         requestsPerInstance: 16_384, requests: 8_000_000, endedClaims: 262_144, claimsPerLease: 20_000,
         claimsPerPrincipal: 16_000_000, tenuresPerLease: 16, tenures: 100_000, valueBytes: 1 << 30)
 
-    /// Creates a value from its fields.
     package init(
         level: UInt64, expirationsPerEntry: UInt64, ttlMinimum: Nanoseconds, ttlMaximum: Nanoseconds,
         retention: Nanoseconds, pulse: Nanoseconds, claims: UInt64, instances: UInt64, requestsPerInstance: UInt64,
@@ -76,37 +75,21 @@ package struct Settings: Hashable, Sendable {
 
 /// The number of a setting in encoded commands and snapshots. Numbers are never reused.
 package enum SettingKey: UInt16, Sendable, CaseIterable {
-    /// ``Settings/level``
     case level = 1
-    /// ``Settings/expirationsPerEntry``
     case expirationsPerEntry = 2
-    /// ``Settings/ttlMinimum``
     case ttlMinimum = 3
-    /// ``Settings/ttlMaximum``
     case ttlMaximum = 4
-    /// ``Settings/retention``
     case retention = 5
-    /// ``Settings/pulse``
     case pulse = 6
-    /// ``Settings/claims``
     case claims = 7
-    /// ``Settings/instances``
     case instances = 8
-    /// ``Settings/requestsPerInstance``
     case requestsPerInstance = 9
-    /// ``Settings/endedClaims``
     case endedClaims = 10
-    /// ``Settings/claimsPerLease``
     case claimsPerLease = 11
-    /// ``Settings/claimsPerPrincipal``
     case claimsPerPrincipal = 12
-    /// ``Settings/tenuresPerLease``
     case tenuresPerLease = 13
-    /// ``Settings/tenures``
     case tenures = 14
-    /// ``Settings/requests``
     case requests = 15
-    /// ``Settings/valueBytes``
     case valueBytes = 16
 
     /// The name on the command line and in the audit log.

@@ -1,6 +1,5 @@
 internal import LeaseholdBase
 
-/// Text in commands.
 package enum Text {
     /// The bytes as a string. Invalid UTF-8 becomes replacement characters.
     package static func string(_ bytes: RawSpan) -> String {

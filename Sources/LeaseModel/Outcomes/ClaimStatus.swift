@@ -9,7 +9,6 @@ package enum ClaimStatus: Hashable, Sendable {
     case holding(token: FencingToken, validFor: Nanoseconds)
     /// The claim still holds the lease but can no longer be renewed.
     case ending(EndReason, validFor: Nanoseconds, note: EndNote? = nil)
-    /// The claim has ended.
     case ended(EndReason, note: EndNote? = nil)
     /// The claim does not exist, ended too long ago, or belongs to another principal.
     case unknown
@@ -23,7 +22,6 @@ package enum ClaimStatus: Hashable, Sendable {
 ///     3 ending    reason 1, valid for 8, note (``EndNote``)
 ///     4 ended     reason 1, note
 extension ClaimStatus {
-    /// Appends the encoded status.
     package func encode(into bytes: inout [UInt8]) {
         switch self {
         case .unknown: bytes.append(0)
@@ -46,7 +44,6 @@ extension ClaimStatus {
         }
     }
 
-    /// Decodes a status.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {

@@ -4,7 +4,6 @@ package import LeaseholdBase
 package struct Completion: Hashable, Sendable {
     /// The claim under which the work ran.
     package var claimID: ClaimID
-    /// The claim's token.
     package var token: FencingToken
     /// The claim's label.
     package var holder: String
@@ -13,7 +12,6 @@ package struct Completion: Hashable, Sendable {
     /// When the success was recorded, in wall-clock time.
     package var endedAt: WallTime
 
-    /// Creates a value from its fields.
     package init(
         claimID: ClaimID, token: FencingToken, holder: String, startedAt: WallTime, endedAt: WallTime
     ) {
@@ -46,12 +44,10 @@ package struct Completion: Hashable, Sendable {
 
 /// A recorded success that still satisfies acquires of the same period.
 package struct RecentCompletion: Hashable, Sendable {
-    /// The success.
     package var completion: Completion
     /// How much longer it satisfies acquires of the same period.
     package var remaining: Nanoseconds
 
-    /// Creates a value from its fields.
     package init(_ completion: Completion, remaining: Nanoseconds) {
         self.completion = completion
         self.remaining = remaining
@@ -63,7 +59,6 @@ package struct RecentCompletion: Hashable, Sendable {
         completion.encode(into: &bytes)
     }
 
-    /// Decodes the value.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         remaining = try reader.nanoseconds()

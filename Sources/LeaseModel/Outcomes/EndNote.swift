@@ -14,7 +14,6 @@ package indirect enum EndNote: Hashable, Sendable {
     /// Creates the note of an administrator. The reason may be empty.
     package init(by: String, note: String) { self = .administrator(by: by, note: note) }
 
-    /// Creates the note of a transfer.
     package init(successor: ClaimID) { self = .transferred(to: successor) }
 
     /// The administrator who ended the claim; empty in other notes.
@@ -38,7 +37,6 @@ package indirect enum EndNote: Hashable, Sendable {
 extension EndNote? {
     private static let headerBytes = 9
 
-    /// Appends the encoded note.
     package func encode(into bytes: inout [UInt8]) {
         guard let note = self else { return bytes.append(uint16: 0) }
         switch note {
@@ -68,7 +66,6 @@ extension EndNote? {
         bytes.append(contentsOf: text)
     }
 
-    /// Decodes a note.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let length = Int(try reader.uint16())

@@ -61,11 +61,9 @@ package enum LeaseError: Error, Hashable, Sendable {
 
     /// The claim that holds the lease.
     package struct CurrentHolder: Hashable, Sendable {
-        /// The lease name.
         package var name: String
         /// The label of the holder that has held the lease longest.
         package var holder: String
-        /// The holder's token.
         package var token: FencingToken
         /// How long the holder's claim lasts unless it is renewed, measured from the entry that refused the command.
         package var remaining: Nanoseconds
@@ -78,7 +76,6 @@ package enum LeaseError: Error, Hashable, Sendable {
                 + "renewed, including any lock-delay"
         }
 
-        /// Creates a value from its fields.
         package init(name: String, holder: String, token: FencingToken, remaining: Nanoseconds) {
             self.name = name
             self.holder = holder
@@ -87,7 +84,6 @@ package enum LeaseError: Error, Hashable, Sendable {
         }
     }
 
-    /// The stable code.
     package var code: String {
         switch self {
         case .nameInvalid: "name_invalid"
@@ -142,7 +138,6 @@ package enum LeaseError: Error, Hashable, Sendable {
 ///     recordQuotaExceeded  prefix with a two-byte length
 ///     denied          right 1, principal and name with a two-byte length each, count 1, readable prefixes like the name
 extension LeaseError {
-    /// Appends the encoded error.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(number)
         switch self {
@@ -178,7 +173,6 @@ extension LeaseError {
         }
     }
 
-    /// Decodes an error.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {

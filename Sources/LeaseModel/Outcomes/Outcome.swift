@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// The outcome of a command.
 package enum Outcome: Hashable, Sendable {
     /// The state of the acquired claim as of the answering entry. Retries report the current state.
     case acquired(claim: ClaimID, ClaimStatus)
@@ -8,11 +7,9 @@ package enum Outcome: Hashable, Sendable {
     case renewed
     /// The claim has ended. The reason is `released` if any attempt of a release or completion ended it.
     case released(claim: ClaimID, EndReason)
-    /// The result of a cancel.
     case cancelled(Cancellation)
     /// The claim has its new value.
     case updated(claim: ClaimID)
-    /// The settings were changed.
     case settingsChanged
     /// An administrator has ended the claim, as of its deadline or already: `ending` or `ended`.
     case endForced(claim: ClaimID, ClaimStatus)
@@ -35,7 +32,6 @@ package enum Outcome: Hashable, Sendable {
     case refused(LeaseError)
 }
 
-/// The result of a cancel.
 package enum Cancellation: Hashable, Sendable {
     /// The acquire's claim was ended by this cancel or an earlier one.
     case ended(claim: ClaimID)

@@ -4,12 +4,9 @@ package import LeaseholdBase
 package struct RecordPage: Hashable, Sendable {
     /// A claim that holds a lease.
     package struct Holder: Hashable, Sendable {
-        /// The claim.
         package var claimID: ClaimID
-        /// Its label.
         package var label: String
 
-        /// Creates a value from its fields.
         package init(claimID: ClaimID, label: String) {
             self.claimID = claimID
             self.label = label
@@ -23,7 +20,6 @@ package struct RecordPage: Hashable, Sendable {
     /// If a single name was read: the claim that has held its lease longest, even if there is no record.
     package var holder: Holder?
 
-    /// Creates a value from its fields.
     package init(records: [StoredRecord], hasMore: Bool = false, holder: Holder? = nil) {
         self.records = records
         self.hasMore = hasMore
@@ -40,7 +36,6 @@ package struct RecordPage: Hashable, Sendable {
         for record in records { record.encode(into: &bytes) }
     }
 
-    /// Decodes a page.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         hasMore = try reader.byte() != 0
@@ -62,20 +57,17 @@ package struct GrantedRecord: Hashable, Sendable {
     /// Nil if the answer had no room for the record. The client must ask again before it uses the lease.
     package var record: StoredRecord?
 
-    /// Creates a value from its fields.
     package init(position: Int, record: StoredRecord?) {
         self.position = position
         self.record = record
     }
 
-    /// Appends the encoded record.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint16: UInt16(clamping: position))
         bytes.append(record == nil ? 0 : 1)
         record?.encode(into: &bytes)
     }
 
-    /// Decodes a record.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         position = Int(try reader.uint16())

@@ -2,7 +2,6 @@ package import LeaseholdBase
 
 /// A small value that belongs to a lease name and outlives its holders, such as the progress of a job.
 package struct StoredRecord: Hashable, Sendable {
-    /// The lease name.
     package var name: String
     /// The content, up to ``Limits/recordBytes``. Empty if a read did not ask for it.
     package var content: [UInt8]
@@ -36,7 +35,6 @@ package struct StoredRecord: Hashable, Sendable {
 /// The encoding of a record, little-endian: version 8, created 8, TTL 8, flags 8, token 8, TTL of the holder 8, size of
 /// the content 2, then name, holder and content with a two-byte length each.
 extension StoredRecord {
-    /// Appends the encoded record.
     package func encode(withContent hasContent: Bool = true, into bytes: inout [UInt8]) {
         bytes.append(uint64: version)
         bytes.append(uint64: createdIndex)
@@ -50,7 +48,6 @@ extension StoredRecord {
         unsafe bytes.append(shortBytes: hasContent ? content.span.bytes : RawSpan())
     }
 
-    /// Decodes a record.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         version = try reader.uint64()

@@ -2,7 +2,6 @@ package import LeaseholdBase
 
 /// A lease as of a log index. A name without live claims looks like an unused one, with capacity 1 and no holders.
 package struct LeaseView: Hashable, Sendable {
-    /// The lease name.
     package var name: String
     /// The maximum number of holders.
     package var capacity: UInt32
@@ -28,15 +27,11 @@ package struct LeaseView: Hashable, Sendable {
         self.recordVersion = recordVersion
     }
 
-    /// A claim that holds the lease.
     package struct Holder: Hashable, Sendable {
-        /// The claim.
         package var claimID: ClaimID
         /// The fencing token. Later tenures of the lease have higher tokens.
         package var token: FencingToken
-        /// The label for people.
         package var label: String
-        /// The value for observers.
         package var value: [UInt8]
         /// The claim's time to live without a renewal.
         package var ttl: Nanoseconds
@@ -44,7 +39,6 @@ package struct LeaseView: Hashable, Sendable {
         /// on it.
         package var remaining: Nanoseconds
 
-        /// Creates a value from its fields.
         package init(
             claimID: ClaimID, token: FencingToken, label: String, value: [UInt8], ttl: Nanoseconds,
             remaining: Nanoseconds
@@ -66,7 +60,6 @@ extension LeaseView {
     /// The minimum size of an encoded holder, used to reject impossible counts.
     private static let minHolderBytes = 36
 
-    /// Appends the encoded view.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(shortText: name)
         bytes.append(uint32: capacity)
@@ -85,7 +78,6 @@ extension LeaseView {
         }
     }
 
-    /// Decodes a view.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         name = try reader.shortText()
@@ -118,7 +110,6 @@ package struct LeaseViewPage: Hashable, Sendable {
     /// The log index that the page reflects.
     package var index: LogIndex
 
-    /// Creates a value from its fields.
     package init(leases: [LeaseView], hasMore: Bool, index: LogIndex) {
         self.leases = leases
         self.hasMore = hasMore

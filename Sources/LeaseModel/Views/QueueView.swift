@@ -6,12 +6,10 @@ package struct QueueView: Hashable, Sendable {
     package struct Waiter: Hashable, Sendable {
         /// The claim ID. A holder can transfer its lease to this claim.
         package var claimID: ClaimID
-        /// The label for people.
         package var label: String
         /// How long the claim lasts unless it is renewed, as of the index.
         package var remaining: Nanoseconds
 
-        /// Creates a value from its fields.
         package init(claimID: ClaimID, label: String, remaining: Nanoseconds) {
             self.claimID = claimID
             self.label = label
@@ -22,7 +20,6 @@ package struct QueueView: Hashable, Sendable {
     /// The waiting claims, first in the queue first; up to ``Limits/holdersPerView``.
     package var waiters: [Waiter]
 
-    /// Creates a view from waiting claims.
     package init(waiters: [Waiter]) { self.waiters = waiters }
 
     /// Appends the encoded view: count 4, then for each waiter claim 8, remaining time 8, label with a two-byte length.
@@ -35,7 +32,6 @@ package struct QueueView: Hashable, Sendable {
         }
     }
 
-    /// Decodes a view.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         waiters = []

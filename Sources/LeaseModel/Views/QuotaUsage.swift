@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// A quota and its usage.
 package struct QuotaUsage: Hashable, Sendable {
     /// The quota. Its limit is never nil here.
     package var quota: Quota
@@ -8,7 +7,6 @@ package struct QuotaUsage: Hashable, Sendable {
     /// are being counted; until then, the quota refuses nothing.
     package var claimCount: UInt64?
 
-    /// Creates a value from its fields.
     package init(quota: Quota, claimCount: UInt64?) {
         self.quota = quota
         self.claimCount = claimCount
@@ -21,7 +19,6 @@ package struct QuotaUsage: Hashable, Sendable {
         bytes.append(shortText: quota.prefix)
     }
 
-    /// Decodes a usage.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let limit = try reader.uint32()

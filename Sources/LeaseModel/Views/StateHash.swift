@@ -61,10 +61,8 @@ public import LeaseholdBase
 
 /// The digest of a state. Equal on every node that has applied the same log.
 package struct Digest: Hashable, Sendable, CustomStringConvertible {
-    /// The digest as a number.
     package let rawValue: UInt128
 
-    /// Creates a digest from a number.
     package init(_ rawValue: UInt128) { self.rawValue = rawValue }
 
     /// The digest as 32 hexadecimal digits.

@@ -2,7 +2,6 @@ package import LeaseholdBase
 
 /// A past tenure: the time for which one claim held a lease.
 package struct TenureView: Hashable, Sendable {
-    /// The claim.
     package var claimID: ClaimID
     /// The fencing token, unique among the tenures of the lease.
     package var token: FencingToken
@@ -22,7 +21,6 @@ package struct TenureView: Hashable, Sendable {
     /// The verified identity of the holder. Empty without one.
     package var principal: String
 
-    /// Creates a value from its fields.
     package init(
         claimID: ClaimID, token: FencingToken, holder: String, logTimes: Range<LogTime>, grantedAt: WallTime,
         endedAt: WallTime,
@@ -54,7 +52,6 @@ package struct TenureView: Hashable, Sendable {
         bytes.append(shortText: principal)
     }
 
-    /// Decodes a tenure.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         claimID = ClaimID(try reader.uint64())

@@ -20,7 +20,6 @@ package struct BearerTokenStore: Sendable {
     /// The sum of the hashes of all tokens.
     private(set) var digest: UInt128 = 0
 
-    /// The number of tokens.
     package var count: Int { entries.count }
 
     // MARK: Lookup
@@ -103,7 +102,6 @@ package struct BearerTokenStore: Sendable {
         return true
     }
 
-    /// Removes all tokens.
     mutating func removeAll() { self = BearerTokenStore() }
 
     /// The invariants that do not hold.
@@ -128,7 +126,6 @@ extension BearerTokenStore.Entry {
     }
 }
 
-/// The bearer tokens as of a snapshot.
 struct BearerTokenCapture: Sendable {
     private let store: BearerTokenStore
     private var next = 0

@@ -2,7 +2,6 @@ internal import LeaseModel
 internal import LeaseholdBase
 
 extension StateMachine {
-    /// Creates or revokes a bearer token.
     mutating func changeBearerTokens(_ change: borrowing BearerTokenChangeView, by creator: RawSpan) -> Outcome {
         switch change {
         case .revoke(let id): return .bearerToken(bearerTokens.remove(id) ? .revoked(at: appliedIndex) : .unknown)

@@ -23,10 +23,8 @@ package struct ApplyOutput: Sendable {
     /// The names, labels, values and principals of the events, one after the other.
     var texts: [UInt8] = []
 
-    /// Creates an empty output.
     package init() {}
 
-    /// The name of the lease that an event concerns.
     package func name(of event: AppliedEvent) -> String { Text.string(nameBytes(of: event)) }
 
     /// The name of the lease that an event concerns, in UTF-8.
@@ -131,13 +129,10 @@ package struct ApplyOutput: Sendable {
 
 /// A change of a lease, for watchers.
 package struct AppliedEvent: Hashable, Sendable {
-    /// What happened.
     package let kind: EventKind
-    /// The claim.
     package let claimID: ClaimID
     /// The claim's token; zero if it never held the lease.
     package let token: FencingToken
-    /// The claim's deadline.
     package let deadline: LogTime
     /// The client instance that made the claim.
     package let client: ClientInstance

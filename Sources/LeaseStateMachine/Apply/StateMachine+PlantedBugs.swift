@@ -90,7 +90,6 @@ extension ClaimStore {
         (planted(.deadWaiterGranted) || planted(.waiterNeverEnds)) && claims[slot].phase == .waiting
     }
 
-    /// Replaces the token of a claim.
     mutating func setToken(_ slot: ClaimSlot, to token: FencingToken) {
         digest &-= hashOfClaim(slot)
         claims[slot].token = token

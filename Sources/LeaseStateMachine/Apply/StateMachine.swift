@@ -11,7 +11,6 @@ package import LeaseholdBase
     /// Wall-clock time, for information only.
     package var wallTime: WallTime
 
-    /// Creates a value from its fields.
     @inlinable package init(index: LogIndex, logTime: LogTime, wallTime: WallTime) {
         self.index = index
         self.logTime = logTime
@@ -29,7 +28,6 @@ package import LeaseholdBase
 ///     try machine.apply(payload, at: stamp, into: &output)
 package struct StateMachine: Sendable {
     private let addressOnlyMarker = AddressOnlyMarker()
-    /// The replicated settings.
     package internal(set) var settings: Settings
     /// The index of the last applied entry.
     package internal(set) var appliedIndex: LogIndex = .zero
@@ -64,7 +62,6 @@ package struct StateMachine: Sendable {
     package internal(set) var rights = ClusterRights()
     /// The bearer tokens, which identify clients without a certificate.
     package internal(set) var bearerTokens = BearerTokenStore()
-    /// The snapshot in progress.
     var snapshotProgress: SnapshotProgress?
     #if PLANTED_BUGS
     /// Inputs for planted bugs.
@@ -126,13 +123,10 @@ package struct StateMachine: Sendable {
     package var leaseCount: Int { claimStore.leases.count }
     /// The number of waiting and holding claims, including those whose expiration is not recorded yet.
     package var claimCount: Int { claimStore.claimByID.count }
-    /// The number of waiting claims.
     package var waiterCount: Int { claimStore.waiterCount }
     /// The number of stored client instances.
     package var instanceCount: Int { requestStore.instances.count }
-    /// The number of stored requests.
     package var requestCount: Int { requestStore.requests.count }
-    /// The number of stored ended claims.
     package var endedClaimCount: Int { endedClaimStore.count }
     /// The number of stored past tenures.
     package var tenureCount: Int { historyStore.tenures.count }

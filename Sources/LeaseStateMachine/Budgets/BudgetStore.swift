@@ -38,7 +38,6 @@ struct BudgetStore: Sendable {
 
     init(hash: SeededHash) { self.hash = hash }
 
-    /// The number of services with budgets.
     var serviceCount: Int { services.count }
 
     func service(named name: RawSpan) -> ServiceSlot? {

@@ -10,7 +10,6 @@ extension ClaimStore {
         return budget == .none ? nil : budget
     }
 
-    /// Sets the budget of a new claim.
     mutating func setBudget(of slot: ClaimSlot, _ rule: PackedBudgetRule, service: RawSpan) {
         let budget = budgetStore.add(rule, of: service, claim: slot)
         updateDetails(of: slot) { $0.budget = budget }

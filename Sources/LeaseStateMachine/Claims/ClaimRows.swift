@@ -38,7 +38,6 @@ struct QueueRow: BitwiseCopyable, Sendable {
 
 /// The phases of a claim, in order.
 enum ClaimPhase {
-    /// Waits in the queue.
     case waiting
     /// Has a slot and a token.
     case holding

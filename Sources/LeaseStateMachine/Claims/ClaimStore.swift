@@ -29,7 +29,6 @@ struct ClaimStore: Sendable {
     var replacementOrder: [LeaseSlot: [UnreplacedMember]] = [:]
     /// The total size of all values.
     private(set) var valueBytes: UInt64 = 0
-    /// The number of waiting claims.
     var waiterCount = 0
     /// The claims of each principal, including those in their lock-delay, and the size of their values.
     private(set) var principalUsage: PrincipalUsage
@@ -37,7 +36,6 @@ struct ClaimStore: Sendable {
     var digest: UInt128 = 0
     /// The state of the snapshot in progress.
     var capture = ClaimCapture()
-    /// The disruption budgets.
     var budgetStore: BudgetStore
     /// Claims up to this ID are from a cluster whose backup was restored.
     var restoredThrough = ClaimID(0)

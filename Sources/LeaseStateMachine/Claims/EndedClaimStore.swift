@@ -91,7 +91,6 @@ struct EndedClaimStore: Sendable {
         append(id, reason, note: note, at: time, nameTag: nameTag, principalTag: principalTag)
     }
 
-    /// Appends an ended claim.
     mutating func append(
         _ id: ClaimID, _ reason: EndReason, note: EndNote?, at time: LogTime, nameTag: UInt32, principalTag: UInt32
     ) {

@@ -141,7 +141,6 @@ struct CompletionStore: Sendable {
         }
     }
 
-    /// Removes all successes.
     mutating func removeAll() { self = CompletionStore(hash: hash) }
 
     private mutating func remove(_ slot: CompletionSlot) {

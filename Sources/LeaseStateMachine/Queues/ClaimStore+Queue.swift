@@ -36,7 +36,6 @@ extension ClaimStore {
         Int(leases[lease].holders.count) + Int(self[.lockDelayed, lease].count)
     }
 
-    /// Whether a lease has a free slot.
     func hasFreeSlot(_ lease: LeaseSlot) -> Bool {
         #if PLANTED_BUGS
         if planted(.capacityExceeded) { return takenSlotCount(ofLease: lease) <= Int(leases[lease].capacity) }

@@ -6,14 +6,12 @@ internal import LeaseholdBase
 /// The limits are replicated, and the counts are derived from the claims. Quotas only restrict acquires and new
 /// records.
 struct QuotaStore: Sendable {
-    /// The quota of a name prefix.
     struct PrefixQuota: Sendable {
         var bytes: [UInt8]
         /// The maximum number of claims, and separately of records.
         var maxClaims: UInt64
         /// The number of claims under names up to ``countedThrough``.
         var count: UInt64 = 0
-        /// The number of records.
         var recordCount = 0
         /// The last name whose claims are counted, while a new quota counts the existing claims over several entries.
         /// Nil once it is complete; only then does the quota apply.

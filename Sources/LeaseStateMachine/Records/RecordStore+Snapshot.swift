@@ -1,7 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// The records as of a snapshot.
 struct RecordCapture: Sendable {
     let store: RecordStore
     /// The name of the last record that was written.

@@ -42,7 +42,6 @@ struct RecordStore: Sendable {
 
     // MARK: Lookups
 
-    /// The entry in a slot that is in use.
     subscript(slot: RecordSlot) -> Entry {
         guard let entry = entries[slot.index] else { preconditionFailure("the slot is in use") }
         return entry

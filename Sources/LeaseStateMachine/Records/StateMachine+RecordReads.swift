@@ -2,7 +2,6 @@ package import LeaseModel
 package import LeaseholdBase
 
 extension StateMachine {
-    /// The number of records.
     package var recordCount: Int { recordStore.count }
 
     /// The number of sessions, counted up to 100,000.

@@ -283,7 +283,6 @@ struct RequestStore: Sendable {
 
     // MARK: Requests
 
-    /// Stores the outcome of a new request.
     mutating func add(
         _ sequence: RequestSequence, of owner: InstanceSlot, kind: RequestRow.Kind, contentHash: UInt64,
         claimID: ClaimID = ClaimID(0), answer: RawSpan = RawSpan()

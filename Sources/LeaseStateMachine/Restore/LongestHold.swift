@@ -7,7 +7,6 @@ internal import LeaseholdBase
 /// Values are kept for at least 30 and at most 60 days of log time, so that one experiment with a long TTL does not
 /// lengthen every later quarantine.
 struct LongestHold: BitwiseCopyable, Hashable, Sendable {
-    /// The length of a window.
     static let window = Nanoseconds.seconds(30 * 86_400)
 
     /// The longest hold time since ``since``, and in the window before.

@@ -10,7 +10,6 @@ package enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
     /// More principals would be blocked than a cluster can block.
     case tooManyBlocks
 
-    /// A one-line description.
     package var description: String {
         switch self {
         case .clockBehind(let snapshot, let clock):

@@ -15,7 +15,6 @@ package enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// A one-line description.
     package var description: String {
         switch self {
         case .corrupt(let section, let offset, let reason):

@@ -57,7 +57,6 @@ internal import LeaseholdBase
 enum SnapshotFormat {
     /// The format version that this build reads and writes. No released version wrote an earlier one.
     static let format: UInt8 = 4
-    /// The size of a chunk's header.
     static let chunkHeaderBytes = 20
     /// The size of an item's header.
     static let itemHeaderBytes = 3
@@ -129,7 +128,6 @@ enum SnapshotItemKind: UInt8 {
     case storedRecord = 16
 }
 
-/// The header of a chunk.
 struct SnapshotChunkHeader: Hashable {
     var format: UInt8
     var section: UInt8

@@ -185,7 +185,6 @@ package struct SnapshotLoader: Sendable {
         isComplete = true
     }
 
-    /// Checks the end of a section.
     private mutating func finishSection() throws(SnapshotError) {
         do throws(SnapshotItemError) {
             try finishLease()

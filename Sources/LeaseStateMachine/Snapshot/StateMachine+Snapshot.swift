@@ -127,7 +127,6 @@ package struct SnapshotPosition: Hashable, Sendable {
     /// The wall-clock time of that entry, for information, and to refuse a restore with a clock that is behind it.
     package var wallTime: WallTime
 
-    /// Creates a value from its fields.
     package init(index: LogIndex, logTime: LogTime, wallTime: WallTime) {
         self.index = index
         self.logTime = logTime
@@ -135,7 +134,6 @@ package struct SnapshotPosition: Hashable, Sendable {
     }
 }
 
-/// The progress of a snapshot.
 struct SnapshotProgress: Sendable {
     enum Part: Sendable { case bearerTokens, leases, instances, endedClaims, history, records }
 

@@ -42,7 +42,6 @@ package struct PendingGrowth: Hashable, Sendable, BitwiseCopyable {
     /// New stored requests.
     var requests: Int32 = 0
 
-    /// No growth.
     package init() {}
 
     /// The growth that a command may cause.

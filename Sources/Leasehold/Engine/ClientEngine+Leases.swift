@@ -5,7 +5,6 @@ internal import LeaseholdSystem
 
 /// Tenures: from the grant to the end. ``TenureRegistry`` decides, and the engine reports events and cancels bodies.
 extension ClientEngine {
-    /// Handles the answer to an acquire.
     mutating func handleGrant(
         _ acquired: AcquiredClaim, to request: AcquireRequest, of call: Call
     ) throws(LeaseholdError) -> SharedTenure {
@@ -42,7 +41,6 @@ extension ClientEngine {
         thread.callbackQueue.notify(.waitingForOwnLease(name: name, token: tenure.token))
     }
 
-    /// Handles a change of a lease in the core.
     mutating func handleLeaseChange(_ lease: LeaseHandle, _ state: LeaseState) {
         let now = thread.now
         guard let (tenure, transition) = tenures.handleChange(of: lease, to: state, &loop.cores[0], now: now)

@@ -61,7 +61,6 @@ extension ClientEngine {
         loop.cores[0].unwatch(watches.remove(at: index).handle, now: now)
     }
 
-    /// Passes an update to the subscription of its watch.
     mutating func handleWatchUpdate(_ update: WatchUpdate, of handle: WatchHandle) {
         guard let index = watches.firstIndex(where: { $0.handle == handle }) else { return }
         let subscription = watches[index].subscription

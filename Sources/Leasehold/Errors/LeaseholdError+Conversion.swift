@@ -130,10 +130,8 @@ extension LeaseholdError {
 }
 
 extension TenureEndReason {
-    /// Converts the cluster's reason.
     init(_ reason: EndReason) { self.init(LossReason(reason)) }
 
-    /// Converts the core's reason.
     init(_ reason: LossReason) {
         self =
             switch reason {

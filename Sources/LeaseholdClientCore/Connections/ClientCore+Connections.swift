@@ -17,7 +17,6 @@ extension ClientCore {
             index, over: connection, cluster: cluster.id, credential: credential, &context)
     }
 
-    /// Reports that a dial has failed.
     package mutating func dialFailed(_ endpoint: EndpointID, now: MonotonicTime) {
         advance(to: now)
         guard let index = connections.dialingEndpoint(endpoint) else { return }

@@ -2,7 +2,6 @@ internal import LeaseholdBase
 
 /// A connection that was opened, lost or not established, for events and metrics.
 package struct ConnectionChange: Hashable, Sendable {
-    /// What has changed.
     package enum Kind: Hashable, Sendable {
         /// The handshake is complete.
         case opened
@@ -12,8 +11,6 @@ package struct ConnectionChange: Hashable, Sendable {
         case failed
     }
 
-    /// What has changed.
     package let kind: Kind
-    /// The address of the node.
     package let address: String
 }

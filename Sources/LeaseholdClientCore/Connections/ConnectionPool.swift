@@ -228,7 +228,6 @@ struct ConnectionPool: Sendable {
         }
     }
 
-    /// Records the answer to a request.
     mutating func recordAnswer(from index: Int) {
         endpoints[index].breaker.recordSuccess()
         endpoints[index].dialFailures = 0

@@ -26,7 +26,6 @@ extension ClientCore {
     /// How the client derives the validity of a lease from an answer: the strictest rule that was configured or
     /// reported.
     package var validityRule: ValidityRule { cluster.validityRule }
-    /// The limits that the cluster has reported.
     package var limits: AdvertisedLimits { cluster.limits }
     /// The newest log time that a node has reported.
     package var newestLogTime: LogTime { cluster.newestLogTime }

@@ -2,7 +2,6 @@
 package struct ClientCounts: Hashable, Sendable {
     /// Requests of callers.
     package var requests = 0
-    /// Attempts that were sent.
     package var attempts = 0
     /// Attempts that a follower forwarded to the leader.
     package var forwarded = 0

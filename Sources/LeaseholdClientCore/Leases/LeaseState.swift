@@ -9,7 +9,6 @@ package import LeaseholdBase
     let generation: UInt32
 }
 
-/// The state of a managed lease.
 package enum LeaseState: Hashable, Sendable {
     /// The lease is held at least until this time, and renewed.
     case held(until: MonotonicTime)
@@ -70,11 +69,8 @@ package enum LossReason: Hashable, Sendable {
 
 /// What a client knows of a lease that it holds.
 package struct HeldLease: Hashable, Sendable {
-    /// The name of the lease.
     package var name: String
-    /// Identifies the claim.
     package var claim: ClaimID
-    /// The fencing token.
     package var token: FencingToken
     /// The TTL of the acquire.
     package var ttl: Nanoseconds

@@ -56,7 +56,6 @@ struct LeaseTable: Sendable {
 
     // MARK: Begin and end
 
-    /// Reserves room for the lease of an acquire.
     mutating func reserve() { reservedCount += 1 }
 
     /// Gives up the reservation of an acquire that got no lease.
@@ -133,7 +132,6 @@ struct LeaseTable: Sendable {
         return Swift.max(interval, Swift.min(requestedRenewalInterval, ttl / 2))
     }
 
-    /// Marks the lease as included in a renewal.
     mutating func beginRenewal(_ index: Int) { (leases[index].isRenewing, leases[index].isUrgent) = (true, false) }
 
     /// Renews a claim in this turn, without waiting for others.

@@ -34,7 +34,6 @@ extension ClientCore {
         return requests.handle(index)
     }
 
-    /// Reads the replicated settings.
     package mutating func getSettings(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
@@ -88,7 +87,6 @@ extension ClientCore {
         return requests.handle(index)
     }
 
-    /// Reads the members of the cluster.
     package mutating func getMembers(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {

@@ -54,7 +54,6 @@ extension ClientCore {
         return requests.handle(index)
     }
 
-    /// Reads the queue of a lease.
     package mutating func getQueue(
         of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {

@@ -17,7 +17,6 @@ package enum SubmissionError: Error, Hashable, Sendable {
     case tooManyRequests
     /// The client has reached its limit on leases.
     case tooManyLeases
-    /// The request is invalid.
     case invalid(LeaseError)
     /// The client was shut down, or no longer accepts acquires.
     case shutDown

@@ -21,13 +21,11 @@ package enum NotDone: Sendable, Hashable {
     case refused(Refusal)
     /// The request is invalid, or too old.
     case declined(LeaseError)
-    /// The caller abandoned the request.
     case abandoned
     /// The client was shut down.
     case shutDown
 }
 
-/// The cluster's answer to a request.
 package enum RequestAnswer: Sendable, Equatable {
     /// To an acquire: the new claim.
     case acquired(AcquiredClaim)
@@ -69,7 +67,6 @@ package enum RequestAnswer: Sendable, Equatable {
 
 /// A claim that an acquire has created.
 package struct AcquiredClaim: Sendable, Hashable {
-    /// Identifies the claim.
     package var claim: ClaimID
     /// The state of the claim when the cluster answered.
     package var status: ClaimStatus
@@ -87,7 +84,6 @@ package struct AcquiredClaim: Sendable, Hashable {
     /// At most one element. Every effect is as large as its largest case, and few grants have a record.
     private var boxedRecord: [StoredRecord] = []
 
-    /// Creates a claim.
     package init(
         claim: ClaimID, status: ClaimStatus, sentAt: MonotonicTime, heldUntil: MonotonicTime, lease: LeaseHandle? = nil
     ) {
@@ -109,7 +105,6 @@ package struct RenewedClaim: Sendable, Hashable {
     /// its content.
     package var granted: GrantedRecord?
 
-    /// Creates an answer.
     package init(status: ClaimStatus, heldUntil: MonotonicTime) {
         self.status = status
         self.heldUntil = heldUntil

@@ -103,7 +103,6 @@ struct RequestTable: Sendable {
         return index
     }
 
-    /// Frees the slot of a request.
     mutating func remove(_ index: Int) {
         if slots[index].kind != .keepAlive { callerRequestCount -= 1 }
         slots[index].invalidate()
@@ -260,7 +259,6 @@ struct RequestTable: Sendable {
         slots[index].command = .renew(items)
     }
 
-    /// Records an attempt that was sent.
     mutating func recordAttempt(_ index: Int, _ attempt: Attempt) {
         slots[index].recordAttempt(attempt)
         let timeout = attempt.sentAt + slots[index].attemptTimeout

@@ -32,7 +32,6 @@ package struct SnapshotDownload: Sendable {
         case bytes([UInt8])
         /// All bytes have arrived.
         case complete
-        /// The download has failed.
         case failed(SnapshotDownloadError)
     }
 
@@ -96,7 +95,6 @@ package struct SnapshotDownload: Sendable {
     package var deadline: MonotonicTime { isFinished || request != nil ? .never : nextRequestAt }
 }
 
-/// The options of a ``SnapshotDownload``.
 package struct SnapshotDownloadOptions: Sendable, Hashable {
     /// The only node that may serve the snapshot; nil for any node.
     package var node: NodeID?
@@ -111,7 +109,6 @@ package struct SnapshotDownloadOptions: Sendable, Hashable {
     package var creationTimeout: Nanoseconds
     /// How often the download may start again because the snapshot was replaced.
     package var maxRestarts = 16
-    /// The delay before a retry.
     package var retryDelay = Nanoseconds.milliseconds(200)
     /// How long a server that has become silent is retried before another one is asked.
     package var serverRetryTime: Nanoseconds

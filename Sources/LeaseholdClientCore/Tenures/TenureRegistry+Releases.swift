@@ -27,7 +27,6 @@ package enum ReleaseFailure: Hashable, Sendable {
 }
 
 extension TenureRegistry {
-    /// A release that was submitted.
     package struct SentRelease {
         /// The core's request.
         package let request: RequestHandle
@@ -39,7 +38,6 @@ extension TenureRegistry {
     package struct FailedRelease {
         /// The tenure that was released.
         package let tenure: Tenure
-        /// Why the release failed.
         package let failure: ReleaseFailure
         /// Whether a caller waited for the release, and was then cancelled.
         package let wasAwaited: Bool

@@ -47,7 +47,6 @@ package enum AcquireOutcome: Sendable {
 /// of it, or ``failures`` does. To end the client, the driver calls ``stop(_:now:)``, then
 /// ``sendQueuedReleases(_:now:)`` in each turn until ``isDone(_:)``, and finally ``shutDown()``.
 package struct TenureRegistry<Tenure: ManagedTenure> {
-    /// A release in flight.
     struct Release {
         var request: RequestHandle
         var tenure: Tenure
@@ -75,15 +74,12 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
     var droppedLeases: [LeaseHandle] = []
     /// Whether the client drains. The driver then calls ``sendQueuedReleases(_:now:)`` in each turn.
     package var isDraining = false
-    /// Whether the client is stopping.
     package internal(set) var isStopping = false
     /// Failed releases that no caller waits for. Others may have to wait until these leases expire.
     package internal(set) var failures: [FailedRelease] = []
 
-    /// Creates an empty registry.
     package init() {}
 
-    /// Returns the tenure of a managed lease.
     package subscript(lease: LeaseHandle) -> Tenure? {
         let slot = Int(lease.slot)
         guard slot < tenures.count, let tenure = tenures[slot], tenure.lease == lease else { return nil }

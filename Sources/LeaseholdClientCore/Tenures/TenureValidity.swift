@@ -6,7 +6,6 @@ package import LeaseholdBase
 /// once seen as expired is never held again, whatever answer arrives later: the work may not have stopped completely
 /// (traps 59, 60). With a check interval, the lease is renewed only while the work checks it (trap 52).
 package struct TenureValidity: Hashable, Sendable {
-    /// The status of a tenure.
     package enum Status: Hashable, Sendable {
         /// The lease is held at least until this time.
         case held(until: MonotonicTime)
@@ -42,7 +41,6 @@ package struct TenureValidity: Hashable, Sendable {
     /// When the client was last asked to renew the lease for longer.
     private var reportedAt: MonotonicTime
 
-    /// Creates the state of a new tenure.
     package init(
         heldUntil: MonotonicTime, checkInterval: Nanoseconds? = nil, isScoped: Bool = false, now: MonotonicTime
     ) {
@@ -52,7 +50,6 @@ package struct TenureValidity: Hashable, Sendable {
         (checkedAt, reportedAt) = (now, now)
     }
 
-    /// Returns the status at this time.
     package mutating func status(now: MonotonicTime) -> Status {
         if let endReason { return .ended(endReason) }
         if let successor { return .ended(.transferred(to: successor)) }

@@ -4,11 +4,8 @@ package import LeaseholdWire
 
 /// The holders of a lease: first as read, then updated by the events of a watch.
 package struct ObservedHolders: Hashable, Sendable {
-    /// A holder of the lease.
     package struct Holder: Hashable, Sendable {
-        /// Identifies the claim.
         package var claim: ClaimID
-        /// The fencing token.
         package var token: FencingToken
         /// The label that the holder has chosen.
         package var label: String

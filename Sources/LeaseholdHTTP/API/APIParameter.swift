@@ -39,7 +39,6 @@ package struct APIParameter: Sendable {
     /// Whether the parameter is a field of the header. Only their names begin with a capital letter.
     var isField: Bool { name.utf8.first != name.utf8.first?.asciiLowercased }
 
-    /// The JSON schema of the values.
     var schema: JSON {
         func type(_ name: String, _ more: [JSON.Member] = []) -> JSON { .object([("type", .string(name))] + more) }
         func either(_ value: JSON, or text: String?) -> JSON {

@@ -12,7 +12,6 @@ package struct RenewRequest: Hashable, Sendable {
     /// How long the response may be held while all claims wait. With it, a claim that holds gets its record.
     package var wait: Nanoseconds?
 
-    /// Creates a request from its fields.
     package init(_ claims: [ClaimReference], isList: Bool, wait: Nanoseconds? = nil) {
         (self.claims, self.isList, self.wait) = (claims, isList, wait)
     }

@@ -21,7 +21,6 @@ package struct APIRoute: Sendable {
     package let method: HTTPMethod
     /// The path. If a lease name follows, it ends with a slash. The root has no name.
     package let path: String
-    /// What the route does.
     package let operation: APIOperation
     /// One sentence.
     package let summary: String
@@ -73,7 +72,6 @@ package struct APIRoute: Sendable {
         APIParameter("note", .text, "the reason, shown to the holder and in the history"),
     ]
 
-    /// All routes.
     package static let all: [APIRoute] = [
         APIRoute(
             .post, prefix + "acquire", .acquire,
@@ -180,7 +178,6 @@ package struct APIRoute: Sendable {
         APIRoute(.get, "/metrics", .metrics, "Metrics of this process in the format of Prometheus"),
     ]
 
-    /// Finds the route of a request.
     package static func find(_ request: HTTPRequest) throws(HTTPError) -> APIRoute {
         let path = request.path
         // Proxies merge slashes in a path, so a name can be in the query instead.

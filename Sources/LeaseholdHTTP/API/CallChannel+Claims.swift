@@ -59,7 +59,6 @@ extension CallChannel {
         return report.json(validityKey: Self.validityKey)
     }
 
-    /// The JSON form of a claim that waits.
     func json(waiting claim: ClaimReference, position: UInt32) -> JSON {
         .object([
             ("name", .string(claim.name)), ("claim", .decimalString(claim.id.rawValue)),
@@ -74,7 +73,6 @@ extension CallChannel {
                 ?? .ended(.expired, describe: context.describe))
     }
 
-    /// Renews claims.
     mutating func renew(
         _ claims: [ClaimReference], wantsRecords: Bool, _ core: inout ClientCore, now: MonotonicTime
     ) throws(HTTPError) {

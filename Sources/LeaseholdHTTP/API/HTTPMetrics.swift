@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// Counters of the HTTP interface.
 package struct HTTPMetrics: Sendable {
     /// Responses by status, in the order of `HTTPStatus.allCases`.
     private var responses = [UInt64](repeating: 0, count: HTTPStatus.allCases.count)
@@ -10,12 +9,10 @@ package struct HTTPMetrics: Sendable {
     /// - Parameter version: The version of the program.
     package init(version: String) { self.version = version }
 
-    /// Counts a response.
     package mutating func count(_ status: HTTPStatus) {
         if let index = HTTPStatus.allCases.firstIndex(of: status) { responses[index] += 1 }
     }
 
-    /// Adds the counters to a page.
     package func write(to page: inout MetricsPage) {
         page.addGauge("leasehold_build_info", "The version of the program.", 1, label: ("version", version))
         page.addCounters(

@@ -74,7 +74,6 @@ package struct CallContext: Sendable {
     /// The ID under which the call sends its command, if the caller has chosen one.
     package var callerID: CallerRequestID?
 
-    /// Creates a context.
     package init(
         receivedAt: MonotonicTime, endpoints: String, timeout: Nanoseconds,
         describe: @escaping ErrorReport.MessageFormatter
@@ -88,7 +87,6 @@ package struct CallContext: Sendable {
 
 /// What a call waits for in its client core.
 package struct CallChannel: Sendable {
-    /// The context of the call.
     package var context: CallContext
     /// The requests that the core has not completed yet.
     package private(set) var pending: [RequestHandle] = []
@@ -120,21 +118,18 @@ package struct CallChannel: Sendable {
         if let id = context.callerID, let request = pending.last { core.setCallerID(id, of: request) }
     }
 
-    /// Reads records.
     mutating func read(_ request: RecordsRequest, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) {
         try submit(&core) { (core, timeout) throws(SubmissionError) in
             try core.getRecords(request, timeout: timeout, now: now)
         }
     }
 
-    /// Writes a record.
     mutating func write(_ write: RecordWrite, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) {
         try submit(&core) { (core, timeout) throws(SubmissionError) in
             try core.writeRecord(write, timeout: timeout, now: now)
         }
     }
 
-    /// Begins the watch of the call.
     mutating func beginWatch(
         _ scope: WatchScope, after position: EventPosition?, _ core: inout ClientCore, now: MonotonicTime
     ) throws(HTTPError) {
@@ -168,7 +163,6 @@ package struct CallChannel: Sendable {
         }
     }
 
-    /// Returns the records in an answer.
     func records(in result: RequestResult) throws(HTTPError) -> RecordsResponse {
         guard case .records(let response) = try answer(result) else { throw .unexpectedAnswer }
         return response

@@ -16,7 +16,6 @@ package enum HTTPInterface: Hashable, Sendable {
         }
     }
 
-    /// The response for an error.
     package func response(for error: HTTPError) -> HTTPResponse {
         var response = HTTPResponse(error)
         switch self {

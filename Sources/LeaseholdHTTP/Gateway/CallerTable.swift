@@ -19,7 +19,6 @@ package struct CallerTable: Sendable {
     /// Never iterated.
     private var clientByIdentity: [CallerIdentity: Int] = [:]
 
-    /// Creates a table for a number of callers.
     package init(capacity: Int) { self.capacity = capacity }
 
     /// The number of callers.
@@ -40,7 +39,6 @@ package struct CallerTable: Sendable {
         clientByIdentity[identity] = client
     }
 
-    /// Removes the caller of a client.
     package mutating func remove(_ client: Int) {
         if let entry = entries[client].take() { clientByIdentity[entry.identity] = nil }
     }

@@ -12,7 +12,6 @@ extension GatewayCore {
     /// A larger response needs room in its caller's share of the unread output.
     private static var largeResponseBytes: Int { 64 << 10 }
 
-    /// Begins the call of a request.
     mutating func beginCall(_ request: RoutedRequest, _ http: HTTPRequest, _ id: ConnectionID, _ now: MonotonicTime)
         throws(HTTPError)
     {

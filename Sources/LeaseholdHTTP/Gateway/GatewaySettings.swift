@@ -2,7 +2,6 @@ package import LeaseholdBase
 package import LeaseholdClientCore
 package import LeaseholdReports
 
-/// The configuration of a ``GatewayCore``.
 package struct GatewaySettings: Sendable {
     /// The client addresses of the nodes.
     package let endpoints: [String]
@@ -18,7 +17,6 @@ package struct GatewaySettings: Sendable {
     package var isDirect = false
     /// How long the cluster may take to answer a request.
     package var requestTimeout = Nanoseconds.seconds(10)
-    /// The limit on connections.
     package var maxConnections = HTTPLimits.connections
     /// The limit on identities with connections to the nodes.
     package var maxCallers = HTTPLimits.callers
@@ -26,7 +24,6 @@ package struct GatewaySettings: Sendable {
     /// The nodes, for messages.
     let endpointList: String
 
-    /// Creates settings with default values.
     package init(
         endpoints: [String], policy: HTTPOriginPolicy, version: String,
         describe: @escaping ErrorReport.MessageFormatter

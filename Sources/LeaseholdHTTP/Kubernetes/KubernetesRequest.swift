@@ -109,7 +109,6 @@ package struct ObjectQuery: Sendable {
     }
 }
 
-/// A change of an object.
 package struct ObjectWrite: Sendable {
     enum Change: Sendable {
         case create(LeaseObject)

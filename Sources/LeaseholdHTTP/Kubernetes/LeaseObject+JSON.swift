@@ -123,13 +123,11 @@ package enum ObjectFormat: Hashable, Sendable {
     /// Rows for `kubectl get`. Each contains the metadata of its object, or the whole object.
     case table(includesObjects: Bool)
 
-    /// One object.
     func json(_ object: LeaseObject, now: WallTime) -> JSON {
         guard case .table = self else { return object.json }
         return json([object], metadata: .object([("resourceVersion", .string(object.resourceVersion))]), now: now)
     }
 
-    /// A list of objects.
     func json(_ objects: [LeaseObject], metadata: JSON, now: WallTime) -> JSON {
         guard case .table(let includesObjects) = self else {
             return .object([

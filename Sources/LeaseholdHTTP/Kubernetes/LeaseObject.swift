@@ -1,7 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// The namespace and name of a Lease object.
 package struct ObjectName: Hashable, Sendable, CustomStringConvertible {
     let namespace: String
     let name: String
@@ -15,7 +14,6 @@ package struct ObjectName: Hashable, Sendable, CustomStringConvertible {
         self.init(namespace: parts[1], name: parts[2])
     }
 
-    /// The name of the lease.
     var leaseName: String { "\(ReservedNamespace.kubernetes.rawValue)\(namespace)/\(name)" }
 
     /// The name as Kubernetes writes it in errors.

@@ -3,7 +3,6 @@ package import LeaseholdReports
 
 /// Why a request fails, with the status of the response.
 package struct HTTPError: Error, Sendable {
-    /// The status.
     package let status: HTTPStatus
     /// The code and the message.
     package let report: ErrorReport

@@ -12,7 +12,6 @@ package struct HTTPOriginPolicy: Sendable {
     /// The one other origin whose pages may send requests with a bearer token, in lower case.
     package let trustedOrigin: String?
 
-    /// Creates a policy.
     package init(isEncrypted: Bool, knownHosts: [String], trustedOrigin: String? = nil) {
         self.trustedOrigin = trustedOrigin.map(\.asciiLowercased)
         self.isEncrypted = isEncrypted

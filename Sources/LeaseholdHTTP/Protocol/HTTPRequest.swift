@@ -1,6 +1,5 @@
 internal import LeaseholdBase
 
-/// A complete request.
 package struct HTTPRequest: Sendable {
     /// A field of the header, as ranges of ``bytes``.
     struct Field: Sendable {
@@ -8,7 +7,6 @@ package struct HTTPRequest: Sendable {
         var value: Range<Int>
     }
 
-    /// The method.
     package internal(set) var method = HTTPMethod.get
     /// Whether the client uses HTTP/1.1. Otherwise it uses HTTP/1.0, and the response ends with the connection.
     package internal(set) var isVersion11 = true

@@ -3,11 +3,9 @@ internal import LeaseholdReports
 
 /// A response with its whole body.
 package struct HTTPResponse: Sendable {
-    /// The status.
     package var status: HTTPStatus
     /// The value of `Content-Type`.
     package var mediaType: String
-    /// The body.
     package var body: [UInt8]
     /// The methods that the resource supports, for the field `Allow`.
     package var allowedMethods: [HTTPMethod] = []
@@ -40,7 +38,6 @@ package struct HTTPResponse: Sendable {
         self.init(value.text + "\n", status: status, mediaType: "application/json")
     }
 
-    /// Creates the response for an error.
     package init(_ error: HTTPError) {
         self.init(error.report.json, status: error.status)
         allowedMethods = error.allowedMethods

@@ -1,4 +1,3 @@
-/// The status codes of responses.
 package enum HTTPStatus: Int, Hashable, Sendable, CaseIterable {
     case ok = 200
     case created = 201

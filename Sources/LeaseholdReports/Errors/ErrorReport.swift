@@ -9,13 +9,11 @@ package struct ErrorReport: Error, Sendable {
     /// Further keys of the JSON form.
     package let details: [JSON.Member]
 
-    /// Creates an error.
     package init(_ code: String, _ message: String, details: [JSON.Member] = []) {
         self.code = code
         self.message = message
         self.details = details
     }
 
-    /// The JSON form.
     package var json: JSON { .object([("error", .string(code)), ("message", .string(message))] + details) }
 }

@@ -3,19 +3,14 @@ package import LeaseholdWire
 
 /// The status of all members, combined from the nodes that answered.
 package struct ClusterStatus: Sendable {
-    /// One member.
     package struct Node: Sendable {
-        /// Its ID.
         package let id: NodeID
-        /// Its client address.
         package let clientAddress: String
-        /// Its peer address.
         package let peerAddress: String
         /// Its own report; nil if it did not answer.
         package let status: NodeStatus?
     }
 
-    /// The cluster ID.
     package let cluster: ClusterID
     /// Sorted by ID.
     package let nodes: [Node]
@@ -60,7 +55,6 @@ package struct ClusterStatus: Sendable {
     /// Whether any up-to-date node confirms a leader with a majority.
     package var hasQuorum: Bool { nodes.contains { $0.status?.isUpToDate == true } }
 
-    /// The form for scripts.
     package var json: JSON {
         .object([
             ("cluster", .string(cluster.description)),

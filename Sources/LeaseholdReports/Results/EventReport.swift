@@ -4,7 +4,6 @@ package import LeaseholdWire
 
 /// A lease event as `watch` writes it.
 package struct EventReport: Sendable {
-    /// The position of the event.
     package let position: EventPosition
     /// Nil if older events were discarded.
     package let event: WatchedEvent?
@@ -12,7 +11,6 @@ package struct EventReport: Sendable {
     /// Whether the event of a record shows its content.
     package private(set) var showsContent = false
 
-    /// Creates a report of an event.
     package init(_ event: WatchedEvent, showsContent: Bool = false) {
         self.showsContent = showsContent
         position = event.position
@@ -25,7 +23,6 @@ package struct EventReport: Sendable {
         event = nil
     }
 
-    /// The name of the event.
     package var code: String {
         switch event?.kind {
         case .queued: "queued"
@@ -42,7 +39,6 @@ package struct EventReport: Sendable {
     /// The value as text. Nil if there is none, or if it is not UTF-8.
     package var text: String? { event.flatMap { String(validating: $0.value, as: UTF8.self) } }
 
-    /// The JSON form.
     package var json: JSON {
         if let event, let record = event.record {
             return .object([

@@ -3,7 +3,6 @@ package import LeaseholdBase
 
 /// The result of an acquire or a renewal.
 package struct HeldLeaseReport: Hashable, Sendable {
-    /// The lease.
     package let name: String
     /// The claim ID, which identifies the claim for renewals and releases.
     package let claim: ClaimID
@@ -18,7 +17,6 @@ package struct HeldLeaseReport: Hashable, Sendable {
     /// The record of the lease at its grant; nil after a renewal.
     package var record: StoredRecord??
 
-    /// Creates a report from its fields.
     package init(
         name: String, claim: ClaimID, token: FencingToken, holder: String?, ttl: Nanoseconds?, validFor: Nanoseconds
     ) {
@@ -30,7 +28,6 @@ package struct HeldLeaseReport: Hashable, Sendable {
         self.validFor = validFor
     }
 
-    /// The form for scripts.
     package var json: JSON { json(validityKey: "valid_for_ms") }
 
     /// The form for scripts, with another name for the validity.

@@ -6,7 +6,6 @@ package struct HistoryReport: Sendable {
     /// Newest first.
     package let tenures: [TenureView]
 
-    /// Creates a report.
     package init(tenures: [TenureView]) { self.tenures = tenures }
 
     /// The JSON form: one object per tenure.

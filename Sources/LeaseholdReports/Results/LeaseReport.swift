@@ -4,7 +4,6 @@ package import LeaseholdWire
 
 /// A lease as `get` and `list` write it.
 package struct LeaseReport: Hashable, Sendable {
-    /// The lease.
     package let lease: LeaseView
     /// The log index of the read.
     package let index: LogIndex
@@ -15,14 +14,12 @@ package struct LeaseReport: Hashable, Sendable {
     /// The last success of `run --once-per`; nil if it was not requested.
     package var lastSuccess: RecentCompletion??
 
-    /// Creates a report from the answer to a read.
     package init(_ lease: LeaseView, _ metadata: ReadMetadata, stale: Bool) {
         self.lease = lease
         index = metadata.index
         staleness = stale ? metadata.staleness : nil
     }
 
-    /// The form for scripts.
     package var json: JSON {
         var members: [JSON.Member] = [
             ("name", .string(lease.name)), ("capacity", .number(lease.capacity)),

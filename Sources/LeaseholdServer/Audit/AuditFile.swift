@@ -47,7 +47,6 @@ final class AuditFile {
 
     // MARK: Writing
 
-    /// Whether the file is open.
     var isOpen: Bool { file != nil }
 
     /// Whether to try now. After an error, the node waits for a moment.

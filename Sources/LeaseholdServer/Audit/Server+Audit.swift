@@ -35,7 +35,6 @@ extension Server {
         writeAuditLines()
     }
 
-    /// Audits that a connection was refused.
     mutating func auditRefusal(of connection: ConnectionID, _ reason: String) {
         if audit != nil { auditRefusal(of: RefusedCaller(address: loop.remoteAddress(of: connection), reason: reason)) }
     }

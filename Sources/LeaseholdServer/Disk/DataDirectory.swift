@@ -4,7 +4,6 @@ package import LeaseholdSystem
 
 /// Blocking access to a data directory, for recovery. All names are relative to the directory.
 package struct DataDirectory: Disk {
-    /// The path of the directory.
     package let path: String
     /// The directory, after the first call.
     private var directory: Directory?

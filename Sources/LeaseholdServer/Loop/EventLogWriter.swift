@@ -4,7 +4,6 @@ internal import LeaseholdSystem
 
 /// Writes log lines to standard error. A node logs nothing in steady state.
 package struct EventLogWriter: Sendable {
-    /// Creates a writer.
     package init() {}
 
     /// Writes a line such as `2026-11-21T06:50:00.123Z info leader leading term 4`. If the reader of standard error

@@ -11,7 +11,6 @@ package final class KnownPeers: Sendable {
     /// The maximum number of peers that are waiting. More than any cluster has.
     private static let maxPending = 64
 
-    /// Creates an empty list.
     package init() throws(SystemError) { wakeUp = try WakeUp() }
 
     /// Adds discovered peers. Can be called from any thread.

@@ -41,7 +41,6 @@ package struct Server: ~Copyable {
     let signalPolicy: SignalPolicy
     let log = EventLogWriter()
 
-    /// Tags of the event sources.
     enum Tag {
         static let clients = 0
         static let peers = 1

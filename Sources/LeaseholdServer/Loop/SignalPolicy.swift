@@ -10,7 +10,6 @@ package import LeaseholdSystem
 /// | USR1, USR2 | ignored: log rotation tools send them to every service |
 /// | QUIT, ABRT | the kernel ends the process at once, with a core dump |
 package struct SignalPolicy: Hashable, Sendable {
-    /// The response to a signal.
     package enum Response: Hashable, Sendable {
         /// Stop gracefully.
         case stop
@@ -39,7 +38,6 @@ package struct SignalPolicy: Hashable, Sendable {
         [.terminate, .interrupt, .user1, .user2] + (SignalQueue.isIgnored(.hangUp) ? [] : [.hangUp])
     }
 
-    /// Returns the response to a signal.
     package func response(to signal: Signal) -> Response {
         switch signal {
         case .hangUp where !hasTerminal && canReload: .reload

@@ -154,7 +154,6 @@ package struct CertificateStore: Sendable {
     /// Why files in one of the folders are not used.
     var rejection: TLSError? { own.rejection ?? separate?.rejection }
 
-    /// Adds the metrics of the certificates to a page.
     package func writeMetrics(to page: inout MetricsPage) {
         page.addGauges(
             "leasehold_certificate_expiry_timestamp_seconds", "When the certificate in use expires, in Unix time.",

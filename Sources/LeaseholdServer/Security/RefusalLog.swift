@@ -30,7 +30,6 @@ package struct RefusedCaller: Sendable, CustomStringConvertible {
     /// How often callers at this host were refused.
     var count = 1
 
-    /// Creates a value from its fields.
     package init(address: String, reason: String) { (self.address, self.reason) = (address, reason) }
 
     /// The address without its port, which differs for each connection.
@@ -47,7 +46,6 @@ package struct RefusedCallers: Sendable {
     /// Further hosts share one entry.
     private static let maxHosts = 64
 
-    /// Creates an empty list.
     package init() {}
 
     /// Counts a refusal.

@@ -27,9 +27,7 @@
 
     deinit { unsafe storage?.deallocate() }
 
-    /// The number of queued bytes.
     @inlinable package var count: Int { tail &- head }
-    /// Whether the queue is empty.
     @inlinable package var isEmpty: Bool { head == tail }
     /// How many more bytes fit into the queue.
     @inlinable package var writableCount: Int { limit &- count }

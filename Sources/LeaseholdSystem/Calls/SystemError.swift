@@ -1,13 +1,9 @@
 internal import CLeaseholdSystem
 
-/// A failed system call.
 package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The system call.
     package let call: SystemCall
-    /// The error number.
     package let code: Errno
 
-    /// Creates an error from a call and an error number.
     package init(call: SystemCall, code: Errno) {
         self.call = call
         self.code = code
@@ -26,14 +22,10 @@ package enum SystemCall: String, Hashable, Sendable {
 
 /// An error number of the operating system.
 package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
-    /// The number.
     package let rawValue: Int32
-    /// Creates an instance from its raw value.
     package init(rawValue: Int32) { self.rawValue = rawValue }
 
-    /// The call would block.
     package static var wouldBlock: Errno { Errno(rawValue: leasehold_error_would_block) }
-    /// A signal interrupted the call.
     package static var interrupted: Errno { Errno(rawValue: leasehold_error_interrupted) }
     /// Another socket is bound to the address.
     package static var addressInUse: Errno { Errno(rawValue: leasehold_error_address_in_use) }
@@ -43,21 +35,16 @@ package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConverti
     package static var connectionReset: Errno { Errno(rawValue: leasehold_error_connection_reset) }
     /// The reader has closed the pipe or socket.
     package static var brokenPipe: Errno { Errno(rawValue: leasehold_error_broken_pipe) }
-    /// The operation timed out.
     package static var timedOut: Errno { Errno(rawValue: leasehold_error_timed_out) }
     /// No such file or directory.
     package static var notFound: Errno { Errno(rawValue: leasehold_error_not_found) }
-    /// A file with this name exists.
     package static var fileExists: Errno { Errno(rawValue: leasehold_error_file_exists) }
-    /// No such process.
     package static var noSuchProcess: Errno { Errno(rawValue: leasehold_error_no_such_process) }
     /// This process has no such child.
     package static var noChildProcess: Errno { Errno(rawValue: leasehold_error_no_child_process) }
-    /// The device reported an error.
     package static var ioError: Errno { Errno(rawValue: leasehold_error_io) }
     /// The call does not accept an argument.
     package static var invalidArgument: Errno { Errno(rawValue: leasehold_error_invalid_argument) }
-    /// Permission denied.
     package static var permissionDenied: Errno { Errno(rawValue: leasehold_error_permission_denied) }
 
     /// Whether the file system or the user's quota is full.
@@ -68,7 +55,6 @@ package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConverti
         rawValue == leasehold_error_process_descriptors || rawValue == leasehold_error_system_descriptors
     }
 
-    /// The description by the operating system.
     package var description: String {
         var text = [CChar](repeating: 0, count: 128)
         unsafe text.withUnsafeMutableBufferPointer { buffer in

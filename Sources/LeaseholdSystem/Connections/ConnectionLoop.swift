@@ -88,7 +88,6 @@ package struct ConnectionLoop: ~Copyable {
         static var maxTag: Int { 1 << 24 }
     }
 
-    /// Creates a loop for up to this many connections.
     package init(maxConnections: Int) throws(SystemError) {
         let seed = try SystemRandom.next()
         poller = try Poller()
@@ -217,7 +216,6 @@ package struct ConnectionLoop: ~Copyable {
         return max(next - SystemClocks.monotonic, .zero)
     }
 
-    /// Handles the poller events of a connection.
     private mutating func handleReadiness(_ slot: Int, _ readiness: Readiness, _ events: inout [LoopEvent]) {
         switch table[slot].phase {
         case .free, .resolving: break
@@ -318,7 +316,6 @@ package struct ConnectionLoop: ~Copyable {
 
     // MARK: Registration and release
 
-    /// Registers a connection with the poller.
     mutating func registerInterest(_ slot: Int) -> SystemError? {
         let interest = table[slot].desiredInterest
         do throws(SystemError) {

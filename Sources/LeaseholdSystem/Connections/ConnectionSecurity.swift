@@ -25,7 +25,6 @@ package struct ListenerSecurity: Sendable {
         case httpClients
     }
 
-    /// Creates an instance from its fields.
     package init(context: TLSContext, acceptsPlaintext: Bool, callers: Callers, maxHandshakes: Int) {
         self.context = context
         self.acceptsPlaintext = acceptsPlaintext
@@ -41,7 +40,6 @@ package struct DialSecurity: Sendable {
     /// The ID of the node that must answer. Nil: any node.
     package var node: UInt64?
 
-    /// Creates an instance from its fields.
     package init(context: TLSContext, node: UInt64? = nil) {
         self.context = context
         self.node = node

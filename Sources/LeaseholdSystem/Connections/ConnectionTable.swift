@@ -26,7 +26,6 @@ internal import LeaseholdBase
         unsafe slots.deallocate()
     }
 
-    /// The number of slots in use.
     var count: Int { initializedCount - freeSlots.count - retiredSlots.count }
     var isFull: Bool { freeSlots.isEmpty && initializedCount == capacity }
 
@@ -56,7 +55,6 @@ internal import LeaseholdBase
         return initializedCount - 1
     }
 
-    /// Frees a slot.
     mutating func freeSlot(_ slot: Int) {
         self[slot].reset()
         retiredSlots.append(slot)

@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// An event of a ``ConnectionLoop``.
 package enum LoopEvent: Sendable {
     /// A listener accepted a connection. Contains the tag of the listener.
     case accepted(ConnectionID, listener: Int)
@@ -28,7 +27,6 @@ package enum DialFailure: Hashable, Sendable, CustomStringConvertible {
     case unresolvable
     /// The other side did not respond in time.
     case timedOut
-    /// A system call failed.
     case failed(SystemError)
     /// The TLS handshake has failed.
     case tls(TLSFailure)
@@ -56,7 +54,6 @@ package enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     case bufferBudgetExceeded
     /// The other side had not proved who it is, and a newer connection needed its room.
     case displaced
-    /// A system call failed.
     case failed(SystemError)
     /// TLS failed, for example because the received data cannot be decrypted.
     case tls(TLSFailure)

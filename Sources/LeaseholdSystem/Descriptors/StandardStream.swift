@@ -14,7 +14,6 @@ package struct StandardStream: Sendable {
     /// Standard error, for errors and logs.
     package static var error: StandardStream { StandardStream(descriptor: 2) }
 
-    /// Whether the stream is a terminal.
     package var isTerminal: Bool { leasehold_is_terminal(descriptor) == 1 }
 
     /// Writes all of the text. Returns false if that fails.

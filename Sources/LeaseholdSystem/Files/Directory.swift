@@ -9,7 +9,6 @@ package final class Directory: Sendable {
     package let path: String
     private let descriptor: FileDescriptor
 
-    /// Opens a directory.
     package init(_ path: String) throws(SystemError) {
         let flags = Int32(Int(leasehold_open_directory))
         descriptor = FileDescriptor(owning: try syscall(.open) { unsafe leasehold_open(path, flags, 0) })
@@ -45,7 +44,6 @@ package final class Directory: Sendable {
         _ = try syscall(.rename) { unsafe leasehold_rename_at(number, old, new) }
     }
 
-    /// Removes a file.
     package func remove(_ name: String) throws(SystemError) {
         _ = try syscall(.unlink) { unsafe leasehold_unlink_at(number, name) }
     }

@@ -26,7 +26,6 @@ package enum DirectoryLockError: Error, Hashable, Sendable, CustomStringConverti
 /// Some network file systems lock files across machines, but directories only on one machine or not at all. The file
 /// lock protects the directory there, and ``check()`` detects when the file was replaced.
 package struct DirectoryLock: ~Copyable, Sendable {
-    /// The locked directory.
     package let directory: Directory
     /// Whether the directory itself is locked, and not only its `lock` file.
     package let isDirectoryLocked: Bool

@@ -9,9 +9,7 @@ package enum DiskJob: Hashable, Sendable {
     case synchronize(file: Int32)
     /// Creates a durable file of zeros.
     case createFilled(path: String, size: Int)
-    /// Renames a file.
     case rename(from: String, to: String)
-    /// Removes a file.
     case remove(path: String)
     /// Makes the names in a directory durable.
     case synchronizeDirectory(path: String)
@@ -32,7 +30,6 @@ package enum DiskJob: Hashable, Sendable {
     }
 }
 
-/// The result of a ``DiskJob``.
 package struct DiskJobCompletion: Hashable, Sendable {
     /// The number that was passed to ``DiskThread/submit(_:number:)``.
     package let number: UInt64

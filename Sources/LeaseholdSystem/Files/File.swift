@@ -4,7 +4,6 @@ internal import CLeaseholdSystem
 package struct File: ~Copyable, Sendable {
     private let descriptor: FileDescriptor
 
-    /// How a file is opened.
     package enum Mode: Hashable, Sendable {
         /// Opens an existing file for reading.
         case read
@@ -40,7 +39,6 @@ package struct File: ~Copyable, Sendable {
         descriptor = FileDescriptor(owning: try syscall(.open) { unsafe leasehold_open(path, flags, 0o600) })
     }
 
-    /// Opens a file in an open directory.
     package init(_ name: String, in directory: Directory, _ mode: Mode) throws(SystemError) {
         let flags = Int32(mode.flags)
         descriptor = FileDescriptor(
@@ -112,7 +110,6 @@ package struct File: ~Copyable, Sendable {
     /// Like ``synchronizeData()``, with all metadata.
     package func synchronize() throws(SystemError) { _ = try syscall(.fsync) { leasehold_sync(number) } }
 
-    /// Changes the size of the file.
     package func truncate(to size: Int) throws(SystemError) {
         _ = try syscall(.truncate) { leasehold_truncate(number, Int64(size)) }
     }

@@ -63,12 +63,10 @@ package enum FileSystem {
         _ = try syscall(.rename) { unsafe leasehold_rename_without_replacing(old, new) }
     }
 
-    /// Removes a file.
     package static func remove(_ path: String) throws(SystemError) {
         _ = try syscall(.unlink) { unsafe leasehold_unlink(path) }
     }
 
-    /// Returns the target of a symbolic link.
     package static func linkTarget(of path: String) throws(SystemError) -> String {
         var target = [CChar](repeating: 0, count: 4097)
         let length = try syscall(.stat) { unsafe leasehold_link_target(path, &target, target.count - 1) }
@@ -101,7 +99,6 @@ package enum FileSystem {
         try file.synchronize()
     }
 
-    /// Returns the contents of a file.
     package static func readAll(_ path: String) throws(SystemError) -> [UInt8] {
         let file = try File(path, .read)
         var bytes: [UInt8] = []

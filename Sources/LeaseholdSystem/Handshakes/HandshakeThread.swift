@@ -68,7 +68,6 @@ package final class HandshakeThread: Sendable {
 
     deinit { state.withLockAndNotify { $0.isStopping = true } }
 
-    /// Starts the thread, unless it runs.
     func start() throws(SystemError) {
         guard !state.withLock({ exchange(&$0.isStarted, with: true) }) else { return }
         do { _ = try SystemThread(name: "lease-tls") { [state] in Self.run(state) } } catch {
@@ -118,7 +117,6 @@ package final class HandshakeThread: Sendable {
     /// The number of steps that were performed.
     var stepCount: Int { state.withLock { $0.stepCount } }
 
-    /// Adds the metrics of handshakes.
     package func writeMetrics(to page: inout MetricsPage) {
         let (waiting, steps, failures, used, paused) = state.withLock {
             ($0.jobs.count, $0.stepCount, $0.failureCount, $0.usedTime, $0.pausedTime)

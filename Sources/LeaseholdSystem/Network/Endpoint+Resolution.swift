@@ -8,7 +8,6 @@ struct SocketAddress: Sendable {
 
 /// Why an endpoint could not be resolved.
 package struct ResolutionError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The endpoint.
     package let endpoint: Endpoint
     /// The description by the system's resolver.
     package let reason: String

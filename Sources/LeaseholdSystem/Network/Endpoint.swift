@@ -31,7 +31,6 @@ package enum Endpoint: Hashable, Sendable, CustomStringConvertible {
         self = .internet(host: host, port: port)
     }
 
-    /// The text form.
     package var description: String {
         switch self {
         case .internet(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"

@@ -6,7 +6,6 @@ package enum ListenError: Error, Hashable, Sendable, CustomStringConvertible {
     case addressInUse(Endpoint)
     /// The endpoint has no address on this machine.
     case unresolvable(ResolutionError)
-    /// A system call failed.
     case failed(Endpoint, SystemError)
 
     /// An error message that names the endpoint.
@@ -28,7 +27,6 @@ package struct Listener: ~Copyable {
     /// How many connections the kernel queues between two turns.
     private static var backlog: Int32 { 4096 }
 
-    /// Opens a listener at an endpoint.
     package init(at endpoint: Endpoint) throws(ListenError) {
         let addresses: [SocketAddress]
         do { addresses = try endpoint.resolve() } catch { throw .unresolvable(error) }

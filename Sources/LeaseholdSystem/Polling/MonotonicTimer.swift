@@ -8,7 +8,6 @@ package import LeaseholdBase
 package struct MonotonicTimer: ~Copyable {
     let descriptor: FileDescriptor
 
-    /// Creates a timer that is not set.
     package init() throws(SystemError) {
         descriptor = FileDescriptor(owning: try syscall(.timerfd) { leasehold_timer_create() })
     }

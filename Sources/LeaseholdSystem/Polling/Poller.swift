@@ -47,7 +47,6 @@ struct Readiness: OptionSet, Hashable, Sendable {
         throw SystemError(call: .epoll, code: code)
     }
 
-    /// Returns an event of the last wait.
     func event(_ index: Int) -> (data: UInt64, readiness: Readiness) {
         precondition(index >= 0 && index < Self.maxEvents, "the event index is out of range")
         let event = unsafe events[index]

@@ -4,7 +4,6 @@ internal import CLeaseholdSystem
 package final class WakeUp: Sendable {
     private let descriptor: FileDescriptor
 
-    /// Creates a wake-up that is not signalled.
     package init() throws(SystemError) {
         descriptor = FileDescriptor(owning: try syscall(.eventfd) { leasehold_wake_up_create() })
     }

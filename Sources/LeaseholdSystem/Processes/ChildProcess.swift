@@ -17,12 +17,9 @@ package enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// A child process.
 package struct ChildProcess: Hashable, Sendable {
-    /// The process ID.
     package let id: Int32
 
-    /// Options for starting a child process.
     package struct Options: Sendable {
         /// The arguments, starting with the name of the program.
         package var arguments: [String]

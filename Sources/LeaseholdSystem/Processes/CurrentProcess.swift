@@ -1,8 +1,6 @@
 internal import CLeaseholdSystem
 
-/// The current process.
 package enum CurrentProcess {
-    /// The process ID.
     package static var id: Int32 { leasehold_process_id() }
 
     /// Returns the path of the running program.
@@ -37,7 +35,6 @@ package enum CurrentProcess {
         }
     }
 
-    /// The working directory.
     package static var workingDirectory: String {
         var path = [CChar](repeating: 0, count: 4097)
         guard unsafe leasehold_working_directory(&path, path.count) >= 0 else { return "." }

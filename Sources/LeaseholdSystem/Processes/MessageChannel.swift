@@ -6,10 +6,8 @@ internal import CLeaseholdSystem
 /// No call blocks. The kernel queues a few hundred unread messages and then rejects more.
 package struct MessageChannel: ~Copyable {
     let descriptor: FileDescriptor
-    /// The maximum size of a message in bytes.
     package static var maxMessageBytes: Int { 256 }
 
-    /// The result of ``receive()``.
     package enum ReceiveResult: Hashable, Sendable {
         case message([UInt8])
         /// No message is available.
@@ -18,7 +16,6 @@ package struct MessageChannel: ~Copyable {
         case closed
     }
 
-    /// Creates a pair of connected channels.
     package static func pair() throws(SystemError) -> ChannelPair {
         var ends: [Int32] = [-1, -1]
         _ = try syscall(.socketpair) { unsafe leasehold_channel_create(&ends) }
@@ -44,7 +41,6 @@ package struct MessageChannel: ~Copyable {
         }
     }
 
-    /// Receives the next message.
     package func receive() -> ReceiveResult {
         var bytes = [UInt8](repeating: 0, count: Self.maxMessageBytes)
         var wasReset = false
@@ -65,7 +61,6 @@ package struct MessageChannel: ~Copyable {
     }
 }
 
-/// Both ends of a channel.
 package struct ChannelPair: ~Copyable {
     /// The end for this process.
     package let near: MessageChannel

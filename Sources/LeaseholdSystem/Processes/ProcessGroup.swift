@@ -1,14 +1,11 @@
 internal import CLeaseholdSystem
 
-/// A process group.
 package struct ProcessGroup: Hashable, Sendable {
     /// The process ID of the group leader.
     package let id: Int32
 
-    /// Creates a group from its ID.
     package init(id: Int32) { self.id = id }
 
-    /// The group of this process.
     package static var current: ProcessGroup { ProcessGroup(id: leasehold_process_group()) }
 
     /// Sends a signal to the group. Returns false if it is empty.

@@ -2,16 +2,12 @@ internal import CLeaseholdSystem
 
 /// A snapshot of the machine's processes, with their parents and groups.
 package struct ProcessTable: Hashable, Sendable {
-    /// A process.
     package struct Entry: Hashable, Sendable {
-        /// The process ID.
         package let id: Int32
-        /// The process ID of the parent.
         package let parent: Int32
         /// The process group: the process ID of its leader.
         package let group: Int32
 
-        /// Creates an instance from its fields.
         package init(id: Int32, parent: Int32, group: Int32) {
             self.id = id
             self.parent = parent
@@ -24,7 +20,6 @@ package struct ProcessTable: Hashable, Sendable {
     /// The maximum number of processes that are read: the default number of process IDs.
     private static var maxEntries: Int { 1 << 16 }
 
-    /// Creates a table from its entries.
     package init(_ entries: [Entry]) { self.entries = entries }
 
     /// Reads the visible processes. Empty if the system does not list them.

@@ -16,7 +16,6 @@ package enum Signal: Hashable, Sendable {
     /// Stops a background process that writes to the terminal or changes its settings.
     case terminalOutput
 
-    /// The number of the signal.
     package var number: Int32 {
         switch self {
         case .terminate: leasehold_signal_terminate

@@ -2,7 +2,6 @@ package import LeaseholdBase
 
 /// Why a valid certificate does not identify its owner.
 package struct UnclearIdentity: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The reason.
     package let description: String
 }
 

@@ -15,9 +15,7 @@ package struct Certificate: Hashable, Sendable {
     package internal(set) var uris: [[UInt8]] = []
     /// The host names and IP addresses among the alternative names.
     package internal(set) var hosts: [String] = []
-    /// The beginning of its validity.
     package let validFrom: WallTime
-    /// The end of its validity.
     package let validUntil: WallTime
 
     /// Returns the certificates in the text of a PEM file. Needs a loaded library.
@@ -96,7 +94,6 @@ package struct Certificate: Hashable, Sendable {
         (validFrom, validUntil) = (.zero, WallTime(.max))
     }
 
-    /// The period in which it is valid.
     package var validity: CertificateValidity { CertificateValidity(from: validFrom, until: validUntil) }
 
     private static func wallTime(_ seconds: Int64) -> WallTime {

@@ -11,7 +11,6 @@ package struct CertificateFolder: Hashable, Sendable {
     /// The largest file that is read, in bytes.
     private static var maxFileBytes: Int { 1 << 20 }
 
-    /// The path of the folder.
     package let path: String
     /// The certificates of the trusted CAs, in PEM format.
     package let authorities: [UInt8]
@@ -63,7 +62,6 @@ package struct CertificateFolder: Hashable, Sendable {
         .invalidFile(path: "\(path)/\(name)", reason: reason)
     }
 
-    /// Creates a folder from the contents of its files.
     init(path: String, authorities: [UInt8], certificates: [UInt8], key: [UInt8]) {
         self.path = path
         self.authorities = authorities

@@ -18,12 +18,10 @@ package struct CertificateRequest: Hashable, Sendable {
 
     /// A certificate and its key, in PEM format.
     package struct Issued: Hashable, Sendable {
-        /// The certificate.
         package let certificate: [UInt8]
         /// The private key, in PKCS #8 format without a passphrase.
         package let key: [UInt8]
 
-        /// Creates an instance from its fields.
         package init(certificate: [UInt8], key: [UInt8]) {
             self.certificate = certificate
             self.key = key
@@ -43,7 +41,6 @@ package struct CertificateRequest: Hashable, Sendable {
     /// How long the certificate is valid from now on. It has expired if this is negative.
     package var lifetime: Nanoseconds
 
-    /// Creates a request.
     package init(role: Role, uri: String?, commonName: String, hosts: [String] = [], lifetime: Nanoseconds) {
         self.role = role
         self.uri = uri

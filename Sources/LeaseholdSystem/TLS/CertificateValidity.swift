@@ -1,13 +1,9 @@
 package import LeaseholdBase
 
-/// The period in which a certificate is valid.
 package struct CertificateValidity: Hashable, Sendable {
-    /// The beginning.
     package var from: WallTime
-    /// The end.
     package var until: WallTime
 
-    /// Creates an instance from its fields.
     package init(from: WallTime, until: WallTime) { (self.from, self.until) = (from, until) }
 
     /// The length of the period, in seconds.

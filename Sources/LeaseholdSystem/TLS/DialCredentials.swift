@@ -43,6 +43,5 @@ package struct HTTPCredentials: Sendable {
     /// For connections to the client ports of the nodes.
     package var dialing: TLSContext
 
-    /// Creates an instance from its fields.
     package init(accepting: TLSContext, dialing: TLSContext) { (self.accepting, self.dialing) = (accepting, dialing) }
 }

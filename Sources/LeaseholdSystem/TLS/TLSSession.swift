@@ -4,7 +4,6 @@ package import LeaseholdBase
 
 /// One end of a connection that uses TLS. It encrypts and decrypts in memory.
 @safe final class TLSSession {
-    /// The progress of a handshake.
     enum Handshake: Hashable {
         /// More data of the other side is needed.
         case needsInput

@@ -7,7 +7,6 @@ internal import CLeaseholdSystem
     private let raw: OpaquePointer
     private var value: Value
 
-    /// Creates a monitor for a value.
     package init(_ value: Value) {
         unsafe raw = leasehold_monitor_create()
         self.value = value

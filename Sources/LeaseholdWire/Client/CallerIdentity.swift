@@ -23,7 +23,6 @@ package enum CallerIdentity: Hashable, Sendable {
         }
     }
 
-    /// Decodes the body of a request.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let method = AuthenticationMethod(rawValue: try reader.byte())
@@ -47,7 +46,6 @@ package enum CallerStatus: UInt8, Hashable, Sendable {
     /// The caller has a right to some leases. Each request is still checked.
     case accepted = 2
 
-    /// Decodes the body of a response.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         guard let status = Self(rawValue: try reader.byte()) else { throw .unsupported }

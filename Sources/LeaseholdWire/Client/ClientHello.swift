@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// How a client authenticates.
 package enum AuthenticationMethod: UInt8, Hashable, Sendable {
     /// No credentials. The client's certificate decides, if it has one.
     case none = 0
@@ -32,7 +31,6 @@ package struct ClientHello: Hashable, Sendable {
     /// A secret for the authentication, at most ``WireLimits/credentialBytes``.
     package var credentials: [UInt8]
 
-    /// Memberwise initializer.
     package init(
         protocols: ProtocolRange = .current, cluster: ClusterID = .uninitialized,
         instance: ClientInstance, authentication: AuthenticationMethod = .none, credentials: [UInt8] = []
@@ -68,7 +66,6 @@ package struct ClientHello: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a frame's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         protocols = try ProtocolRange(decoding: &reader)

@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// The operation that a client requests.
 @frozen package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     /// Proposes a command. The body is what the log will contain.
     case command = 1
@@ -60,17 +59,14 @@ package import LeaseholdBase
 ///
 ///     | correlation u64 | timeout ms u32 | operation u8 | body …
 @frozen package struct ClientRequestHeader: Hashable, Sendable {
-    /// The encoded size in bytes.
     package static let byteCount = 13
 
     /// Identifies this attempt. The response has the same correlation ID. A client instance never reuses one (trap 21).
     package var correlation: CorrelationID
     /// How much longer the client waits. Whole milliseconds, rounded up.
     package var timeout: Nanoseconds
-    /// The requested operation.
     package var operation: RequestOperation
 
-    /// Memberwise initializer.
     @inlinable package init(correlation: CorrelationID, timeout: Nanoseconds, operation: RequestOperation) {
         self.correlation = correlation
         self.timeout = timeout
@@ -133,7 +129,6 @@ package struct GetRequest: ~Escapable {
     /// Only holders after this claim. Zero for all. A response contains at most a thousand.
     package let after: ClaimID
 
-    /// Decodes a request's body.
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
@@ -188,7 +183,6 @@ package struct ListRequest: ~Escapable {
     /// Whether the response should contain the principals of the holders. Only administrators get them.
     package let wantsPrincipals: Bool
 
-    /// Decodes a request's body.
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)

@@ -56,7 +56,6 @@ package import LeaseholdBase
 ///
 ///     | correlation u64 | log time u64 | renewal interval ms u32 | kind u8 | body …
 @frozen package struct ResponseHeader: Hashable, Sendable {
-    /// The encoded size in bytes.
     package static let byteCount = 21
 
     /// The correlation ID of the request.
@@ -65,10 +64,8 @@ package import LeaseholdBase
     package var logTime: LogTime
     /// The node asks for renewals no more often than this. Zero if there is no limit. Whole milliseconds.
     package var minRenewalInterval: Nanoseconds
-    /// The contents of the response.
     package var kind: ResponseKind
 
-    /// Memberwise initializer.
     @inlinable package init(
         correlation: CorrelationID, logTime: LogTime, minRenewalInterval: Nanoseconds = .zero, kind: ResponseKind
     ) {
@@ -101,7 +98,6 @@ package import LeaseholdBase
 
 /// A received response. It borrows the connection's buffer.
 package struct ClientResponseView: ~Escapable {
-    /// The header.
     package let header: ResponseHeader
     /// The body, with the layout of its kind.
     package let body: RawSpan
@@ -130,7 +126,6 @@ package struct Refusal: Hashable, Sendable {
     /// An explanation. May be empty.
     package var message: String
 
-    /// Memberwise initializer.
     package init(_ code: RefusalCode, retryAfter: Nanoseconds = .zero, message: String = "") {
         self.code = code
         self.retryAfter = retryAfter
@@ -149,7 +144,6 @@ package struct Refusal: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         code = RefusalCode(rawValue: try reader.uint16()) ?? .internalError

@@ -10,7 +10,6 @@ package struct FollowClaimsRequest: Hashable, Sendable {
     /// From 1 to 1,000 claims.
     package var claims: [ClaimID]
 
-    /// Creates a request.
     package init(claims: [ClaimID]) { self.claims = claims }
 
     /// Appends the request's body.
@@ -20,7 +19,6 @@ package struct FollowClaimsRequest: Hashable, Sendable {
         bytes.appendNoOptionalFields()
     }
 
-    /// Decodes a request's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let count = Int(try reader.uint16())
@@ -52,7 +50,6 @@ package enum FollowedClaims: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let ttl = try reader.nanoseconds()

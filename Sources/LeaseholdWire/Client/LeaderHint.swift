@@ -9,7 +9,6 @@ package struct LeaderHint: Hashable, Sendable {
     /// The leader's term. Of two hints, the one with the greater term is newer.
     package var term: Term
 
-    /// Memberwise initializer.
     package init(node: NodeID?, clientAddress: String, term: Term = .zero) {
         self.node = node
         self.clientAddress = clientAddress
@@ -38,7 +37,6 @@ package struct LeaderNotice: Hashable, Sendable {
     /// The new leader, or none.
     package var leader: LeaderHint
 
-    /// Creates a notice.
     package init(leader: LeaderHint) { self.leader = leader }
 
     /// Appends the message as a complete frame.
@@ -49,7 +47,6 @@ package struct LeaderNotice: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a frame's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         leader = try LeaderHint(decoding: &reader)
@@ -63,7 +60,6 @@ package struct LeaderNotice: Hashable, Sendable {
     /// Connects the pong with the ping. Never reused on a connection.
     package var correlation: CorrelationID
 
-    /// Creates a ping.
     @inlinable package init(correlation: CorrelationID) { self.correlation = correlation }
 
     /// Appends the message as a complete frame.
@@ -73,7 +69,6 @@ package struct LeaderNotice: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a frame's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         correlation = CorrelationID(try reader.uint64())
@@ -87,10 +82,8 @@ package struct Pong: Hashable, Sendable {
     package var correlation: CorrelationID
     /// The log time of the last entry that the node has applied.
     package var logTime: LogTime
-    /// The current leader.
     package var leader: LeaderHint
 
-    /// Memberwise initializer.
     package init(correlation: CorrelationID, logTime: LogTime, leader: LeaderHint) {
         self.correlation = correlation
         self.logTime = logTime
@@ -107,7 +100,6 @@ package struct Pong: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a frame's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         correlation = CorrelationID(try reader.uint64())

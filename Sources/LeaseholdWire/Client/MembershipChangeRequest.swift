@@ -4,14 +4,12 @@ package import LeaseholdBase
 ///
 /// Retries are safe. If the change is already complete, the response is the same.
 package struct MembershipChangeRequest: Hashable, Sendable {
-    /// The requested change.
     package var change: MembershipChange
     /// Whether to make the change even if the responsive voters would not be a quorum after it.
     package var isForced: Bool
     /// The command level that the program of a new member supports.
     package var supportedLevel: UInt64
 
-    /// Memberwise initializer.
     package init(_ change: MembershipChange, isForced: Bool = false, supportedLevel: UInt64 = 1) {
         self.change = change
         self.isForced = isForced
@@ -48,7 +46,6 @@ package struct MembershipChangeRequest: Hashable, Sendable {
         bytes.appendNoOptionalFields()
     }
 
-    /// Decodes a request's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         isForced = try reader.flag()
@@ -89,33 +86,26 @@ package struct MembershipChangeRequest: Hashable, Sendable {
     }
 }
 
-/// The members of the cluster.
 package struct MemberList: Hashable, Sendable {
-    /// A member and its role.
     package struct Item: Hashable, Sendable {
-        /// The member.
         package var member: Member
         /// Whether the member's vote counts, possibly only until the current change is complete.
         package var isVoter: Bool
 
-        /// The member's ID.
         package var node: NodeID { member.id }
         /// Where clients reach the member.
         package var clientAddress: String { member.clientAddress }
 
-        /// Memberwise initializer.
         package init(member: Member, isVoter: Bool) {
             self.member = member
             self.isVoter = isVoter
         }
     }
 
-    /// The cluster's ID.
     package var cluster: ClusterID
     /// All members, ordered by ID. At most ``WireLimits/statusMembers``.
     package var members: [Item]
 
-    /// Memberwise initializer.
     package init(cluster: ClusterID, members: [Item]) {
         self.cluster = cluster
         self.members = members
@@ -140,7 +130,6 @@ package struct MemberList: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         cluster = try reader.cluster()

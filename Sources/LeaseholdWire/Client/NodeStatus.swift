@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// A node's role in its cluster.
 package enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {
     /// Replicates the log and serves requests.
     case leader = 1
@@ -22,14 +21,12 @@ package enum NodeRole: UInt8, Hashable, Sendable, CaseIterable {
     }
 }
 
-/// A node's timing configuration.
 package struct NodeTiming: Hashable, Sendable {
     /// The heartbeat interval, in whole milliseconds.
     package var heartbeat: Nanoseconds
     /// The minimum election timeout, in whole milliseconds.
     package var electionTimeout: Nanoseconds
 
-    /// Memberwise initializer.
     package init(heartbeat: Nanoseconds, electionTimeout: Nanoseconds) {
         self.heartbeat = heartbeat
         self.electionTimeout = electionTimeout
@@ -38,16 +35,13 @@ package struct NodeTiming: Hashable, Sendable {
 
 /// A member of the cluster, as another node knows it.
 package struct MemberStatus: Hashable, Sendable {
-    /// The member's ID.
     package var node: NodeID
-    /// Whether the member votes.
     package var isVoter: Bool
     /// Where other nodes reach the member.
     package var peerAddress: String
     /// Where clients reach the member.
     package var clientAddress: String
 
-    /// Memberwise initializer.
     package init(node: NodeID, isVoter: Bool, peerAddress: String, clientAddress: String) {
         self.node = node
         self.isVoter = isVoter
@@ -60,11 +54,8 @@ package struct MemberStatus: Hashable, Sendable {
 package struct NodeStatus: Hashable, Sendable {
     /// The cluster's ID, or uninitialized.
     package var cluster: ClusterID
-    /// The node.
     package var identity: NodeIdentity
-    /// The node's role.
     package var role: NodeRole
-    /// The node's term.
     package var term: Term
     /// The leader, as far as the node knows.
     package var leader: NodeID?
@@ -74,7 +65,6 @@ package struct NodeStatus: Hashable, Sendable {
     package var commit: LogIndex
     /// The last index that the node has applied.
     package var applied: LogIndex
-    /// The node's process ID.
     package var process: UInt64
     /// Where clients reach the node.
     package var clientAddress: String
@@ -93,9 +83,7 @@ package struct NodeStatus: Hashable, Sendable {
     package var staleness: Nanoseconds
     /// How much longer the cluster grants no leases after it was restored from a backup. Zero outside of a quarantine.
     package var quarantine: Nanoseconds
-    /// The node's timing.
     package var timing: NodeTiming
-    /// How the node protects its connections.
     package var protection: ProtectionStatus
     /// Whether the space for the node's journal is nearly used up.
     package var isDiskLow: Bool
@@ -104,7 +92,6 @@ package struct NodeStatus: Hashable, Sendable {
     /// All members, ordered by ID. At most ``WireLimits/statusMembers`` are sent.
     package var members: [MemberStatus]
 
-    /// Memberwise initializer.
     package init(
         cluster: ClusterID, identity: NodeIdentity, role: NodeRole, term: Term, leader: NodeID?, last: LogIndex,
         commit: LogIndex, applied: LogIndex, process: UInt64, clientAddress: String, peerAddress: String,
@@ -183,7 +170,6 @@ package struct NodeStatus: Hashable, Sendable {
         bytes.appendNoOptionalFields()
     }
 
-    /// Decodes the body of a status response.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         cluster = try reader.cluster()

@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// How a node protects its connections.
 package enum ConnectionProtection: UInt8, Hashable, Sendable, CaseIterable {
     /// It does not use TLS, and only its own machine can connect.
     case local = 1
@@ -35,7 +34,6 @@ package struct ProtectionStatus: Hashable, Sendable {
     /// Why the node does not use the files that are now in a certificate folder. At most 512 bytes are sent.
     package var certificateRejection: String?
 
-    /// Memberwise initializer.
     package init(
         kind: ConnectionProtection?, certificateRemaining: Nanoseconds?, plaintextConnections: UInt32,
         certificateExpiresSoon: Bool = false, certificateRejection: String? = nil

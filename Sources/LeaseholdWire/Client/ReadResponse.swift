@@ -10,7 +10,6 @@ package import LeaseholdBase
     /// For how long the state may have been out of date. Zero for a linearizable read.
     package var staleness: Nanoseconds
 
-    /// Memberwise initializer.
     @inlinable package init(index: LogIndex, staleness: Nanoseconds = .zero) {
         self.index = index
         self.staleness = staleness
@@ -36,12 +35,9 @@ package import LeaseholdBase
 
 /// The response to a ``BearerTokensRequest``.
 package struct BearerTokensResponse: Hashable, Sendable {
-    /// The state that was read.
     package var metadata: ReadMetadata
-    /// The tokens.
     package var page: BearerTokenPage
 
-    /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
@@ -52,21 +48,17 @@ package struct BearerTokensResponse: Hashable, Sendable {
 
 /// The response to a ``GetRequest``.
 package struct LeaseResponse: Hashable, Sendable {
-    /// The state that was read.
     package var metadata: ReadMetadata
-    /// The lease.
     package var lease: LeaseView
     /// The last success of the lease's work, if it still counts.
     package var completion: RecentCompletion?
 
-    /// Memberwise initializer.
     package init(metadata: ReadMetadata, lease: LeaseView, completion: RecentCompletion? = nil) {
         self.metadata = metadata
         self.lease = lease
         self.completion = completion
     }
 
-    /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
@@ -78,21 +70,17 @@ package struct LeaseResponse: Hashable, Sendable {
 
 /// The response to a ``ListRequest``.
 package struct LeasePageResponse: Hashable, Sendable {
-    /// The state that was read.
     package var metadata: ReadMetadata
-    /// The leases.
     package var page: LeaseViewPage
     /// The principal of each holder in the page, lease by lease. Empty unless an administrator has requested them.
     package var principals: [String]
 
-    /// Memberwise initializer.
     package init(metadata: ReadMetadata, page: LeaseViewPage, principals: [String] = []) {
         self.metadata = metadata
         self.page = page
         self.principals = principals
     }
 
-    /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
@@ -128,7 +116,6 @@ package struct SettingsResponse: Hashable, Sendable {
         bytes.appendNoOptionalFields()
     }
 
-    /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         settings = .initial

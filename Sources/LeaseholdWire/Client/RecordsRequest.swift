@@ -7,7 +7,6 @@ package import LeaseholdBase
 package struct RecordsRequest: Hashable, Sendable {
     /// The name, or the prefix of the names. Not validated.
     package var name: String
-    /// Whether the name is a prefix.
     package var isPrefix = false
     /// Only names after this one. Empty for all.
     package var after = ""
@@ -33,7 +32,6 @@ package struct RecordsRequest: Hashable, Sendable {
         bytes.appendNoOptionalFields()
     }
 
-    /// Decodes a request's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         (isStale, isPrefix, wantsContent) = (try reader.flag(), try reader.flag(), try reader.flag())
@@ -47,18 +45,14 @@ package struct RecordsRequest: Hashable, Sendable {
 
 /// The response to a ``RecordsRequest``.
 package struct RecordsResponse: Hashable, Sendable {
-    /// The state that was read.
     package var metadata: ReadMetadata
-    /// The records.
     package var page: RecordPage
 
-    /// Memberwise initializer.
     package init(metadata: ReadMetadata, page: RecordPage) {
         self.metadata = metadata
         self.page = page
     }
 
-    /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)

@@ -10,9 +10,7 @@ package import LeaseholdBase
     package var valueBytes: UInt32
     /// The maximum number of claims in one renewal.
     package var renewalClaims: UInt16
-    /// The minimum TTL.
     package var shortestTTL: Nanoseconds
-    /// The maximum TTL.
     package var longestTTL: Nanoseconds
 
     /// Creates the limits. The defaults are those of a new cluster.
@@ -72,25 +70,19 @@ package import LeaseholdBase
 
 /// A node's response to a ``ClientHello``.
 package struct ServerHello: Hashable, Sendable {
-    /// The protocol version for this connection.
     package var protocolVersion: UInt16
-    /// The cluster's ID.
     package var cluster: ClusterID
-    /// The node's ID.
     package var node: NodeID
     /// How long the client may rely on a lease.
     package var validityRule: ValidityRule
-    /// The cluster's limits.
     package var limits: AdvertisedLimits
     /// The log time of the last entry that the node has applied. Clients send it in their requests.
     package var logTime: LogTime
-    /// The current leader.
     package var leader: LeaderHint
     /// The client's principal, as the node has verified it. Empty without an identity. The client names it in its
     /// commands.
     package var principal: String
 
-    /// Memberwise initializer.
     package init(
         protocolVersion: UInt16 = ProtocolRange.current.newest, cluster: ClusterID,
         node: NodeID, validityRule: ValidityRule = ValidityRule(), limits: AdvertisedLimits = AdvertisedLimits(),
@@ -127,7 +119,6 @@ package struct ServerHello: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a frame's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         protocolVersion = try reader.uint16()

@@ -4,7 +4,6 @@ package import LeaseholdBase
 package struct SnapshotReference: Hashable, Sendable {
     /// The last entry whose effect the snapshot contains.
     package var position: LogPosition
-    /// The size of the file in bytes.
     package var byteCount: Int
     /// The checksum of the file.
     package var checksum: UInt32
@@ -12,7 +11,6 @@ package struct SnapshotReference: Hashable, Sendable {
     /// The index of the last entry whose effect the snapshot contains.
     package var index: LogIndex { position.index }
 
-    /// Creates a reference.
     package init(position: LogPosition, byteCount: Int, checksum: UInt32) {
         self.position = position
         self.byteCount = byteCount
@@ -133,16 +131,13 @@ package enum SnapshotResponse: Hashable, Sendable {
     }
 }
 
-/// Bytes of a snapshot.
 package struct SnapshotPiece: Hashable, Sendable {
-    /// The snapshot.
     package var reference: SnapshotReference
     /// The offset of the bytes in the file.
     package var offset: Int
     /// The bytes. At least one.
     package var bytes: [UInt8]
 
-    /// Memberwise initializer.
     package init(reference: SnapshotReference, offset: Int, bytes: [UInt8]) {
         self.reference = reference
         self.offset = offset

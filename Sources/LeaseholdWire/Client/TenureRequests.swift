@@ -6,12 +6,10 @@ package import LeaseholdBase
 ///
 ///     | token u64 | name length u16 | name | optional fields …
 package struct TokenRequest: ~Escapable {
-    /// The token to check.
     package let token: FencingToken
     /// The lease's name, not validated.
     package let name: RawSpan
 
-    /// Decodes a request's body.
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
@@ -33,12 +31,9 @@ package struct TokenRequest: ~Escapable {
 
 /// The response to a ``TokenRequest``.
 package struct TokenResponse: Hashable, Sendable {
-    /// The state that was read.
     package var metadata: ReadMetadata
-    /// Whether the token is valid.
     package var validity: TokenValidity
 
-    /// Memberwise initializer.
     package init(metadata: ReadMetadata, validity: TokenValidity) {
         self.metadata = metadata
         self.validity = validity
@@ -60,7 +55,6 @@ package struct HistoryRequest: ~Escapable {
     /// The lease's name, not validated.
     package let name: RawSpan
 
-    /// Decodes a request's body.
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
@@ -79,12 +73,10 @@ package struct HistoryRequest: ~Escapable {
 
 /// The response to a ``HistoryRequest``.
 package struct HistoryResponse: Hashable, Sendable {
-    /// The state that was read.
     package var metadata: ReadMetadata
     /// The last tenures, newest first.
     package var tenures: [TenureView]
 
-    /// Memberwise initializer.
     package init(metadata: ReadMetadata, tenures: [TenureView]) {
         self.metadata = metadata
         self.tenures = tenures
@@ -102,12 +94,10 @@ package struct HistoryResponse: Hashable, Sendable {
 
 /// The claims that wait for a lease.
 package struct QueueResponse: Hashable, Sendable {
-    /// The state that was read.
     package var metadata: ReadMetadata
     /// The first thousand claims, in the order in which they will be granted.
     package var waiters: [QueueView.Waiter]
 
-    /// Memberwise initializer.
     package init(metadata: ReadMetadata, waiters: [QueueView.Waiter]) {
         self.metadata = metadata
         self.waiters = waiters

@@ -5,7 +5,6 @@ package import LeaseholdBase
     /// The voter that should lead. Nil for the one with the most complete log.
     package var target: NodeID?
 
-    /// Creates a request.
     @inlinable package init(target: NodeID?) { self.target = target }
 
     /// Appends the request's body.
@@ -14,7 +13,6 @@ package import LeaseholdBase
         bytes.appendNoOptionalFields()
     }
 
-    /// Decodes a request's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let id = try reader.uint64()

@@ -9,7 +9,6 @@ package struct ConnectionErrorMessage: Hashable, Sendable {
     /// An explanation of at most ``WireLimits/messageBytes`` bytes.
     package var message: String
 
-    /// Memberwise initializer.
     package init(code: ConnectionErrorCode, message: String, protocols: ProtocolRange = .current) {
         self.code = code
         self.protocols = protocols
@@ -26,7 +25,6 @@ package struct ConnectionErrorMessage: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a frame's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         code = ConnectionErrorCode(rawValue: try reader.uint16())

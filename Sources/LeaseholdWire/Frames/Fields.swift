@@ -91,7 +91,6 @@ extension [UInt8] {
         append(uint32: UInt32(clamping: Swift.max(0, rounded)))
     }
 
-    /// Appends a cluster ID.
     package mutating func append(cluster: ClusterID) {
         append(uint64: cluster.high)
         append(uint64: cluster.low)

@@ -55,24 +55,20 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
 /// everything after the checksum. So a damaged length is detected too, after at most 1 MiB of data (trap 44). The group
 /// is reserved for clusters with several logs. This build supports group 0.
 @frozen package struct FrameHeader: Hashable, Sendable {
-    /// The size of the header in bytes.
     package static let byteCount = 16
     /// The format that this build supports.
     package static let format: UInt8 = 1
 
-    /// The contents of the frame.
     package var kind: FrameKind
     /// The log that the frame is about.
     package var group: UInt32
 
-    /// Memberwise initializer.
     @inlinable package init(kind: FrameKind, group: UInt32 = 0) {
         self.kind = kind
         self.group = group
     }
 }
 
-/// Writes frames into a buffer.
 package enum FrameWriter {
     /// Starts a frame and returns its offset. Append the body, then call ``finish(at:in:)``.
     @inlinable package static func begin(_ kind: FrameKind, group: UInt32 = 0, in bytes: inout [UInt8]) -> Int {

@@ -7,7 +7,6 @@ package import LeaseholdBase
     /// The level that the cluster uses, as of the entries that the node has applied.
     package var active: UInt64
 
-    /// Memberwise initializer.
     @inlinable package init(supported: UInt64, active: UInt64) {
         self.supported = supported
         self.active = active
@@ -16,13 +15,11 @@ package import LeaseholdBase
     /// The levels of the first version.
     package static let first = CommandLevels(supported: 1, active: 1)
 
-    /// Appends the encoded levels.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: supported)
         bytes.append(uint64: active)
     }
 
-    /// Decodes the levels.
     @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         supported = try reader.uint64()

@@ -30,7 +30,6 @@ package enum ConnectionErrorCode: UInt16, Hashable, Sendable, CaseIterable {
     case tooManyConnections = 13
     /// The other side does not read the data sent to it.
     case slowReader = 14
-    /// The node is shutting down.
     case shuttingDown = 15
     /// Credentials are missing, or use an unknown method.
     case authentication = 16

@@ -2,12 +2,10 @@ package import LeaseholdBase
 
 /// Identifies a node and its data directory (trap 36).
 @frozen package struct NodeIdentity: Hashable, Sendable {
-    /// The node's ID.
     package var node: NodeID
     /// The data directory's incarnation. Unknown if the sender has not learned it yet.
     package var incarnation: Incarnation
 
-    /// Creates an identity.
     @inlinable package init(node: NodeID, incarnation: Incarnation) {
         self.node = node
         self.incarnation = incarnation
@@ -15,13 +13,11 @@ package import LeaseholdBase
 }
 
 extension NodeIdentity {
-    /// Appends the encoded identity.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: node.rawValue)
         bytes.append(uint64: incarnation.rawValue)
     }
 
-    /// Decodes an identity.
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         node = NodeID(try reader.uint64())
         incarnation = Incarnation(try reader.uint64())

@@ -2,12 +2,10 @@ package import LeaseholdBase
 
 /// A range of protocol versions that one side supports.
 @frozen package struct ProtocolRange: Hashable, Sendable {
-    /// The oldest supported version.
     package var oldest: UInt16
     /// The newest supported version. At least ``oldest``.
     package var newest: UInt16
 
-    /// Memberwise initializer.
     @inlinable package init(oldest: UInt16, newest: UInt16) {
         self.oldest = oldest
         self.newest = newest
@@ -30,7 +28,6 @@ package import LeaseholdBase
 }
 
 extension ProtocolRange {
-    /// Appends the encoded range.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint16: oldest)
         bytes.append(uint16: newest)
@@ -43,7 +40,6 @@ extension ProtocolRange {
         try self.init(decoding: &reader)
     }
 
-    /// Decodes a range.
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         oldest = try reader.uint16()
         newest = try reader.uint16()

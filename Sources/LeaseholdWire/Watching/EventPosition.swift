@@ -5,12 +5,10 @@ package import LeaseholdBase
 /// The events of a log entry are numbered from 0. The text form is `INDEX.ORDINAL`, or `INDEX` for the position after
 /// all events of an entry. So the index of a read is a position, too.
 @frozen package struct EventPosition: Hashable, Comparable, BitwiseCopyable, Sendable {
-    /// The index of the entry.
     package var index: LogIndex
     /// The number of the event within the entry.
     package var ordinal: UInt32
 
-    /// Creates the position of an event.
     @inlinable package init(index: LogIndex, ordinal: UInt32) {
         self.index = index
         self.ordinal = ordinal
@@ -24,12 +22,10 @@ package import LeaseholdBase
     /// The position before all events.
     package static let zero = EventPosition(index: .zero, ordinal: 0)
 
-    /// Whether the left position is earlier.
     @inlinable package static func < (left: EventPosition, right: EventPosition) -> Bool {
         left.index == right.index ? left.ordinal < right.ordinal : left.index < right.index
     }
 
-    /// Parses the text form.
     package init?(_ text: String) {
         let parts = text.split(at: ".", omittingEmptySubsequences: false)
         guard parts.count <= 2, let first = parts.first, let index = UInt64(first) else { return nil }
@@ -54,6 +50,5 @@ package import LeaseholdBase
 }
 
 extension EventPosition: CustomStringConvertible {
-    /// The text form.
     package var description: String { ordinal == .max ? "\(index)" : "\(index).\(ordinal)" }
 }

@@ -114,7 +114,6 @@ package struct WatchedEvents: ~Escapable {
     /// For how long the node's state may have been out of date.
     package var staleness: Nanoseconds
 
-    /// Memberwise initializer.
     @inlinable package init(through: EventPosition, applied: LogIndex, staleness: Nanoseconds) {
         self.through = through
         self.applied = applied
@@ -163,7 +162,6 @@ extension ServerPush {
     /// The total size of the processed frames in bytes, including their headers.
     package var bytes: UInt64
 
-    /// Creates an acknowledgement.
     @inlinable package init(bytes: UInt64) { self.bytes = bytes }
 
     /// Appends the message as a complete frame.
@@ -173,7 +171,6 @@ extension ServerPush {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a frame's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         bytes = try reader.uint64()

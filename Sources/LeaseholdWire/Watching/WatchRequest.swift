@@ -28,7 +28,6 @@ package import LeaseholdBase
         }
     }
 
-    /// Whether the text is a prefix.
     package var isPrefix: Bool {
         switch self {
         case .name, .record: false
@@ -54,7 +53,6 @@ package import LeaseholdBase
 /// The response is a ``WatchStartedResponse``. Events follow in ``ServerPush`` frames. The correlation ID of the
 /// request identifies the watch, which ends with the connection.
 package struct WatchRequest: ~Escapable {
-    /// Whether the text is a prefix.
     package let isPrefix: Bool
     /// Whether the watch is of records.
     package let isOfRecords: Bool
@@ -63,7 +61,6 @@ package struct WatchRequest: ~Escapable {
     /// The client needs all events after this position. Nil to start with new events.
     package let position: EventPosition?
 
-    /// Decodes a request's body.
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
@@ -101,7 +98,6 @@ package struct WatchRequest: ~Escapable {
     /// The correlation ID of the watch's request.
     package var watch: CorrelationID
 
-    /// Creates a request.
     @inlinable package init(watch: CorrelationID) { self.watch = watch }
 
     /// Appends the request's body.
@@ -110,7 +106,6 @@ package struct WatchRequest: ~Escapable {
         bytes.appendNoOptionalFields()
     }
 
-    /// Decodes a request's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         watch = CorrelationID(try reader.uint64())
@@ -129,7 +124,6 @@ package struct WatchRequest: ~Escapable {
     /// The watch will receive all events after this position.
     package var position: EventPosition
 
-    /// Memberwise initializer.
     @inlinable package init(topic: UInt64, position: EventPosition) {
         self.topic = topic
         self.position = position
@@ -146,7 +140,6 @@ package struct WatchRequest: ~Escapable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         topic = try reader.uint64()

@@ -10,15 +10,12 @@ package import LeaseholdBase
 /// The size is that of the whole event. The kinds are 1 queued, 2 granted, 3 updated and 4 ended. Only ended events
 /// have a reason. The value of 5 created, 6 written and 7 deleted is a record.
 package struct WatchedEvent: Hashable, Sendable {
-    /// What happened.
     package var kind: EventKind
     /// The event's position in the watch. A watch that continues after it misses nothing.
     package var position: EventPosition
     /// The leader's wall clock at the time of the event. Informational only.
     package var wallTime: WallTime
-    /// The name of the lease.
     package var name: String
-    /// The claim.
     package var claim: ClaimID
     /// The claim's fencing token. Zero if the claim never held the lease.
     package var token: FencingToken
@@ -31,7 +28,6 @@ package struct WatchedEvent: Hashable, Sendable {
     /// The record as the entry has left it. Only for events of records.
     package var record: StoredRecord?
 
-    /// Memberwise initializer.
     package init(
         kind: EventKind, position: EventPosition, wallTime: WallTime = .zero, name: String, claim: ClaimID,
         token: FencingToken, holder: String, value: [UInt8] = [], note: EndNote? = nil
@@ -49,7 +45,6 @@ package struct WatchedEvent: Hashable, Sendable {
 
     /// The offset of the name's length. The name follows.
     private static let nameOffset = 40
-    /// The minimum size of an event in bytes.
     package static let minBytes = nameOffset + 6
 
     /// The maximum size of the event of a claim, in bytes.
@@ -115,7 +110,6 @@ package struct WatchedEvent: Hashable, Sendable {
         return value + 8 <= event.byteCount ? event.word(at: value) : nil
     }
 
-    /// Decodes an event.
     package init(decoding event: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(event)
         guard Int(try reader.uint16()) == event.byteCount else { throw .invalid }

@@ -23,9 +23,7 @@ package enum Wait: Hashable, Sendable {
     }
 }
 
-/// The parameters of an acquire.
 package struct Acquire: Hashable, Sendable {
-    /// The lease name.
     package var name: String
     /// A label for people. Two claims with the same label are separate claims (trap 64).
     package var holder: String
@@ -49,7 +47,6 @@ package struct Acquire: Hashable, Sendable {
     /// Whether a grant is answered with the record of the lease (``GrantedRecord``).
     package var wantsRecord = false
 
-    /// Creates a value from its fields.
     package init(
         name: String, holder: String, ttl: Nanoseconds, value: [UInt8] = [], capacity: UInt32 = 1,
         wait: Wait = .none, lockDelay: Nanoseconds = .zero, budget: BudgetRule? = nil,

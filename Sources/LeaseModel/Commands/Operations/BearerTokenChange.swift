@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// A change of the bearer tokens of a cluster.
 package enum BearerTokenChange: Hashable, Sendable {
     /// Creates a token for a client. The caller keeps the secret. Another token with the same hash and principal is
     /// returned instead, so that the command can be repeated.

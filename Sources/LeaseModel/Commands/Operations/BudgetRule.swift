@@ -48,7 +48,6 @@ package struct BudgetRule: Hashable, Sendable {
     /// one to leave.
     package var member: ClaimID?
 
-    /// Creates a value from its fields.
     package init(of service: String, _ limit: Limit, member: ClaimID? = nil) {
         self.service = service
         self.limit = limit

@@ -8,7 +8,6 @@ package struct Cancel: Hashable, Sendable {
     /// client has already received is not found.
     package var name: String
 
-    /// Creates a value from its fields.
     package init(target: RequestID, name: String) {
         self.target = target
         self.name = name

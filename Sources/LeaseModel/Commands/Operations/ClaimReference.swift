@@ -1,13 +1,10 @@
 package import LeaseholdBase
 
-/// Identifies a claim.
 package struct ClaimReference: Hashable, Sendable {
-    /// The claim.
     package var id: ClaimID
     /// The lease that the claim must belong to. An empty name matches any lease.
     package var name: String
 
-    /// Creates a value from its fields.
     package init(id: ClaimID, name: String = "") {
         self.id = id
         self.name = name

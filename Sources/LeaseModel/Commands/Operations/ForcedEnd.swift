@@ -23,7 +23,6 @@ package struct ForcedEnd: Hashable, Sendable {
     /// The reason: up to 255 bytes of printable text.
     package var note: String
 
-    /// Creates a value from its fields.
     package init(claim: ClaimReference, mode: ForcedEndMode, by: String, note: String = "") {
         self.claim = claim
         self.mode = mode

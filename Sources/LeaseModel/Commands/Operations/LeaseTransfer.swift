@@ -7,7 +7,6 @@ package struct LeaseTransfer: Hashable, Sendable {
     /// A claim that waits for the same lease.
     package var successor: ClaimID
 
-    /// Creates a value from its fields.
     package init(claim: ClaimReference, successor: ClaimID) {
         self.claim = claim
         self.successor = successor

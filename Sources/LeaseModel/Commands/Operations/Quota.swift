@@ -7,7 +7,6 @@ package struct Quota: Hashable, Sendable {
     /// The maximum number of claims, or nil for no limit.
     package var maxClaims: UInt32?
 
-    /// Creates a value from its fields.
     package init(prefix: String, maxClaims: UInt32?) {
         self.prefix = prefix
         self.maxClaims = maxClaims

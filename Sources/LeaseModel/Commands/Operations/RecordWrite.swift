@@ -14,7 +14,6 @@ package struct RecordWrite: Hashable, Sendable {
         case keep(ClaimID)
         /// Extends the claim by a TTL, which replaces its own.
         case renew(ClaimID, ttl: Nanoseconds)
-        /// Releases the claim.
         case release(ClaimID)
         /// Releases the claim, and records that its work has succeeded.
         case complete(ClaimID)
@@ -26,7 +25,6 @@ package struct RecordWrite: Hashable, Sendable {
         case vacate
     }
 
-    /// The lease name.
     package var name: String
     /// The new content, up to ``Limits/recordBytes``. Nil deletes the record.
     package var content: [UInt8]?
@@ -39,7 +37,6 @@ package struct RecordWrite: Hashable, Sendable {
     /// The new ``StoredRecord/flags``.
     package var flags: UInt64
 
-    /// Creates a value from its fields.
     package init(
         name: String, content: [UInt8]?, version: UInt64? = nil, claim: ClaimAction = .none, ttl: Nanoseconds? = nil,
         flags: UInt64 = 0

@@ -2,7 +2,6 @@ package import LeaseholdBase
 
 /// One claim in a renewal.
 package struct Renewal: Hashable, Sendable {
-    /// The claim.
     package var claimID: ClaimID
     /// The lease that the claim must belong to. An empty name matches any lease.
     package var name: String
@@ -12,7 +11,6 @@ package struct Renewal: Hashable, Sendable {
     /// first in their renewal.
     package var wantsRecord = false
 
-    /// Creates a value from its fields.
     package init(claimID: ClaimID, name: String = "", principal: String = "") {
         self.claimID = claimID
         self.name = name
@@ -39,7 +37,6 @@ package struct RenewalView: ~Escapable {
 
 /// The claims of a renewal, read in place.
 package struct RenewalsView: ~Escapable {
-    /// The number of claims.
     package let count: Int
     /// The claims, encoded one after the other. They are known to be well-formed.
     package let items: RawSpan

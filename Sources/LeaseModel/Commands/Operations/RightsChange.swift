@@ -1,12 +1,10 @@
 internal import LeaseholdBase
 
-/// A change of the rights of a cluster.
 package enum RightsChange: Hashable, Sendable {
     /// Replaces all rules, if they still have the version that the new list was made from.
     case setRules([RightsRule], replacing: UInt64)
     /// Denies everything to a principal.
     case block(String)
-    /// Ends a block.
     case unblock(String)
 }
 

@@ -1,13 +1,11 @@
 package import LeaseholdBase
 
-/// A new value for a setting.
 package struct SettingChange: Hashable, Sendable {
     /// The number of the setting; see ``SettingKey``.
     package var key: UInt16
     /// The value. Durations are in nanoseconds.
     package var value: UInt64
 
-    /// Creates a value from its fields.
     package init(_ key: SettingKey, _ value: UInt64) {
         self.key = key.rawValue
         self.value = value

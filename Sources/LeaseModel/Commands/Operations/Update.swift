@@ -2,12 +2,10 @@ internal import LeaseholdBase
 
 /// A new value for a claim.
 package struct Update: Hashable, Sendable {
-    /// The claim.
     package var claim: ClaimReference
     /// The value; up to 4 KiB.
     package var value: [UInt8]
 
-    /// Creates a value from its fields.
     package init(claim: ClaimReference, value: [UInt8]) {
         self.claim = claim
         self.value = value

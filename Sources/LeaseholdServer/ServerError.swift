@@ -1,5 +1,4 @@
 internal import LeaseholdJournal
-internal import LeaseholdSystem
 
 /// Why a node could not start, or why it has stopped without a request.
 package enum ServerError: Error, Sendable, CustomStringConvertible {

@@ -1,5 +1,4 @@
 internal import LeaseModel
-internal import LeaseholdBase
 
 /// Invariants that hold between any two entries. Tests and the simulator check them after every step.
 extension StateMachine {

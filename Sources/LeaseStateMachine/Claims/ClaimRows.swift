@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 
 /// A doubly linked list of a lease's claims in one phase, in the order of their IDs.

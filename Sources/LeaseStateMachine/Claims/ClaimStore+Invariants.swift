@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 
 extension ClaimStore {

@@ -1,4 +1,3 @@
-import LeaseModel
 import LeaseholdBase
 
 /// Branches of the state machine that simulator runs must cover.

@@ -1,5 +1,4 @@
 internal import LeaseholdBase
-internal import LeaseholdSystem
 
 /// The leases that the current task holds in `withLease` and `lead`. A task that waits for one of them waits for itself.
 ///

@@ -1,4 +1,3 @@
-internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdSystem
 

@@ -1,5 +1,4 @@
 internal import LeaseholdBase
-internal import LeaseholdClientCore
 internal import LeaseholdSystem
 
 /// Connects a ``ClientLoop`` to a simulated environment.

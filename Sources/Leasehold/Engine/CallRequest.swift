@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 

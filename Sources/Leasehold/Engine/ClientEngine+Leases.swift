@@ -1,7 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdSystem
 
 /// Tenures: from the grant to the end. ``TenureRegistry`` decides, and the engine reports events and cancels bodies.
 extension ClientEngine {

@@ -1,6 +1,5 @@
 internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdSystem
 
 /// Watches: from the core to the tasks that read them.
 extension ClientEngine {

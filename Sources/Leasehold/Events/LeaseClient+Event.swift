@@ -1,5 +1,3 @@
-internal import LeaseholdBase
-
 extension LeaseClient {
     /// Receives the events of a client. Attach logging, metrics or tracing here.
     ///

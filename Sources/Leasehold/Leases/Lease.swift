@@ -1,7 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdSystem
 
 /// A lease that this client was granted: one tenure, from the grant to its end.
 ///

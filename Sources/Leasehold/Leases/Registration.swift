@@ -1,5 +1,4 @@
 internal import LeaseModel
-internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdSystem
 

@@ -1,6 +1,4 @@
-internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdWire
 
 /// The holder of an exclusive lease, and its changes: see ``LeaseClient/leaderChanges(of:)``.
 ///

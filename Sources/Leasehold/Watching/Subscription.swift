@@ -1,6 +1,3 @@
-internal import LeaseModel
-internal import LeaseholdBase
-internal import LeaseholdClientCore
 internal import LeaseholdSystem
 internal import LeaseholdWire
 

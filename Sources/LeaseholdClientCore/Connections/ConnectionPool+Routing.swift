@@ -1,5 +1,4 @@
 import LeaseholdBase
-import LeaseholdWire
 
 /// Where requests can go, and when the connections need attention.
 extension ConnectionPool {

@@ -1,5 +1,4 @@
 import LeaseholdBase
-import LeaseholdWire
 
 /// Identifies one dial of one endpoint, so that a report about an older dial is ignored.
 @frozen package struct EndpointID: Hashable, Sendable {

@@ -1,6 +1,4 @@
-import LeaseModel
 package import LeaseholdBase
-import LeaseholdWire
 
 /// A client without I/O: it decides what to send to which node and when, and which leases the client holds.
 ///

@@ -1,6 +1,4 @@
-import LeaseModel
 package import LeaseholdBase
-import LeaseholdWire
 
 /// Managed leases: those that the client renews until they are lost or released.
 extension ClientCore {

@@ -1,6 +1,5 @@
 package import LeaseModel
 package import LeaseholdBase
-import LeaseholdWire
 
 /// Transfers of a lease to a queued claim.
 extension ClientCore {

@@ -1,6 +1,5 @@
 import LeaseModel
 import LeaseholdBase
-import LeaseholdWire
 
 /// The claims that the client renews, and when: held leases, and acquires in the queue.
 struct LeaseTable: Sendable {

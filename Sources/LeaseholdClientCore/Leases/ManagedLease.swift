@@ -1,4 +1,3 @@
-import LeaseModel
 import LeaseholdBase
 
 /// A claim that the client renews: a lease that it holds, or an acquire in the queue.

@@ -1,4 +1,3 @@
-internal import LeaseModel
 package import LeaseholdBase
 package import LeaseholdWire
 

@@ -1,4 +1,3 @@
-import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
 

@@ -1,6 +1,5 @@
 import LeaseModel
 import LeaseholdBase
-import LeaseholdWire
 
 /// The requests that are not completed yet: their slots, their timers, and the limits on new requests and retries.
 ///

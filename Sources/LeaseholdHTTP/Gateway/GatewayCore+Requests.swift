@@ -1,7 +1,6 @@
 package import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdReports
-internal import LeaseholdWire
 
 /// Requests and responses.
 extension GatewayCore {

@@ -1,4 +1,3 @@
-internal import LeaseholdBase
 package import LeaseholdReplica
 package import LeaseholdSystem
 

@@ -1,4 +1,3 @@
-internal import LeaseholdBase
 package import LeaseholdSystem
 
 /// How a node responds to signals.

@@ -1,5 +1,4 @@
 internal import CLeaseholdSystem
-internal import LeaseholdBase
 
 /// A file operation that would block an event loop for too long.
 package enum DiskJob: Hashable, Sendable {

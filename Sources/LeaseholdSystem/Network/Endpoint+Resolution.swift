@@ -1,5 +1,4 @@
 internal import CLeaseholdSystem
-internal import LeaseholdBase
 
 /// A socket address in the form of the kernel.
 struct SocketAddress: Sendable {

@@ -1,5 +1,3 @@
-internal import LeaseholdBase
-
 /// Resolves names on separate threads, so that an unresponsive name server cannot delay heartbeats.
 ///
 /// Names are resolved in parallel, so that a slow one does not delay the others. A thread ends

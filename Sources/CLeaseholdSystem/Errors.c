@@ -15,7 +15,6 @@ const int32_t leasehold_error_address_in_use = EADDRINUSE;
 const int32_t leasehold_error_connection_refused = ECONNREFUSED;
 const int32_t leasehold_error_connection_reset = ECONNRESET;
 const int32_t leasehold_error_broken_pipe = EPIPE;
-const int32_t leasehold_error_timed_out = ETIMEDOUT;
 const int32_t leasehold_error_not_found = ENOENT;
 const int32_t leasehold_error_file_exists = EEXIST;
 const int32_t leasehold_error_no_space = ENOSPC;
@@ -26,7 +25,6 @@ const int32_t leasehold_error_io = EIO;
 const int32_t leasehold_error_invalid_argument = EINVAL;
 const int32_t leasehold_error_process_descriptors = EMFILE;
 const int32_t leasehold_error_system_descriptors = ENFILE;
-const int32_t leasehold_error_permission_denied = EACCES;
 
 void leasehold_error_text(int32_t number, char *buffer, size_t capacity) {
 #ifdef __GLIBC__

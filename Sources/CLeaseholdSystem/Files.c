@@ -50,14 +50,6 @@ int32_t leasehold_sync(int32_t descriptor) {
 #endif
 }
 
-int32_t leasehold_allocate(int32_t descriptor, int64_t size) {
-#ifdef __linux__
-    return -posix_fallocate(descriptor, 0, size);
-#else
-    return leasehold_truncate(descriptor, size);
-#endif
-}
-
 int32_t leasehold_truncate(int32_t descriptor, int64_t size) { return (int32_t)checked(ftruncate(descriptor, size)); }
 
 int64_t leasehold_size(int32_t descriptor) {

@@ -29,21 +29,14 @@ package struct ForwardedRequest: ~Escapable {
     @_lifetime(copy frameBody)
     package init(decoding frameBody: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(frameBody)
-        let correlation = CorrelationID(try reader.uint64())
-        let remaining = try reader.milliseconds()
-        let operation = RequestOperation(rawValue: try reader.byte())
-        let principal = try reader.slice(Int(try reader.byte()))
-        let bearerToken = BearerTokenID(try reader.uint64())
-        let actingNode = NodeID(try reader.uint64())
+        correlation = CorrelationID(try reader.uint64())
+        timeout = try reader.milliseconds()
+        operation = RequestOperation(rawValue: try reader.byte())
+        principal = try reader.slice(Int(try reader.byte()))
+        bearerToken = BearerTokenID(try reader.uint64())
+        actingNode = NodeID(try reader.uint64())
         try reader.skipOptionalFields()
-        let body = try reader.slice(reader.remaining)
-        self.correlation = correlation
-        self.timeout = remaining
-        self.operation = operation
-        self.principal = principal
-        self.bearerToken = bearerToken
-        self.actingNode = actingNode
-        self.body = body
+        body = try reader.slice(reader.remaining)
     }
 
     /// Appends a request as a complete frame.

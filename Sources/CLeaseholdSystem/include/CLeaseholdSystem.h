@@ -18,7 +18,6 @@ extern const int32_t leasehold_error_address_in_use;
 extern const int32_t leasehold_error_connection_refused;
 extern const int32_t leasehold_error_connection_reset;
 extern const int32_t leasehold_error_broken_pipe;
-extern const int32_t leasehold_error_timed_out;
 extern const int32_t leasehold_error_not_found;
 extern const int32_t leasehold_error_file_exists;
 extern const int32_t leasehold_error_no_space;
@@ -29,7 +28,6 @@ extern const int32_t leasehold_error_io;
 extern const int32_t leasehold_error_invalid_argument;
 extern const int32_t leasehold_error_process_descriptors;
 extern const int32_t leasehold_error_system_descriptors;
-extern const int32_t leasehold_error_permission_denied;
 
 // Writes the null-terminated description of an error number to the buffer.
 void leasehold_error_text(int32_t number, char *buffer, size_t capacity);
@@ -153,7 +151,6 @@ long leasehold_read_at(int32_t descriptor, void *buffer, size_t count, int64_t o
 long leasehold_write_at(int32_t descriptor, const void *buffer, size_t count, int64_t offset);
 int32_t leasehold_sync_data(int32_t descriptor);
 int32_t leasehold_sync(int32_t descriptor);
-int32_t leasehold_allocate(int32_t descriptor, int64_t size);
 int32_t leasehold_truncate(int32_t descriptor, int64_t size);
 int64_t leasehold_size(int32_t descriptor);
 // Returns 1 if only the owner of an open file can read it, else 0.

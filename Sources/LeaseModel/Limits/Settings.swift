@@ -46,31 +46,6 @@ package struct Settings: Hashable, Sendable {
         retention: .seconds(600), pulse: .milliseconds(500), claims: 16_000_000, instances: 1_000_000,
         requestsPerInstance: 16_384, requests: 8_000_000, endedClaims: 262_144, claimsPerLease: 20_000,
         claimsPerPrincipal: 16_000_000, tenuresPerLease: 16, tenures: 100_000, valueBytes: 1 << 30)
-
-    package init(
-        level: UInt64, expirationsPerEntry: UInt64, ttlMinimum: Nanoseconds, ttlMaximum: Nanoseconds,
-        retention: Nanoseconds, pulse: Nanoseconds, claims: UInt64, instances: UInt64, requestsPerInstance: UInt64,
-        requests: UInt64, endedClaims: UInt64, claimsPerLease: UInt64, claimsPerPrincipal: UInt64,
-        tenuresPerLease: UInt64,
-        tenures: UInt64, valueBytes: UInt64
-    ) {
-        self.level = level
-        self.expirationsPerEntry = expirationsPerEntry
-        self.ttlMinimum = ttlMinimum
-        self.ttlMaximum = ttlMaximum
-        self.retention = retention
-        self.pulse = pulse
-        self.claims = claims
-        self.instances = instances
-        self.requestsPerInstance = requestsPerInstance
-        self.requests = requests
-        self.endedClaims = endedClaims
-        self.claimsPerLease = claimsPerLease
-        self.claimsPerPrincipal = claimsPerPrincipal
-        self.tenuresPerLease = tenuresPerLease
-        self.tenures = tenures
-        self.valueBytes = valueBytes
-    }
 }
 
 /// The number of a setting in encoded commands and snapshots. Numbers are never reused.

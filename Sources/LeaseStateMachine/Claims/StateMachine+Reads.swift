@@ -4,21 +4,13 @@ package import LeaseholdBase
 /// Reads. They reflect the state at ``StateMachine/appliedIndex`` and never show expired claims, even if their
 /// expiration is not recorded yet.
 extension StateMachine {
-    /// A lease with its holders. To read further pages, pass the last claim of the previous one.
-    /// - Complexity: O(holders shown), or O(claims of the lease) if an expiration is due.
-    package func lease(named name: RawSpan, after claim: ClaimID = ClaimID(0)) -> LeaseView {
-        guard let slot = claimStore.lease(named: name), isVisible(slot) else {
-            return LeaseView(
-                name: Text.string(name), capacity: 1, holders: [], waiterCount: 0,
-                recordVersion: recordVersion(ofLeaseNamed: name))
-        }
-        return view(ofLease: slot, after: claim).view
-    }
-
-    /// A lease with its holders. To read further pages, pass the last claim of the previous one.
+    /// The decoded result of ``encodeLease(named:after:into:)``. For tests.
     package func lease(named name: String, after claim: ClaimID = ClaimID(0)) -> LeaseView {
-        let bytes = Array(name.utf8)
-        return unsafe lease(named: bytes.span.bytes, after: claim)
+        let name = Array(name.utf8)
+        var bytes: [UInt8] = []
+        unsafe encodeLease(named: name.span.bytes, after: claim, into: &bytes)
+        var reader = unsafe ByteReader(bytes.span.bytes)
+        do { return try LeaseView(decoding: &reader) } catch { preconditionFailure("an encoded view is valid") }
     }
 
     /// The TTL of a claim that waits in a queue and belongs to a principal. Nil for any other claim.
@@ -30,7 +22,8 @@ extension StateMachine {
         return claimStore.claims[slot].ttl
     }
 
-    /// Appends the encoded view of a lease without creating the view.
+    /// Appends the encoded ``LeaseView`` of a lease. To read further holders, pass the last claim of the previous view.
+    /// - Complexity: O(holders shown), or O(claims of the lease) if an expiration is due.
     package func encodeLease(named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]) {
         guard let slot = claimStore.lease(named: name), isVisible(slot) else {
             bytes.append(shortBytes: name)
@@ -71,24 +64,20 @@ extension StateMachine {
         return .notCurrent(newest: newest)
     }
 
-    /// One page of the leases whose names begin with `prefix` and come after `after`, in byte order. A page ends after
-    /// `limit` leases or about `maxBytes` of their encoding.
-    /// - Complexity: O(size of the page + expired claims skipped).
+    /// The decoded result of ``encodeList(prefix:after:limit:maxBytes:includesPrincipals:into:)``. For tests and the
+    /// simulator.
     package func list(prefix: String, after: String = "", limit: Int, maxBytes: Int = 512 << 10) -> LeaseViewPage {
-        let prefix = Array(prefix.utf8)
-        let after = Array(after.utf8)
-        var leases: [LeaseView] = []
-        let (hasMore, _) = unsafe visitLeases(
-            prefix: prefix.span.bytes, after: after.span.bytes, limit: limit, maxBytes: maxBytes
-        ) { slot in
-            let (view, count) = view(ofLease: slot)
-            leases.append(view)
-            return count
-        }
-        return LeaseViewPage(leases: leases, hasMore: hasMore, index: appliedIndex)
+        let (prefix, after) = (Array(prefix.utf8), Array(after.utf8))
+        var bytes: [UInt8] = []
+        unsafe encodeList(
+            prefix: prefix.span.bytes, after: after.span.bytes, limit: limit, maxBytes: maxBytes, into: &bytes)
+        var reader = unsafe ByteReader(bytes.span.bytes)
+        do { return try LeaseViewPage(decoding: &reader) } catch { preconditionFailure("an encoded page is valid") }
     }
 
-    /// Appends the encoded page that ``list(prefix:after:limit:maxBytes:)`` returns, without creating it.
+    /// Appends one ``LeaseViewPage`` of the leases whose names begin with `prefix` and come after `after`, in byte order.
+    /// A page ends after `limit` leases or about `maxBytes` of their encoding.
+    /// - Complexity: O(size of the page + expired claims skipped).
     /// - Parameter includesPrincipals: Appends the principal of each holder in the page, with a two-byte length.
     /// - Returns: How many claims it has examined to find those that have expired.
     @discardableResult
@@ -191,23 +180,6 @@ extension StateMachine {
             next = row.next
         }
         return bytes
-    }
-
-    private func view(ofLease lease: LeaseSlot, after claim: ClaimID = ClaimID(0)) -> (view: LeaseView, bytes: Int) {
-        var holders: [LeaseView.Holder] = []
-        let bytes = visitHolders(ofLease: lease, after: claim) { slot, row in
-            holders.append(
-                LeaseView.Holder(
-                    claimID: row.id, token: row.token, label: Text.string(claimStore.holder(ofClaim: slot)),
-                    value: claimStore.value(ofClaim: slot).array, ttl: row.ttl, remaining: row.deadline - logTime)
-            )
-        }
-        let view = LeaseView(
-            name: Text.string(claimStore.name(ofLease: lease)), capacity: claimStore.leases[lease].capacity,
-            holders: holders,
-            holderCount: liveCount(.holding, ofLease: lease), waiterCount: liveCount(.waiting, ofLease: lease),
-            recordVersion: recordVersion(ofLeaseNamed: claimStore.name(ofLease: lease)))
-        return (view, bytes)
     }
 
     private func encodeLease(

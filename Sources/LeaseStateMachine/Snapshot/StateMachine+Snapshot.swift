@@ -126,12 +126,6 @@ package struct SnapshotPosition: Hashable, Sendable {
     package var logTime: LogTime
     /// The wall-clock time of that entry, for information, and to refuse a restore with a clock that is behind it.
     package var wallTime: WallTime
-
-    package init(index: LogIndex, logTime: LogTime, wallTime: WallTime) {
-        self.index = index
-        self.logTime = logTime
-        self.wallTime = wallTime
-    }
 }
 
 struct SnapshotProgress: Sendable {

@@ -78,7 +78,6 @@ final class SharedTenure: Sendable {
     var name: String { details.name }
     var token: Lease.Token { Lease.Token(details.token) }
     var claimID: Lease.ClaimID { Lease.ClaimID(details.claim) }
-    var ttl: Duration { Duration(details.ttl) }
 
     func lostError(_ reason: TenureEndReason) -> LeaseLostError {
         LeaseLostError(name: name, token: token, reason: reason)

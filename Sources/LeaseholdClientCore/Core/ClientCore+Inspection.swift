@@ -54,8 +54,6 @@ extension ClientCore {
     package var endpointCount: Int { connections.endpoints.count }
     /// The most attempts of one request that may still be answered.
     package var maxAttemptsInFlight: Int { requests.indices.map { requests[$0].attempts.count }.max() ?? 0 }
-    /// The length of the send queue, requests that are no longer ready included.
-    package var readyQueueCount: Int { requests.readyQueueCount }
 
     /// Describes an invariant that does not hold, if there is one. For tests and the simulator.
     /// - Complexity: O(requests + leases + watches)

@@ -181,8 +181,6 @@ struct RequestTable: Sendable {
 
     /// Whether requests wait to be sent.
     var hasReadyRequests: Bool { !readyQueue.isEmpty }
-    /// The length of the queue, requests that are no longer ready included.
-    var readyQueueCount: Int { readyQueue.count }
 
     func isReady(_ request: RequestHandle) -> Bool {
         let index = Int(request.slot)

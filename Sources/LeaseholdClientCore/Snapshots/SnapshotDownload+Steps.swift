@@ -9,7 +9,6 @@ extension SnapshotDownload {
         guard !isFinished, request == nil, now >= nextRequestAt else { return }
         do throws(SubmissionError) { request = try submitRequest(to: &core, now: now) } catch {
             // The core may have room for a request later.
-            lastFailure = .notSubmitted(error)
             nextRequestAt = now + options.retryDelay
         }
     }
@@ -199,7 +198,6 @@ extension SnapshotDownload {
     }
 
     private mutating func failIfStalled(_ failure: SnapshotDownloadError, now: MonotonicTime) -> [Event] {
-        lastFailure = failure
         // Each server gets its timeout: all but the last one may be down.
         var limit = max(options.stallTimeout, options.timeout * Int64(servers.count))
         // The only node that may serve does not answer. Waiting for one request is enough.

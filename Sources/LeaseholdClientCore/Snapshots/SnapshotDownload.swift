@@ -76,7 +76,6 @@ package struct SnapshotDownload: Sendable {
     var waitingSince: MonotonicTime?
     /// How often the download has begun with a new snapshot.
     package internal(set) var restartCount = 0
-    var lastFailure: SnapshotDownloadError?
 
     /// Creates a download that has not sent a request yet.
     package init(_ options: SnapshotDownloadOptions = SnapshotDownloadOptions(), now: MonotonicTime) {

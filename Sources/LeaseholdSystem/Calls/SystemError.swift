@@ -15,9 +15,8 @@ package struct SystemError: Error, Hashable, Sendable, CustomStringConvertible {
 
 /// The system calls that can fail, by the names of their manual pages.
 package enum SystemCall: String, Hashable, Sendable {
-    case accept, allocate, bind, chdir, close, connect, epoll, eventfd, fsync, getrandom, kill, list, lock, mkdir, open
-    case prctl, read, rename, resolve, rmdir, setsockopt, shutdown, signalfd, socketpair, spawn, stat, statvfs, thread
-    case timerfd, truncate, unlink, waitpid, write
+    case bind, connect, epoll, eventfd, fsync, getrandom, kill, list, lock, mkdir, open, prctl, read, rename, rmdir
+    case signalfd, socketpair, spawn, stat, statvfs, thread, timerfd, truncate, unlink, waitpid, write
 }
 
 /// An error number of the operating system.
@@ -31,21 +30,16 @@ package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConverti
     package static var addressInUse: Errno { Errno(rawValue: leasehold_error_address_in_use) }
     /// No socket accepts connections at the address.
     package static var connectionRefused: Errno { Errno(rawValue: leasehold_error_connection_refused) }
-    /// The other side has reset the connection.
-    package static var connectionReset: Errno { Errno(rawValue: leasehold_error_connection_reset) }
     /// The reader has closed the pipe or socket.
     package static var brokenPipe: Errno { Errno(rawValue: leasehold_error_broken_pipe) }
-    package static var timedOut: Errno { Errno(rawValue: leasehold_error_timed_out) }
     /// No such file or directory.
     package static var notFound: Errno { Errno(rawValue: leasehold_error_not_found) }
     package static var fileExists: Errno { Errno(rawValue: leasehold_error_file_exists) }
-    package static var noSuchProcess: Errno { Errno(rawValue: leasehold_error_no_such_process) }
     /// This process has no such child.
     package static var noChildProcess: Errno { Errno(rawValue: leasehold_error_no_child_process) }
     package static var ioError: Errno { Errno(rawValue: leasehold_error_io) }
     /// The call does not accept an argument.
     package static var invalidArgument: Errno { Errno(rawValue: leasehold_error_invalid_argument) }
-    package static var permissionDenied: Errno { Errno(rawValue: leasehold_error_permission_denied) }
 
     /// Whether the file system or the user's quota is full.
     package var isOutOfSpace: Bool { rawValue == leasehold_error_no_space || rawValue == leasehold_error_quota }

@@ -114,11 +114,6 @@ package struct File: ~Copyable, Sendable {
         _ = try syscall(.truncate) { leasehold_truncate(number, Int64(size)) }
     }
 
-    /// Allocates disk space without writing to it.
-    package func allocate(_ size: Int) throws(SystemError) {
-        _ = try syscall(.allocate) { leasehold_allocate(number, Int64(size)) }
-    }
-
     /// Writes zeros to a range. Later writes to the range need no allocation, which halves the time of their syncs.
     package func fillWithZeros(_ range: Range<Int>) throws(SystemError) {
         let zeros = [UInt8](repeating: 0, count: min(range.count, 1 << 20))

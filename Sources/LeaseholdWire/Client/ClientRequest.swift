@@ -59,8 +59,6 @@ package import LeaseholdBase
 ///
 ///     | correlation u64 | timeout ms u32 | operation u8 | body …
 @frozen package struct ClientRequestHeader: Hashable, Sendable {
-    package static let byteCount = 13
-
     /// Identifies this attempt. The response has the same correlation ID. A client instance never reuses one (trap 21).
     package var correlation: CorrelationID
     /// How much longer the client waits. Whole milliseconds, rounded up.
@@ -109,14 +107,10 @@ package struct ClientRequestView: ~Escapable {
     @_lifetime(copy frameBody)
     package init(decoding frameBody: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(frameBody)
-        let correlation = CorrelationID(try reader.uint64())
-        let remaining = try reader.milliseconds()
-        let operation = RequestOperation(rawValue: try reader.byte())
-        let body = try reader.slice(reader.remaining)
-        self.correlation = correlation
-        self.timeout = remaining
-        self.operation = operation
-        self.body = body
+        correlation = CorrelationID(try reader.uint64())
+        timeout = try reader.milliseconds()
+        operation = RequestOperation(rawValue: try reader.byte())
+        body = try reader.slice(reader.remaining)
     }
 }
 
@@ -132,13 +126,11 @@ package struct GetRequest: ~Escapable {
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        let stale = try reader.flag()
-        let name = try reader.slice(Int(try reader.uint16()))
+        stale = try reader.flag()
+        name = try reader.slice(Int(try reader.uint16()))
         after = ClaimID(try reader.uint64())
         try reader.skipOptionalFields()
         try reader.expectEnd()
-        self.stale = stale
-        self.name = name
     }
 
     /// Appends the request's body. A name longer than 65,535 bytes is truncated, and the node refuses it because of its
@@ -186,16 +178,13 @@ package struct ListRequest: ~Escapable {
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        let stale = try reader.flag()
-        let prefix = try reader.slice(Int(try reader.uint16()))
-        let after = try reader.slice(Int(try reader.uint16()))
+        stale = try reader.flag()
+        prefix = try reader.slice(Int(try reader.uint16()))
+        after = try reader.slice(Int(try reader.uint16()))
         let limit = Int(try reader.uint32())
         wantsPrincipals = try reader.flag()
         try reader.skipOptionalFields()
         try reader.expectEnd()
-        self.stale = stale
-        self.prefix = prefix
-        self.after = after
         self.limit = limit == 0 ? WireLimits.pageLeases : Swift.min(limit, WireLimits.pageLeases)
     }
 

@@ -111,9 +111,8 @@ package struct ClientResponseView: ~Escapable {
         let logTime = LogTime(try reader.uint64())
         let renewEvery = try reader.milliseconds()
         guard let kind = ResponseKind(rawValue: try reader.byte()) else { throw .unsupported }
-        let body = try reader.slice(reader.remaining)
+        body = try reader.slice(reader.remaining)
         header = ResponseHeader(correlation: correlation, logTime: logTime, minRenewalInterval: renewEvery, kind: kind)
-        self.body = body
     }
 }
 

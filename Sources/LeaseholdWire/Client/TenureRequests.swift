@@ -13,12 +13,10 @@ package struct TokenRequest: ~Escapable {
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        let token = FencingToken(try reader.uint64())
-        let name = try reader.slice(Int(try reader.uint16()))
+        token = FencingToken(try reader.uint64())
+        name = try reader.slice(Int(try reader.uint16()))
         try reader.skipOptionalFields()
         try reader.expectEnd()
-        self.token = token
-        self.name = name
     }
 
     /// Appends the request's body.
@@ -33,11 +31,6 @@ package struct TokenRequest: ~Escapable {
 package struct TokenResponse: Hashable, Sendable {
     package var metadata: ReadMetadata
     package var validity: TokenValidity
-
-    package init(metadata: ReadMetadata, validity: TokenValidity) {
-        self.metadata = metadata
-        self.validity = validity
-    }
 
     /// Decodes a response's body.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
@@ -58,10 +51,9 @@ package struct HistoryRequest: ~Escapable {
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        let name = try reader.slice(Int(try reader.uint16()))
+        name = try reader.slice(Int(try reader.uint16()))
         try reader.skipOptionalFields()
         try reader.expectEnd()
-        self.name = name
     }
 
     /// Appends the request's body.
@@ -76,11 +68,6 @@ package struct HistoryResponse: Hashable, Sendable {
     package var metadata: ReadMetadata
     /// The last tenures, newest first.
     package var tenures: [TenureView]
-
-    package init(metadata: ReadMetadata, tenures: [TenureView]) {
-        self.metadata = metadata
-        self.tenures = tenures
-    }
 
     /// Decodes a response's body: the metadata, a 4-byte count and the tenures.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {

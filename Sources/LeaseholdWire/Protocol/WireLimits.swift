@@ -1,5 +1,3 @@
-package import LeaseholdBase
-
 /// All limits of the protocol. The code next to a limit is sent to a side that exceeds it.
 package enum WireLimits {
     /// The maximum size of a frame with its header: 1 MiB (``ConnectionErrorCode/frameLength``).
@@ -28,10 +26,4 @@ package enum WireLimits {
     package static let settings = 1_024
     /// The maximum number of node IDs in a bootstrap message (``ConnectionErrorCode/malformed``).
     package static let listedNodes = 64
-    /// The maximum number of client connections per node (``ConnectionErrorCode/tooManyConnections``).
-    package static let connections = 10_000
-    /// The maximum duration of a handshake (``ConnectionErrorCode/handshakeTimeout``).
-    package static let handshakeTimeout = Nanoseconds.seconds(5)
-    /// The maximum time between the first and the last byte of a frame (``ConnectionErrorCode/frameTimeout``).
-    package static let frameTimeout = Nanoseconds.seconds(10)
 }

@@ -67,12 +67,11 @@ package struct WatchRequest: ~Escapable {
         let kind = try reader.byte()
         guard (1...4).contains(kind) else { throw .unsupported }
         (isPrefix, isOfRecords) = (kind % 2 == 0, kind > 2)
-        let text = try reader.slice(Int(try reader.uint16()))
+        text = try reader.slice(Int(try reader.uint16()))
         let hasPosition = try reader.flag()
         let position = try EventPosition(decoding: &reader)
         try reader.skipOptionalFields()
         try reader.expectEnd()
-        self.text = text
         self.position = hasPosition ? position : nil
     }
 

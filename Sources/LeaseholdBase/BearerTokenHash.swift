@@ -10,7 +10,6 @@ public struct BearerTokenHash: Hashable, Sendable {
     private let second, third, fourth: UInt64
 
     /// Reads a hash.
-    @_lifetime(reader: copy reader)
     public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         prefix = try reader.uint64()
         second = try reader.uint64()

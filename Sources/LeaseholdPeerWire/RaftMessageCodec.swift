@@ -119,7 +119,6 @@ package enum RaftMessageCodec {
         return ReceivedRaftMessage(envelope: envelope, message: message)
     }
 
-    @_lifetime(reader: copy reader)
     private static func decodeBody(_ reader: inout ByteReader) throws(ByteDecodingError) -> RaftMessage.Body {
         guard let kind = Kind(rawValue: try reader.byte()) else { throw .unsupported }
         switch kind {
@@ -153,7 +152,6 @@ package enum RaftMessageCodec {
         }
     }
 
-    @_lifetime(reader: copy reader)
     private static func decodeEntries(
         _ count: Int, from reader: inout ByteReader, behind previousIndex: LogIndex, _ previousTerm: Term, term: Term,
         into batch: inout EntryBatch

@@ -45,7 +45,6 @@ package enum BearerTokenOutcome: Hashable, Sendable {
         bytes.append(uint64: index)
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let result = try reader.byte()
         let index = try reader.uint64()
@@ -78,7 +77,6 @@ extension BearerToken {
         for text in texts { bytes.append(contentsOf: text) }
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         id = BearerTokenID(try reader.uint64())
         createdAt = WallTime(try reader.uint64())
@@ -109,7 +107,6 @@ package struct BearerTokenPage: Hashable, Sendable {
     }
 
     /// Decodes a page.
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         hasMore = try reader.byte() > 0
         tokens = []

@@ -223,7 +223,6 @@ extension RightsRule {
         for text in texts { bytes.append(contentsOf: text) }
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         guard let right = Right(rawValue: try reader.byte()) else { throw .unsupported }
         let (principalBytes, prefixBytes) = (Int(try reader.byte()), Int(try reader.byte()))
@@ -248,7 +247,6 @@ extension ClusterRights {
     }
 
     /// Decodes rules and blocks.
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         self.init()
         let version = try reader.uint64()

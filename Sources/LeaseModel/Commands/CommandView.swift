@@ -101,7 +101,6 @@ package enum OperationView: ~Escapable {
     case writeRecord(RecordWriteView)
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     fileprivate init(_ kind: CommandKind, _ reader: inout ByteReader) throws(ByteDecodingError) {
         switch kind {
         case .acquire: self = .acquire(try AcquireView(&reader))

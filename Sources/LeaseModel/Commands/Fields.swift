@@ -24,10 +24,8 @@ extension Settings {
 
 extension ByteReader {
     /// Reads a duration. One that is too long for its type becomes the longest, which is over every limit.
-    @_lifetime(self: copy self)
     mutating func duration() throws(ByteDecodingError) -> Nanoseconds { Nanoseconds(Int64(clamping: try uint64())) }
 
-    @_lifetime(self: copy self)
     mutating func requestID() throws(ByteDecodingError) -> RequestID {
         RequestID(instance: ClientInstance(try uint64()), sequence: RequestSequence(try uint64()))
     }

@@ -31,7 +31,6 @@ package struct RequestHeaderView: ~Escapable {
 
     /// Reads the header, or nothing if the command has none.
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader, isPresent: Bool) throws(ByteDecodingError) {
         if isPresent {
             request = try reader.requestID()

@@ -44,7 +44,6 @@ extension ClaimStatus {
         }
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {
         case 0: self = .unknown
@@ -65,7 +64,6 @@ extension ClaimStatus {
 }
 
 extension EndReason {
-    @_lifetime(reader: copy reader)
     init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         guard let reason = EndReason(rawValue: try reader.byte()) else { throw .unsupported }
         self = reason
@@ -73,13 +71,11 @@ extension EndReason {
 }
 
 extension ByteReader {
-    @_lifetime(self: copy self)
     mutating func nanoseconds() throws(ByteDecodingError) -> Nanoseconds {
         Nanoseconds(Int64(bitPattern: try uint64()))
     }
 
     /// Reads a text with a two-byte length prefix. Throws if it is not valid UTF-8.
-    @_lifetime(self: copy self)
     mutating func shortText() throws(ByteDecodingError) -> String {
         let bytes = try slice(Int(try uint16()))
         guard let text = unsafe bytes.withUnsafeBytes({ unsafe String(validating: $0, as: UTF8.self) }) else {

@@ -32,7 +32,6 @@ package struct Completion: Hashable, Sendable {
     }
 
     /// Decodes a success.
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         claimID = ClaimID(try reader.uint64())
         token = FencingToken(try reader.uint64())
@@ -59,7 +58,6 @@ package struct RecentCompletion: Hashable, Sendable {
         completion.encode(into: &bytes)
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         remaining = try reader.nanoseconds()
         completion = try Completion(decoding: &reader)

@@ -66,7 +66,6 @@ extension EndNote? {
         bytes.append(contentsOf: text)
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let length = Int(try reader.uint16())
         guard length > 0 else {

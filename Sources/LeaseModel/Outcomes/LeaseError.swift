@@ -173,7 +173,6 @@ extension LeaseError {
         }
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {
         case 1: self = .nameInvalid

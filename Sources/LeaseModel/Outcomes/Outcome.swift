@@ -125,7 +125,6 @@ extension Outcome {
     }
 
     /// Decodes an outcome. Replaces the contents of `statuses` with the results of a renewal, or empties it.
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader, statuses: inout [ClaimStatus]) throws(ByteDecodingError) {
         statuses.removeAll(keepingCapacity: true)
         switch try reader.byte() {
@@ -177,7 +176,6 @@ extension Cancellation {
         bytes.append(reason)
     }
 
-    @_lifetime(reader: copy reader)
     init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let what = try reader.byte()
         let claim = ClaimID(try reader.uint64())

@@ -36,7 +36,6 @@ package struct RecordPage: Hashable, Sendable {
         for record in records { record.encode(into: &bytes) }
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         hasMore = try reader.byte() != 0
         let claimID = ClaimID(try reader.uint64())
@@ -68,7 +67,6 @@ package struct GrantedRecord: Hashable, Sendable {
         record?.encode(into: &bytes)
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         position = Int(try reader.uint16())
         record = try reader.byte() == 0 ? nil : try StoredRecord(decoding: &reader)

@@ -48,7 +48,6 @@ extension StoredRecord {
         unsafe bytes.append(shortBytes: hasContent ? content.span.bytes : RawSpan())
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         version = try reader.uint64()
         createdIndex = try reader.uint64()

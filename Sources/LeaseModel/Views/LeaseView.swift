@@ -78,7 +78,6 @@ extension LeaseView {
         }
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         name = try reader.shortText()
         capacity = try reader.uint32()
@@ -125,7 +124,6 @@ package struct LeaseViewPage: Hashable, Sendable {
     }
 
     /// Decodes a page.
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         index = LogIndex(try reader.uint64())
         let more = try reader.byte()

@@ -32,7 +32,6 @@ package struct QueueView: Hashable, Sendable {
         }
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         waiters = []
         for _ in 0..<(try reader.uint32()) {

@@ -19,7 +19,6 @@ package struct QuotaUsage: Hashable, Sendable {
         bytes.append(shortText: quota.prefix)
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let limit = try reader.uint32()
         let claims = try reader.uint64()

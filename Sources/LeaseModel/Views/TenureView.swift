@@ -52,7 +52,6 @@ package struct TenureView: Hashable, Sendable {
         bytes.append(shortText: principal)
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         claimID = ClaimID(try reader.uint64())
         token = FencingToken(try reader.uint64())

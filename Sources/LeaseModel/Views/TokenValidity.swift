@@ -27,7 +27,6 @@ package enum TokenValidity: Hashable, Sendable {
     }
 
     /// Decodes an answer.
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {
         case 1: self = .current(validFor: try reader.nanoseconds())

@@ -150,7 +150,6 @@ struct BearerTokenCapture: Sendable {
 }
 
 extension SnapshotLoader {
-    @_lifetime(body: copy body)
     mutating func readBearerToken(_ body: inout ByteReader) throws {
         let hash = try BearerTokenHash(decoding: &body)
         let token = try BearerToken(decoding: &body)

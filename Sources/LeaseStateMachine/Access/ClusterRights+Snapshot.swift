@@ -22,13 +22,11 @@ extension ClusterRights {
 }
 
 extension SnapshotLoader {
-    @_lifetime(body: copy body)
     mutating func readRule(_ body: inout ByteReader) throws {
         guard rules.list.count < Limits.rules else { throw SnapshotItemError("too many rules") }
         rules.list.append(try RightsRule(decoding: &body))
     }
 
-    @_lifetime(body: copy body)
     mutating func readBlock(_ body: inout ByteReader) throws {
         let principal = try body.slice(body.remaining)
         guard Principal.Kind(of: principal) != nil, !machine.rights.isBlocked(principal),

@@ -233,7 +233,6 @@ extension ClaimStore {
 }
 
 extension SnapshotLoader {
-    @_lifetime(body: copy body)
     mutating func readLease(_ body: inout ByteReader) throws {
         try finishLease()
         let capacity = try body.uint32()
@@ -256,7 +255,6 @@ extension SnapshotLoader {
         machine.claimStore.updatePendingGrant(ofLease: lease)
     }
 
-    @_lifetime(body: copy body)
     mutating func readClaim(_ body: inout ByteReader) throws {
         guard lease != .none else { throw SnapshotItemError("claim without a lease") }
         let id = ClaimID(try body.uint64())
@@ -310,7 +308,6 @@ extension SnapshotLoader {
         if claim.phase != .lockDelayed { machine.quotaStore.add(slot, of: machine.claimStore) }
     }
 
-    @_lifetime(body: copy body)
     private mutating func readDetails(_ body: inout ByteReader) throws -> ClaimDetails {
         var details = ClaimDetails(
             lockDelay: Nanoseconds(Int64(clamping: try body.uint64())), waitDeadline: LogTime(try body.uint64()))
@@ -327,7 +324,6 @@ extension SnapshotLoader {
     }
 
     /// Reads the period in which a claim's work needs to succeed once.
-    @_lifetime(body: copy body)
     private func readPeriod(_ body: inout ByteReader, into details: inout ClaimDetails) throws {
         details.oncePer = Nanoseconds(Int64(clamping: try body.uint64()))
         details.requestedAt = LogTime(try body.uint64())

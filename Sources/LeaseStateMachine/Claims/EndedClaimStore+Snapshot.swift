@@ -75,7 +75,6 @@ extension EndedClaimStore {
 }
 
 extension SnapshotLoader {
-    @_lifetime(body: copy body)
     mutating func readEndedClaim(_ body: inout ByteReader) throws {
         let id = ClaimID(try body.uint64())
         let endedAt = LogTime(try body.uint64())

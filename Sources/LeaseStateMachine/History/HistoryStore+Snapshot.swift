@@ -78,7 +78,6 @@ struct HistoryCapture: Sendable {
 }
 
 extension SnapshotLoader {
-    @_lifetime(body: copy body)
     mutating func readTenure(_ body: inout ByteReader) throws {
         let (claimID, token) = (ClaimID(try body.uint64()), FencingToken(try body.uint64()))
         let (grantedAt, endedAt) = (LogTime(try body.uint64()), LogTime(try body.uint64()))
@@ -103,7 +102,6 @@ extension SnapshotLoader {
             named: name, holder: holder, principal: principal, note: note)
     }
 
-    @_lifetime(body: copy body)
     mutating func readCompletion(_ body: inout ByteReader) throws {
         let (claimID, token) = (ClaimID(try body.uint64()), FencingToken(try body.uint64()))
         let requestedAt = LogTime(try body.uint64())

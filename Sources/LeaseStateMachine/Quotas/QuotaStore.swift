@@ -142,7 +142,6 @@ struct QuotaStore: Sendable {
 }
 
 extension SnapshotLoader {
-    @_lifetime(body: copy body)
     mutating func readQuota(_ body: inout ByteReader) throws {
         let limit = try body.uint64()
         let isCounting = try body.byte()

@@ -33,7 +33,6 @@ struct RecordCapture: Sendable {
 }
 
 extension SnapshotLoader {
-    @_lifetime(body: copy body)
     mutating func readStoredRecord(_ body: inout ByteReader) throws {
         let record = try StoredRecord(decoding: &body)
         var entry = RecordStore.Entry(record: record, key: Array(record.name.utf8), owner: [])

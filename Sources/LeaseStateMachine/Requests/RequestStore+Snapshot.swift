@@ -123,7 +123,6 @@ extension RequestStore {
 }
 
 extension SnapshotLoader {
-    @_lifetime(body: copy body)
     mutating func readInstance(_ body: inout ByteReader) throws {
         let number = ClientInstance(try body.uint64())
         let lowestUnanswered = RequestSequence(try body.uint64())
@@ -141,7 +140,6 @@ extension SnapshotLoader {
         lastSequence = RequestSequence(0)
     }
 
-    @_lifetime(body: copy body)
     mutating func readRequest(_ body: inout ByteReader) throws {
         let sequence = RequestSequence(try body.uint64())
         let contentHash = try body.uint64()

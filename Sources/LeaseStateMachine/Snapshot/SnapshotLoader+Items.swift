@@ -18,7 +18,6 @@ struct SnapshotManifest: Sendable {
 
 /// Reads items, and checks each against the limits and the items before it.
 extension SnapshotLoader {
-    @_lifetime(body: copy body)
     mutating func read(_ kind: SnapshotItemKind, in section: SnapshotSection, _ body: inout ByteReader) throws {
         switch (kind, section) {
         case (.position, .position): try readPosition(&body)
@@ -40,7 +39,6 @@ extension SnapshotLoader {
         }
     }
 
-    @_lifetime(body: copy body)
     private mutating func readPosition(_ body: inout ByteReader) throws {
         guard manifest == nil else { throw SnapshotItemError("second position item") }
         machine.appliedIndex = LogIndex(try body.uint64())
@@ -66,7 +64,6 @@ extension SnapshotLoader {
             digest: digest, counts: counts)
     }
 
-    @_lifetime(body: copy body)
     private func readLongestHold(_ body: inout ByteReader) throws -> LongestHold {
         let longestHold = LongestHold(
             current: Nanoseconds(Int64(clamping: try body.uint64())),
@@ -77,7 +74,6 @@ extension SnapshotLoader {
         return longestHold
     }
 
-    @_lifetime(body: copy body)
     private mutating func readSetting(_ body: inout ByteReader) throws {
         let number = try body.uint16()
         let value = try body.uint64()

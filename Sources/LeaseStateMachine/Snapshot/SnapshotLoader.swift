@@ -177,7 +177,6 @@ package struct SnapshotLoader: Sendable {
         }
     }
 
-    @_lifetime(body: copy body)
     private mutating func readEnd(_ body: inout ByteReader) throws {
         guard section == .end, try body.uint64() == payloadBytes, try body.uint32() == checksum else {
             throw SnapshotItemError("end item does not match the chunks")

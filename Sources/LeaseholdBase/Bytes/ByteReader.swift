@@ -29,21 +29,16 @@ public struct ByteReader: ~Escapable {
     @inlinable public var remaining: Int { bytes.byteCount &- position }
 
     /// Reads one byte.
-    @inlinable @_lifetime(self: copy self)
-    public mutating func byte() throws(ByteDecodingError) -> UInt8 { try load(UInt8.self) }
+    @inlinable public mutating func byte() throws(ByteDecodingError) -> UInt8 { try load(UInt8.self) }
     /// Reads two bytes.
-    @inlinable @_lifetime(self: copy self)
-    public mutating func uint16() throws(ByteDecodingError) -> UInt16 { try load(UInt16.self).littleEndian }
+    @inlinable public mutating func uint16() throws(ByteDecodingError) -> UInt16 { try load(UInt16.self).littleEndian }
     /// Reads four bytes.
-    @inlinable @_lifetime(self: copy self)
-    public mutating func uint32() throws(ByteDecodingError) -> UInt32 { try load(UInt32.self).littleEndian }
+    @inlinable public mutating func uint32() throws(ByteDecodingError) -> UInt32 { try load(UInt32.self).littleEndian }
     /// Reads eight bytes.
-    @inlinable @_lifetime(self: copy self)
-    public mutating func uint64() throws(ByteDecodingError) -> UInt64 { try load(UInt64.self).littleEndian }
+    @inlinable public mutating func uint64() throws(ByteDecodingError) -> UInt64 { try load(UInt64.self).littleEndian }
 
     /// Reads the given number of bytes. The result borrows from the reader's input.
-    @inlinable @_lifetime(self: copy self)
-    @_lifetime(copy self)
+    @inlinable @_lifetime(copy self)
     public mutating func slice(_ count: Int) throws(ByteDecodingError) -> RawSpan {
         guard count >= 0, count <= remaining else { throw .truncated }
         let start = position
@@ -56,8 +51,7 @@ public struct ByteReader: ~Escapable {
         guard remaining == 0 else { throw .trailingBytes }
     }
 
-    @inlinable @_lifetime(self: copy self)
-    mutating func load<Value: FixedWidthInteger & BitwiseCopyable>(
+    @inlinable mutating func load<Value: FixedWidthInteger & BitwiseCopyable>(
         _ type: Value.Type
     ) throws(ByteDecodingError) -> Value {
         let size = MemoryLayout<Value>.size

@@ -195,7 +195,6 @@ private struct FieldReader: ~Escapable {
         return true
     }
 
-    @_lifetime(self: copy self)
     mutating func number(bytes length: Int) throws(MessageRefusal) -> Int {
         guard length <= count else { throw .malformed }
         var value = 0
@@ -204,7 +203,6 @@ private struct FieldReader: ~Escapable {
         return value
     }
 
-    @_lifetime(self: copy self)
     @_lifetime(copy self)
     mutating func take(_ length: Int) throws(MessageRefusal) -> FieldReader {
         guard length <= count else { throw .malformed }
@@ -212,7 +210,6 @@ private struct FieldReader: ~Escapable {
         return FieldReader(bytes.extracting(offset - length..<offset))
     }
 
-    @_lifetime(self: copy self)
     @_lifetime(copy self)
     mutating func vector(lengthBytes: Int) throws(MessageRefusal) -> FieldReader {
         let length = try number(bytes: lengthBytes)
@@ -221,7 +218,6 @@ private struct FieldReader: ~Escapable {
 
     /// Returns the content of the next element. OpenSSL also accepts indefinite lengths and other spellings of a tag.
     /// They are refused, so that both read the same fields.
-    @_lifetime(self: copy self)
     @_lifetime(copy self)
     mutating func element(_ tag: Tag) throws(MessageRefusal) -> FieldReader {
         guard try number(bytes: 1) == Int(tag.rawValue) else { throw .malformed }
@@ -231,7 +227,6 @@ private struct FieldReader: ~Escapable {
         return try vector(lengthBytes: first - 0x80)
     }
 
-    @_lifetime(self: copy self)
     mutating func skipIfPresent(_ tag: Tag) throws(MessageRefusal) {
         if begins(with: tag) { _ = try element(tag) }
     }

@@ -76,7 +76,6 @@ package struct MembershipChangeRequest: Hashable, Sendable {
         for node in sent { bytes.append(uint64: node.rawValue) }
     }
 
-    @_lifetime(reader: copy reader)
     private static func nodes(_ reader: inout ByteReader) throws(ByteDecodingError) -> [NodeID] {
         let count = Int(try reader.byte())
         guard count <= WireLimits.statusMembers else { throw .invalid }

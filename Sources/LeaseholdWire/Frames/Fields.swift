@@ -2,18 +2,15 @@ package import LeaseholdBase
 
 extension ByteReader {
     /// Reads UTF-8 text with a one-byte length prefix.
-    @_lifetime(self: copy self)
     package mutating func shortText(upTo limit: Int) throws(ByteDecodingError) -> String {
         try text(count: Int(try byte()), upTo: limit)
     }
 
     /// Reads UTF-8 text with a two-byte length prefix.
-    @_lifetime(self: copy self)
     mutating func longText(upTo limit: Int) throws(ByteDecodingError) -> String {
         try text(count: Int(try uint16()), upTo: limit)
     }
 
-    @_lifetime(self: copy self)
     mutating func text(count: Int, upTo limit: Int) throws(ByteDecodingError) -> String {
         guard count <= limit else { throw .invalid }
         let slice = try slice(count)
@@ -24,7 +21,6 @@ extension ByteReader {
     }
 
     /// Reads a Boolean: one byte, 0 or 1.
-    @_lifetime(self: copy self)
     package mutating func flag() throws(ByteDecodingError) -> Bool {
         switch try byte() {
         case 0: false
@@ -34,7 +30,6 @@ extension ByteReader {
     }
 
     /// Reads a duration, which must not be negative.
-    @_lifetime(self: copy self)
     mutating func nanoseconds() throws(ByteDecodingError) -> Nanoseconds {
         let value = try uint64()
         guard value <= UInt64(Int64.max) else { throw .invalid }
@@ -42,20 +37,17 @@ extension ByteReader {
     }
 
     /// Reads a duration in whole milliseconds.
-    @_lifetime(self: copy self)
     package mutating func milliseconds() throws(ByteDecodingError) -> Nanoseconds {
         .milliseconds(Int64(try uint32()))
     }
 
     /// Skips the optional fields at the end of a message. This version has none. A later one can add some without a new
     /// protocol version.
-    @_lifetime(self: copy self)
     package mutating func skipOptionalFields() throws(ByteDecodingError) {
         _ = try slice(Int(try uint16()))
     }
 
     /// Reads a cluster ID.
-    @_lifetime(self: copy self)
     package mutating func cluster() throws(ByteDecodingError) -> ClusterID {
         let high = try uint64()
         return ClusterID(high: high, low: try uint64())

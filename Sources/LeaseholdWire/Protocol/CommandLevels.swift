@@ -20,7 +20,6 @@ package import LeaseholdBase
         bytes.append(uint64: active)
     }
 
-    @_lifetime(reader: copy reader)
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         supported = try reader.uint64()
         active = try reader.uint64()

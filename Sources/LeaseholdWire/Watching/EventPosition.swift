@@ -42,7 +42,6 @@ package import LeaseholdBase
         bytes.append(uint32: ordinal)
     }
 
-    @_lifetime(reader: copy reader)
     init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         index = LogIndex(try reader.uint64())
         ordinal = try reader.uint32()

@@ -76,7 +76,6 @@ package struct WatchedEvent: Hashable, Sendable {
     }
 
     /// Reads the bytes of the next event, and checks the minimum size.
-    @_lifetime(reader: copy reader)
     @_lifetime(copy reader)
     package static func nextEvent(in reader: inout ByteReader) throws(ByteDecodingError) -> RawSpan {
         let rest = reader.bytes.extracting(reader.offset..<reader.bytes.byteCount)

@@ -84,7 +84,6 @@ package struct AcquireView: ~Escapable {
     fileprivate static var hasPeriod: UInt8 { 0x80 }
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         ttl = try reader.duration()
         wait = Wait(encoded: try reader.uint64())

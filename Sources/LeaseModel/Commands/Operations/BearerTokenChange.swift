@@ -14,7 +14,6 @@ package enum BearerTokenChangeView: ~Escapable {
     case revoke(BearerTokenID)
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {
         case 1:

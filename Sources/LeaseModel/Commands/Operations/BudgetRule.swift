@@ -93,7 +93,6 @@ package struct PackedBudgetRule: BitwiseCopyable, Hashable, Sendable {
     }
 
     /// Reads the fields after the kind.
-    @_lifetime(reader: copy reader)
     package init(_ kind: UInt8, _ reader: inout ByteReader) throws(ByteDecodingError) {
         guard let kind = Kind(rawValue: kind) else { throw .unsupported }
         self.kind = kind

@@ -20,7 +20,6 @@ package struct CancelView: ~Escapable {
     package let name: RawSpan
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         target = try reader.requestID()
         name = try reader.slice(Int(try reader.uint16()))

@@ -23,7 +23,6 @@ package struct ClaimView: ~Escapable {
     }
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         id = ClaimID(try reader.uint64())
         name = try reader.slice(Int(try reader.uint16()))

@@ -39,7 +39,6 @@ package struct ForcedEndView: ~Escapable {
     package let note: RawSpan
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         let id = ClaimID(try reader.uint64())
         switch (try reader.byte(), try reader.duration()) {

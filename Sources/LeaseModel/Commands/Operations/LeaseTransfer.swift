@@ -19,7 +19,6 @@ package struct LeaseTransferView: ~Escapable {
     package let successor: ClaimID
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         let id = ClaimID(try reader.uint64())
         successor = ClaimID(try reader.uint64())

@@ -19,7 +19,6 @@ package struct QuotaView: ~Escapable {
     package let maxClaims: UInt64?
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         let limit = try reader.uint64()
         maxClaims = limit == .max ? nil : limit

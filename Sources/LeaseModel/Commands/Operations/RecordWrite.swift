@@ -98,7 +98,6 @@ package struct RecordWriteView: ~Escapable {
     package var deletesWithSession: Bool { options & Option.deletesWithSession != 0 }
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         guard let action = RecordAction(rawValue: try reader.byte()) else { throw .invalid }
         self.action = action

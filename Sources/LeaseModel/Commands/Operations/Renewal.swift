@@ -26,7 +26,6 @@ package struct RenewalView: ~Escapable {
 
     /// Reads the next claim of ``RenewalsView/items``.
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     package init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         claimID = ClaimID(try reader.uint64())
         let (nameBytes, principalBytes) = (Int(try reader.uint16()), Int(try reader.uint16()))
@@ -43,7 +42,6 @@ package struct RenewalsView: ~Escapable {
     private let hasPrincipals: Bool
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         count = Int(try reader.uint16())
         var (start, hasPrincipals) = (reader.offset, false)

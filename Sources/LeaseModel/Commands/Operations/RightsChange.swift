@@ -14,7 +14,6 @@ package enum RightsChangeView: ~Escapable {
     case setBlocked(RawSpan, Bool)
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {
         case 1:
@@ -43,7 +42,6 @@ package struct RulesView: ~Escapable {
     private let items: RawSpan
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     fileprivate init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         count = Int(try reader.uint16())
         guard count <= Limits.rules else { throw .invalid }

@@ -24,7 +24,6 @@ package struct SettingChangesView: ~Escapable {
     private static var itemBytes: Int { 10 }
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         items = try reader.slice(Int(try reader.uint16()) * Self.itemBytes)
     }

@@ -18,7 +18,6 @@ package struct UpdateView: ~Escapable {
     package let value: RawSpan
 
     @_lifetime(copy reader)
-    @_lifetime(reader: copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         let id = ClaimID(try reader.uint64())
         let (nameBytes, valueBytes) = (Int(try reader.uint16()), Int(try reader.uint32()))

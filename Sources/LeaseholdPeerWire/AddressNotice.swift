@@ -10,7 +10,6 @@ package struct AddressNotice: Hashable, Sendable {
 
     package init(members: [Member]) { self.members = members }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.addressNotice, in: &bytes)
         let sent = members.prefix(WireLimits.statusMembers)

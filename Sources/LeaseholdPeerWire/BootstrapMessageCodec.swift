@@ -13,7 +13,6 @@ package struct ReceivedBootstrapMessage: Hashable, Sendable {
 ///
 ///     | envelope 32 | kind u8 | by kind: 1 incarnation u64, heard u64, count u16, ids u64… · 2 payload … · 3 reason u8 |
 package enum BootstrapMessageCodec {
-    /// Appends the message as a complete frame.
     package static func encodeFrame(_ message: BootstrapMessage, _ envelope: PeerEnvelope, into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.bootstrap, in: &bytes)
         envelope.encode(into: &bytes)

@@ -38,7 +38,6 @@ internal import LeaseholdWire
         self.requestsDiskSpace = requestsDiskSpace
     }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.ping, in: &bytes)
         bytes.append(uint64: correlation.rawValue)

@@ -33,7 +33,6 @@ package struct ClusterRights: Hashable, Sendable {
     /// The hash of all rules and blocks. Zero if there have never been any. Stored, because each status contains it.
     package private(set) var digest: UInt128 = 0
 
-    /// Creates rights without rules and blocks.
     package init() {}
 
     /// Whether there have ever been rules, or there are blocks. If not, holders never lose a right.

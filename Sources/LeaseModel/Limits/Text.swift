@@ -10,9 +10,7 @@ package enum Text {
 extension RawSpan {
     /// A copy of the bytes.
     package var array: [UInt8] { unsafe withUnsafeBytes { unsafe [UInt8]($0) } }
-}
 
-extension RawSpan {
     /// Whether these bytes come before `other` in byte order.
     package func precedes(_ other: RawSpan) -> Bool {
         guard let difference = CriticalBit(between: self, and: other) else { return false }

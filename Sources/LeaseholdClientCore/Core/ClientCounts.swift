@@ -1,7 +1,5 @@
 /// Counters of a client since its start, for metrics and tests.
 package struct ClientCounts: Hashable, Sendable {
-    /// Requests of callers.
-    package var requests = 0
     package var attempts = 0
     /// Attempts that a follower forwarded to the leader.
     package var forwarded = 0

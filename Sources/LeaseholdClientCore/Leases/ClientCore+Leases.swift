@@ -5,12 +5,6 @@ extension ClientCore {
     /// Returns what is known of a managed lease, or nil after its loss.
     package func lease(_ handle: LeaseHandle) -> HeldLease? { leases.index(of: handle).map { leases[$0].details } }
 
-    /// Whether the client holds the lease at this time.
-    package func isHeld(_ handle: LeaseHandle, at now: MonotonicTime) -> Bool {
-        guard let index = leases.index(of: handle) else { return false }
-        return now < leases[index].details.heldUntil
-    }
-
     /// The number of managed leases, without queued claims.
     package var managedLeaseCount: Int { leases.count - requests.queuedCount }
 

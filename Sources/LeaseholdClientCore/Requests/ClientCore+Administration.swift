@@ -7,8 +7,7 @@ extension ClientCore {
     package mutating func getRights(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.rights, timeout: timeout, now: now)
-        requests[index].operation = .rights
+        let index = try submit(.rights, .rights, timeout: timeout, now: now)
         return requests.handle(index)
     }
 
@@ -16,8 +15,7 @@ extension ClientCore {
     package mutating func getBearerTokens(
         after id: BearerTokenID = BearerTokenID(0), timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.bearerTokens, timeout: timeout, now: now)
-        requests[index].operation = .bearerTokens
+        let index = try submit(.bearerTokens, .bearerTokens, timeout: timeout, now: now)
         BearerTokensRequest.encode(after: id, into: &requests[index].body)
         return requests.handle(index)
     }
@@ -26,8 +24,7 @@ extension ClientCore {
     package mutating func checkCaller(
         _ caller: CallerIdentity, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.checkCaller, timeout: timeout, now: now)
-        requests[index].operation = .checkCaller
+        let index = try submit(.checkCaller, .checkCaller, timeout: timeout, now: now)
         requests[index].allowsStale = true
         caller.encode(into: &requests[index].body)
         return requests.handle(index)
@@ -36,8 +33,7 @@ extension ClientCore {
     package mutating func getSettings(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.settings, timeout: timeout, now: now)
-        requests[index].operation = .settings
+        let index = try submit(.settings, .settings, timeout: timeout, now: now)
         return requests.handle(index)
     }
 
@@ -47,8 +43,7 @@ extension ClientCore {
         of address: String? = nil, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let endpoint = try address.map { address throws(SubmissionError) in try pinnedEndpoint(at: address) }
-        let index = try submit(.status, timeout: timeout, now: now)
-        requests[index].operation = .status
+        let index = try submit(.status, .status, timeout: timeout, now: now)
         requests[index].allowsStale = true
         requests[index].pinnedEndpoint = endpoint ?? -1
         return requests.handle(index)
@@ -67,8 +62,7 @@ extension ClientCore {
     package mutating func transferLeadership(
         to target: NodeID?, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.transferLeadership, timeout: timeout, now: now)
-        requests[index].operation = .transfer
+        let index = try submit(.transferLeadership, .transfer, timeout: timeout, now: now)
         TransferRequest(target: target).encode(into: &requests[index].body)
         return requests.handle(index)
     }
@@ -80,8 +74,7 @@ extension ClientCore {
     package mutating func changeMembers(
         _ request: MembershipChangeRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.changeMembers, timeout: timeout, now: now)
-        requests[index].operation = .changeMembers
+        let index = try submit(.changeMembers, .changeMembers, timeout: timeout, now: now)
         request.encode(into: &requests[index].body)
         return requests.handle(index)
     }
@@ -89,8 +82,7 @@ extension ClientCore {
     package mutating func getMembers(
         timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.members, timeout: timeout, now: now)
-        requests[index].operation = .members
+        let index = try submit(.members, .members, timeout: timeout, now: now)
         return requests.handle(index)
     }
 
@@ -100,8 +92,7 @@ extension ClientCore {
         _ request: SnapshotRequest, at address: String, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let endpoint = try pinnedEndpoint(at: address)
-        let index = try submit(.snapshot, timeout: timeout, now: now)
-        requests[index].operation = .snapshot
+        let index = try submit(.snapshot, .snapshot, timeout: timeout, now: now)
         requests[index].pinnedEndpoint = endpoint
         // A piece takes its time on a slow connection, and a second request would only delay it.
         let timeout = (requests[index].deadline - now) / 3

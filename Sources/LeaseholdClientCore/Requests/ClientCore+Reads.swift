@@ -27,8 +27,7 @@ extension ClientCore {
         guard prefix.utf8.count <= Limits.nameBytes, after.utf8.count <= Limits.nameBytes else {
             throw .invalid(.nameInvalid)
         }
-        let index = try submit(.list, timeout: timeout, now: now)
-        requests[index].operation = .list
+        let index = try submit(.list, .list, timeout: timeout, now: now)
         requests[index].allowsStale = stale
         ListRequest.encode(
             prefix: prefix, after: after, limit: limit, stale: stale, wantsPrincipals: wantsPrincipals,
@@ -66,8 +65,6 @@ extension ClientCore {
         _ kind: RequestKind, _ operation: RequestOperation, of name: String, timeout: Nanoseconds?, now: MonotonicTime
     ) throws(SubmissionError) -> Int {
         guard (1...Limits.nameBytes).contains(name.utf8.count) else { throw .invalid(.nameInvalid) }
-        let index = try submit(kind, timeout: timeout, now: now)
-        requests[index].operation = operation
-        return index
+        return try submit(kind, operation, timeout: timeout, now: now)
     }
 }

@@ -27,8 +27,7 @@ extension ClientCore {
         guard request.isPrefix || !request.name.isEmpty, request.name.utf8.count <= Limits.nameBytes,
             request.after.utf8.count <= Limits.nameBytes
         else { throw .invalid(.nameInvalid) }
-        let index = try submit(.records, timeout: timeout, now: now)
-        requests[index].operation = .records
+        let index = try submit(.records, .records, timeout: timeout, now: now)
         requests[index].allowsStale = request.isStale
         request.encode(into: &requests[index].body)
         return requests.handle(index)

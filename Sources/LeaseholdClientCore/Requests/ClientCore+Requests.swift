@@ -204,10 +204,12 @@ extension ClientCore {
     package var requestsInFlight: Int { requests.callerRequestCount + requests.queuedCount }
 
     mutating func submit(
-        _ kind: RequestKind, timeout: Nanoseconds?, now: MonotonicTime
+        _ kind: RequestKind, _ operation: RequestOperation = .command, timeout: Nanoseconds?, now: MonotonicTime
     ) throws(SubmissionError) -> Int {
         guard !isShutDown else { throw .shutDown }
-        return try requests.submit(kind, timeout: timeout, now: now, &context)
+        let index = try requests.submit(kind, timeout: timeout, now: now)
+        requests[index].operation = operation
+        return index
     }
 }
 

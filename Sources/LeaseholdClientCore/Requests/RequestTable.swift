@@ -62,13 +62,10 @@ struct RequestTable: Sendable {
     // MARK: Begin and end
 
     /// Adds a request of a caller, to be sent in this turn.
-    mutating func submit(
-        _ kind: RequestKind, timeout: Nanoseconds?, now: MonotonicTime, _ context: inout ClientContext
-    ) throws(SubmissionError) -> Int {
+    mutating func submit(_ kind: RequestKind, timeout: Nanoseconds?, now: MonotonicTime) throws(SubmissionError) -> Int {
         guard callerRequestCount < Swift.min(configuration.maxConcurrentRequests, ClientLimits.requests) else {
             throw .tooManyRequests
         }
-        context.counts.requests += 1
         retryBudget.recordRequest()
         let timeout = Swift.min(timeout ?? configuration.requestTimeout, ClientLimits.maxTimeout)
         return add(kind, deadline: now + Swift.max(timeout, .zero))

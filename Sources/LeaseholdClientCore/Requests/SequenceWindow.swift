@@ -11,7 +11,6 @@ struct SequenceWindow: Sendable {
     private(set) var lowestUnanswered = RequestSequence(1)
     private var next = RequestSequence(1)
 
-    /// Creates a window for this many numbers.
     init(limit: Int) { isAnswered = [Bool](repeating: false, count: Swift.max(1, limit)) }
 
     var hasRoom: Bool { next - lowestUnanswered < UInt64(isAnswered.count) }

@@ -142,6 +142,4 @@ package enum SnapshotDownloadError: Hashable, Sendable, Error {
     case damaged(NodeID)
     /// The client has moved to another cluster.
     case clusterChanged(from: ClusterID, to: ClusterID)
-    /// A request could not be submitted.
-    case notSubmitted(SubmissionError)
 }

@@ -26,7 +26,6 @@ package struct HTTPResponse: Sendable {
         body = content
     }
 
-    /// Creates a response with a text.
     package init(_ text: String, status: HTTPStatus = .ok, mediaType: String = plainText) {
         self.status = status
         self.mediaType = mediaType

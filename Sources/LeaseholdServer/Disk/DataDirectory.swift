@@ -14,7 +14,6 @@ package struct DataDirectory: Disk {
     /// Creates access to the directory at a path. The first call opens it.
     package init(_ path: String) { self.path = path }
 
-    /// Creates access to an open directory.
     package init(_ directory: Directory) {
         path = directory.path
         self.directory = directory

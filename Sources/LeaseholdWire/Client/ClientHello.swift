@@ -52,7 +52,6 @@ package struct ClientHello: Hashable, Sendable {
         }
     }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.clientHello, in: &bytes)
         protocols.encode(into: &bytes)

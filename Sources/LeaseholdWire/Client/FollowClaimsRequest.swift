@@ -39,7 +39,6 @@ package enum FollowedClaims: Hashable, Sendable {
     /// A claim holds its lease, or has ended.
     case changed
 
-    /// Appends the response as a complete frame.
     package func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
         let start = header.begin(in: &bytes)
         switch self {

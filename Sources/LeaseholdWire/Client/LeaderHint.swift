@@ -39,7 +39,6 @@ package struct LeaderNotice: Hashable, Sendable {
 
     package init(leader: LeaderHint) { self.leader = leader }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.leaderNotice, in: &bytes)
         leader.encode(into: &bytes)
@@ -62,7 +61,6 @@ package struct LeaderNotice: Hashable, Sendable {
 
     @inlinable package init(correlation: CorrelationID) { self.correlation = correlation }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.ping, in: &bytes)
         bytes.append(uint64: correlation.rawValue)
@@ -90,7 +88,6 @@ package struct Pong: Hashable, Sendable {
         self.leader = leader
     }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.pong, in: &bytes)
         bytes.append(uint64: correlation.rawValue)

@@ -98,7 +98,6 @@ package struct ServerHello: Hashable, Sendable {
         self.principal = principal
     }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.serverHello, in: &bytes)
         bytes.append(uint16: protocolVersion)

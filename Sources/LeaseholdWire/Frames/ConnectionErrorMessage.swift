@@ -15,7 +15,6 @@ package struct ConnectionErrorMessage: Hashable, Sendable {
         self.message = message
     }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.connectionError, in: &bytes)
         bytes.append(uint16: code?.rawValue ?? 0)

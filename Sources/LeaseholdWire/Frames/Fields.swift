@@ -47,7 +47,6 @@ extension ByteReader {
         _ = try slice(Int(try uint16()))
     }
 
-    /// Reads a cluster ID.
     package mutating func cluster() throws(ByteDecodingError) -> ClusterID {
         let high = try uint64()
         return ClusterID(high: high, low: try uint64())

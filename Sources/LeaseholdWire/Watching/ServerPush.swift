@@ -120,7 +120,6 @@ package struct WatchedEvents: ~Escapable {
         self.staleness = staleness
     }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.push, in: &bytes)
         bytes.append(PushKind.mark.rawValue)
@@ -164,7 +163,6 @@ extension ServerPush {
 
     @inlinable package init(bytes: UInt64) { self.bytes = bytes }
 
-    /// Appends the message as a complete frame.
     package func encodeFrame(into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.pushAcknowledgement, in: &bytes)
         bytes.append(uint64: self.bytes)

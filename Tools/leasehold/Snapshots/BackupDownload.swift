@@ -128,7 +128,6 @@ package struct BackupDownload: ~Copyable {
                 .wrongIdentity,
                 "nothing was saved: the endpoints belonged to cluster \(old) and now belong to cluster \(new); run the "
                     + "command again to save the new cluster")
-        case .notSubmitted(let error): return CommandError(error)
         }
     }
 }

@@ -1,44 +1,34 @@
+internal import LeaseholdBase
+
 /// A priority queue of slots, ordered by key and then by tie-breaker. Any slot can be found and removed.
 ///
 /// It is a 4-ary heap in chunks. Growing never moves existing entries, and while a copy exists, the first write to a
 /// chunk copies only that chunk. If no two entries have the same key and tie-breaker, the order of removal does not
 /// depend on the order of insertion.
-@frozen public struct SlotHeap: Sendable {
+package struct SlotHeap: Sendable {
     /// A slot with its sort key.
-    @frozen public struct Entry: BitwiseCopyable, Hashable, Sendable {
-        /// The primary sort key.
-        public var key: UInt64
-        /// The tie-breaker between equal keys.
-        public var tie: UInt64
-        /// The slot.
-        public var slot: UInt32
+    package struct Entry: BitwiseCopyable, Hashable, Sendable {
+        package var key: UInt64
+        package var tie: UInt64
+        package var slot: UInt32
 
-        /// Creates an instance from its fields.
-        @inlinable public init(key: UInt64, tie: UInt64, slot: UInt32) {
-            self.key = key
-            self.tie = tie
-            self.slot = slot
-        }
-
-        @inlinable func precedes(_ other: Entry) -> Bool {
+        func precedes(_ other: Entry) -> Bool {
             key != other.key ? key < other.key : tie < other.tie
         }
     }
 
-    @usableFromInline var entries = ChunkedTable<Entry>()
+    var entries = ChunkedTable<Entry>()
     /// For each slot, its index in `entries` plus one, or zero.
-    @usableFromInline var positions = ChunkedTable<UInt32>()
+    var positions = ChunkedTable<UInt32>()
 
-    /// Creates an empty heap.
-    @inlinable public init() {}
+    package init() {}
 
-    /// The number of slots.
-    @inlinable public var count: Int { entries.count }
+    package var count: Int { entries.count }
     /// The smallest entry, or nil if the heap is empty.
-    @inlinable public var first: Entry? { entries.count == 0 ? nil : entries[0] }
+    package var first: Entry? { entries.count == 0 ? nil : entries[0] }
 
     /// The entry of a slot, or nil if it is not in the heap.
-    @inlinable public func entry(of slot: UInt32) -> Entry? {
+    package func entry(of slot: UInt32) -> Entry? {
         guard Int(slot) < positions.count, positions[Int(slot)] > 0 else { return nil }
         return entries[Int(positions[Int(slot)]) &- 1]
     }
@@ -46,9 +36,9 @@
     /// Calls the closure for the slots whose key is not greater than `key`, in no particular order, until it returns
     /// false.
     /// - Complexity: O(slots visited).
-    @inlinable public func visit(through key: UInt64, _ body: (UInt32) -> Bool) { _ = visit(0, through: key, body) }
+    package func visit(through key: UInt64, _ body: (UInt32) -> Bool) { _ = visit(0, through: key, body) }
 
-    @inlinable func visit(_ index: Int, through key: UInt64, _ body: (UInt32) -> Bool) -> Bool {
+    func visit(_ index: Int, through key: UInt64, _ body: (UInt32) -> Bool) -> Bool {
         guard index < entries.count, entries[index].key <= key else { return true }
         guard body(entries[index].slot) else { return false }
         for child in 4 &* index &+ 1...4 &* index &+ 4 where !visit(child, through: key, body) { return false }
@@ -57,7 +47,7 @@
 
     /// Adds a slot that is not in the heap.
     /// - Complexity: O(log n), or O(1) if the key is among the greatest.
-    @inlinable public mutating func insert(_ slot: UInt32, key: UInt64, tie: UInt64) {
+    package mutating func insert(_ slot: UInt32, key: UInt64, tie: UInt64) {
         while positions.count <= Int(slot) { positions.append(0) }
         precondition(positions[Int(slot)] == 0, "the slot is already in the heap")
         let entry = Entry(key: key, tie: tie, slot: slot)
@@ -67,7 +57,7 @@
 
     /// Removes a slot. Returns whether it was in the heap.
     /// - Complexity: O(log n).
-    @inlinable @discardableResult public mutating func remove(_ slot: UInt32) -> Bool {
+    @discardableResult package mutating func remove(_ slot: UInt32) -> Bool {
         guard Int(slot) < positions.count, positions[Int(slot)] > 0, let last = entries.popLast() else { return false }
         let index = Int(positions[Int(slot)]) &- 1
         positions[Int(slot)] = 0
@@ -77,13 +67,13 @@
 
     /// Changes the key of a slot in the heap.
     /// - Complexity: O(log n).
-    @inlinable public mutating func update(_ slot: UInt32, key: UInt64) {
+    package mutating func update(_ slot: UInt32, key: UInt64) {
         precondition(Int(slot) < positions.count && positions[Int(slot)] > 0, "the slot is not in the heap")
         let index = Int(positions[Int(slot)]) &- 1
         sift(Entry(key: key, tie: entries[index].tie, slot: slot), at: index)
     }
 
-    @inlinable mutating func sift(_ entry: Entry, at index: Int) {
+    mutating func sift(_ entry: Entry, at index: Int) {
         if index > 0, entry.precedes(entries[(index &- 1) >> 2]) {
             siftUp(entry, at: index)
         } else {
@@ -91,12 +81,12 @@
         }
     }
 
-    @inlinable mutating func store(_ entry: Entry, at index: Int) {
+    mutating func store(_ entry: Entry, at index: Int) {
         entries[index] = entry
         positions[Int(entry.slot)] = UInt32(truncatingIfNeeded: index &+ 1)
     }
 
-    @inlinable mutating func siftUp(_ entry: Entry, at start: Int) {
+    mutating func siftUp(_ entry: Entry, at start: Int) {
         var index = start
         while index > 0 {
             let parentIndex = (index &- 1) >> 2
@@ -108,7 +98,7 @@
         store(entry, at: index)
     }
 
-    @inlinable mutating func siftDown(_ entry: Entry, at start: Int) {
+    mutating func siftDown(_ entry: Entry, at start: Int) {
         var index = start
         while true {
             var child = index &* 4 &+ 1

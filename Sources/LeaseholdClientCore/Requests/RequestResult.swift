@@ -104,4 +104,9 @@ package struct RenewedClaim: Sendable, Hashable {
     /// The record of the lease, if the renewal has asked for it and it exists. The first one of an answer always has
     /// its content.
     package var granted: GrantedRecord?
+
+    package init(status: ClaimStatus, heldUntil: MonotonicTime) {
+        self.status = status
+        self.heldUntil = heldUntil
+    }
 }

@@ -62,7 +62,8 @@ struct RequestTable: Sendable {
     // MARK: Begin and end
 
     /// Adds a request of a caller, to be sent in this turn.
-    mutating func submit(_ kind: RequestKind, timeout: Nanoseconds?, now: MonotonicTime) throws(SubmissionError) -> Int {
+    mutating func submit(_ kind: RequestKind, timeout: Nanoseconds?, now: MonotonicTime) throws(SubmissionError) -> Int
+    {
         guard callerRequestCount < Swift.min(configuration.maxConcurrentRequests, ClientLimits.requests) else {
             throw .tooManyRequests
         }

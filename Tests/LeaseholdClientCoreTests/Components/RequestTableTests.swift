@@ -6,66 +6,66 @@ import Testing
 @testable import LeaseholdClientCore
 
 struct RequestTableTests {
-    private var context = ClientContext(seed: 1, now: MonotonicTime(1_000_000_000))
+    private let now = MonotonicTime(1_000_000_000)
 
     private func table(_ adjust: (inout ClientConfiguration) -> Void = { _ in }) -> RequestTable {
         var configuration = ClientConfiguration(endpoints: [])
         adjust(&configuration)
-        return RequestTable(configuration, now: context.now)
+        return RequestTable(configuration, now: now)
     }
 
     private func acquire(wait: Wait = .none) -> Acquire {
         Acquire(name: "jobs/a", holder: "h", ttl: .seconds(15), wait: wait)
     }
 
-    @Test mutating func handleIsInvalidAfterCompletion() throws {
+    @Test func handleIsInvalidAfterCompletion() throws {
         var table = table()
-        let first = try table.submit(.get, timeout: nil, now: context.now, &context)
+        let first = try table.submit(.get, timeout: nil, now: now)
         let handle = table.handle(first)
         #expect(table.index(of: handle) == first)
         table.complete(first)
-        let second = try table.submit(.get, timeout: nil, now: context.now, &context)
+        let second = try table.submit(.get, timeout: nil, now: now)
         #expect(second == first && table.index(of: handle) == nil && table.brokenInvariant == nil)
     }
 
-    @Test mutating func postponedRequestEndsAtItsDeadline() throws {
+    @Test func postponedRequestEndsAtItsDeadline() throws {
         var table = table()
-        let index = try table.submit(.get, timeout: .seconds(1), now: context.now, &context)
-        table.postpone(index, until: context.now + .seconds(60))
-        #expect(table[index].phaseEndsAt == context.now + .seconds(1))
-        #expect(table.nextDeadline <= context.now + .seconds(1))
+        let index = try table.submit(.get, timeout: .seconds(1), now: now)
+        table.postpone(index, until: now + .seconds(60))
+        #expect(table[index].phaseEndsAt == now + .seconds(1))
+        #expect(table.nextDeadline <= now + .seconds(1))
     }
 
-    @Test mutating func queuedAcquiresDoNotUseTheRequestLimit() throws {
+    @Test func queuedAcquiresDoNotUseTheRequestLimit() throws {
         var table = table { $0.maxConcurrentRequests = 1 }
         for number in UInt32(0)..<10 {
-            let index = try table.submit(.acquire, timeout: nil, now: context.now, &context)
+            let index = try table.submit(.acquire, timeout: nil, now: now)
             table.setMayWait(index)
             table[index].command = .acquire(acquire(wait: .forever))
             table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
-            table.beginWait(index, for: .forever, position: 1, now: context.now)
+            table.beginWait(index, for: .forever, position: 1, now: now)
             table.setQueued(index, claim: LeaseHandle(slot: number, generation: 1))
         }
         #expect(table.queuedCount == 10 && table.callerRequestCount == 0 && table.brokenInvariant == nil)
-        _ = try table.submit(.get, timeout: nil, now: context.now, &context)
+        _ = try table.submit(.get, timeout: nil, now: now)
         #expect(throws: SubmissionError.tooManyRequests) {
-            try table.submit(.get, timeout: nil, now: context.now, &context)
+            try table.submit(.get, timeout: nil, now: now)
         }
     }
 
     /// The cluster can only find the acquire while its number counts as unanswered.
-    @Test mutating func cancelledAcquireStaysUnansweredUntilItsCancelCompletes() throws {
+    @Test func cancelledAcquireStaysUnansweredUntilItsCancelCompletes() throws {
         var table = table()
         let acquire = acquire()
-        let index = try table.submit(.acquire, timeout: nil, now: context.now, &context)
+        let index = try table.submit(.acquire, timeout: nil, now: now)
         table[index].command = .acquire(acquire)
         table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
         let target = RequestID(instance: ClientInstance(1), sequence: try #require(table[index].sequence))
-        table.replaceByCancel(index, of: acquire, target, deadline: context.now + .seconds(30))
+        table.replaceByCancel(index, of: acquire, target, deadline: now + .seconds(30))
         table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
         #expect(try lowestUnanswered(table[index].body) == target.sequence)
         table.complete(index)
-        let next = try table.submit(.command, timeout: nil, now: context.now, &context)
+        let next = try table.submit(.command, timeout: nil, now: now)
         table[next].command = .release(ClaimReference(id: ClaimID(1), name: "jobs/a"))
         table.encode(next, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
         #expect(try lowestUnanswered(table[next].body) == RequestSequence(3) && table.brokenInvariant == nil)
@@ -75,17 +75,17 @@ struct RequestTableTests {
         try Command(decoding: body.span.bytes).header.lowestUnanswered
     }
 
-    @Test mutating func failedRenewalIsRemovedUnlessAnAnswerMayArrive() {
+    @Test func failedRenewalIsRemovedUnlessAnAnswerMayArrive() {
         var table = table()
-        let unsent = table.addRenewal(now: context.now)
-        table.awaitLateAnswer(unsent, at: context.now)
+        let unsent = table.addRenewal(now: now)
+        table.awaitLateAnswer(unsent, at: now)
         #expect(table.count == 0 && table.brokenInvariant == nil)
-        let sent = table.addRenewal(now: context.now)
+        let sent = table.addRenewal(now: now)
         table.recordAttempt(
             sent,
             Attempt(
-                correlation: 1, sentAt: context.now, connection: ConnectionID(1), endpoint: 0, isForwarded: false))
-        table.awaitLateAnswer(sent, at: context.now)
+                correlation: 1, sentAt: now, connection: ConnectionID(1), endpoint: 0, isForwarded: false))
+        table.awaitLateAnswer(sent, at: now)
         #expect(table[sent].phase == .awaitingLateAnswer && table.count == 1 && table.brokenInvariant == nil)
     }
 }

@@ -7,7 +7,6 @@ package struct ServerConfiguration: Sendable {
     /// The data directory. It is created if it does not exist.
     package var directory: String
     package var clientEndpoint: Endpoint
-    /// The endpoint for other nodes.
     package var peerEndpoint: Endpoint
     /// The node's certificates. Nil: the node does not use TLS.
     package var certificates: CertificateStore?

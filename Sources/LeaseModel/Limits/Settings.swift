@@ -40,7 +40,6 @@ package struct Settings: Hashable, Sendable {
     /// The maximum total size of all claims' values in bytes, and separately of all records (trap 51).
     package var valueBytes: UInt64
 
-    /// The settings of a new cluster.
     package static let initial = Settings(
         level: 1, expirationsPerEntry: 500, ttlMinimum: .milliseconds(500), ttlMaximum: .seconds(86_400),
         retention: .seconds(600), pulse: .milliseconds(500), claims: 16_000_000, instances: 1_000_000,

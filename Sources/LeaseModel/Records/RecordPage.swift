@@ -2,7 +2,6 @@ package import LeaseholdBase
 
 /// Records in the byte order of their names.
 package struct RecordPage: Hashable, Sendable {
-    /// A claim that holds a lease.
     package struct Holder: Hashable, Sendable {
         package var claimID: ClaimID
         package var label: String

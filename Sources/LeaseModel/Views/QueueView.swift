@@ -2,7 +2,6 @@ package import LeaseholdBase
 
 /// The waiting claims of a lease in queue order.
 package struct QueueView: Hashable, Sendable {
-    /// A waiting claim.
     package struct Waiter: Hashable, Sendable {
         /// The claim ID. A holder can transfer its lease to this claim.
         package var claimID: ClaimID

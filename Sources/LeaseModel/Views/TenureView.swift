@@ -14,7 +14,6 @@ package struct TenureView: Hashable, Sendable {
     package var grantedAt: WallTime
     /// When the tenure ended, in wall-clock time.
     package var endedAt: WallTime
-    /// Why the tenure ended.
     package var reason: EndReason
     /// Who ended the tenure and why, or which claim received the lease.
     package var note: EndNote?

@@ -29,7 +29,6 @@ package import LeaseholdBase
 package struct StateMachine: Sendable {
     private let addressOnlyMarker = AddressOnlyMarker()
     package internal(set) var settings: Settings
-    /// The index of the last applied entry.
     package internal(set) var appliedIndex: LogIndex = .zero
     /// The log time of the last applied entry. A claim has expired if its deadline is not later.
     package internal(set) var logTime: LogTime = .zero

@@ -1,7 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// The disruption budget of a claim.
 struct BudgetRow: BitwiseCopyable, Sendable {
     var rule: PackedBudgetRule
     /// The claim's slot.

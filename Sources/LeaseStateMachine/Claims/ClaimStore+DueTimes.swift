@@ -61,7 +61,6 @@ extension ClaimStore {
         return leases[lease].holders.first == .none || claims[leases[lease].holders.first].deadline > time
     }
 
-    /// Records that a claim of the lease is due at this time.
     mutating func recordDueTime(_ time: LogTime, onLease lease: LeaseSlot) {
         let queue = leases[lease].queue
         if queue != .none { queues[queue].earliestDue = min(queues[queue].earliestDue, time) }

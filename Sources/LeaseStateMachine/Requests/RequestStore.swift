@@ -22,7 +22,6 @@ struct InstanceRow: BitwiseCopyable, Sendable {
     var principal = PrincipalSlot.none
 }
 
-/// A principal with client instances.
 struct PrincipalRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
@@ -32,7 +31,6 @@ struct PrincipalRow: BitwiseCopyable, Sendable {
     var keyedCount: UInt64 = 0
 }
 
-/// A request with a stored outcome.
 struct RequestRow: BitwiseCopyable, Sendable {
     var sequence: RequestSequence
     /// A hash of everything that all attempts of the request have in common.

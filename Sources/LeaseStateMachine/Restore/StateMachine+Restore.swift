@@ -114,7 +114,6 @@ extension StateMachine {
         }
     }
 
-    /// Whether a claim is from before a restore.
     func isRestored(_ claim: ClaimID) -> Bool { claim <= restoredThrough }
 
     /// The error for every acquire during the quarantine after a restore, or nil.

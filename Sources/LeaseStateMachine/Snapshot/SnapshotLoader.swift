@@ -203,7 +203,6 @@ package struct SnapshotLoader: Sendable {
     }
 }
 
-/// Why an item is invalid.
 struct SnapshotItemError: Error {
     let reason: String
     init(_ reason: String) { self.reason = reason }

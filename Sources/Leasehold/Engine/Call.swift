@@ -32,7 +32,6 @@ protocol RequestCall: Call {
     func accept(_ answer: RequestAnswer, in engine: inout ClientEngine) -> CallResult
 }
 
-/// A call with its request, and later its answer.
 final class TypedCall<Request: CallRequest>: Call, RequestCall, @unchecked Sendable {
     private let request: Request
     let traits: CallTraits

@@ -62,13 +62,11 @@ extension ClientEngine {
         }
     }
 
-    /// Ends a tenure, and cancels its body.
     mutating func endLostTenure(_ tenure: SharedTenure, _ reason: LossReason, _ now: MonotonicTime) {
         guard let work = thread.end(tenure, reason) else { return }
         cancelBody(work, of: tenure, tenure.lostError(TenureEndReason(reason)), now)
     }
 
-    /// Releases a lease that nobody uses.
     mutating func releaseUnused(_ tenure: SharedTenure, _ now: MonotonicTime) {
         thread.markReleased(tenure)
         tenures.releaseUnawaited(tenure, &loop.cores[0], now: now)

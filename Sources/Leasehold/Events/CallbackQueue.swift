@@ -16,7 +16,6 @@ final class CallbackQueue: Sendable {
     /// Whether anybody receives events.
     var hasEventHandlers: Bool { !handlers.isEmpty }
 
-    /// Queues an event for each handler.
     func notify(_ event: @autoclosure () -> LeaseClient.Event) {
         guard hasEventHandlers else { return }
         let event = event()

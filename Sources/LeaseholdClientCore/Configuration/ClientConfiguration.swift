@@ -72,7 +72,6 @@ package enum ClientLimits {
     package static let attemptsInFlight = 4
     /// How often a request may be redirected before the redirects count as retries.
     package static let freeRedirects = 4
-    /// The longest timeout of a request.
     package static let maxTimeout = Nanoseconds.seconds(86_400)
     /// Request numbers from the lowest unanswered one on. Further commands wait. The cluster remembers at least as
     /// many.

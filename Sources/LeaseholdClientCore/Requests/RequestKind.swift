@@ -1,4 +1,3 @@
-/// What a request asks for.
 enum RequestKind: Sendable {
     /// Commands whose results the client has to act on.
     case acquire, renew, transferLease

@@ -269,7 +269,6 @@ struct RequestTable: Sendable {
 
     // MARK: Queued acquires
 
-    /// Counts an acquire that may wait.
     mutating func setMayWait(_ index: Int) {
         slots[index].mayWait = true
         waitingAcquireCount += 1

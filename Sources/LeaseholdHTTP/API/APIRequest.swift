@@ -3,7 +3,6 @@ package import LeaseholdBase
 internal import LeaseholdReports
 package import LeaseholdWire
 
-/// A renewal of claims.
 package struct RenewRequest: Hashable, Sendable {
     /// The claims, at least one.
     package var claims: [ClaimReference]

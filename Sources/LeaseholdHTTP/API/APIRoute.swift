@@ -1,6 +1,5 @@
 internal import LeaseholdBase
 
-/// What a route does.
 package enum APIOperation: String, Hashable, Sendable, CaseIterable {
     case acquire, renew, release, transfer, cancel, update, check
     case lease, leases, history, service, watch, status, cluster

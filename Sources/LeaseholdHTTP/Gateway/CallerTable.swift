@@ -29,7 +29,6 @@ package struct CallerTable: Sendable {
     /// The client that acts for a caller, if there is one.
     package func client(of identity: CallerIdentity) -> Int? { clientByIdentity[identity] }
 
-    /// Whether a client acts for a caller.
     package func contains(_ client: Int) -> Bool { client < entries.count && entries[client] != nil }
 
     /// Adds a caller that has no client yet.

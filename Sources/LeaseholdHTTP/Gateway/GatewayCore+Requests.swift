@@ -230,7 +230,6 @@ extension GatewayCore {
         return true
     }
 
-    /// Sends an error, and closes the connection.
     package mutating func refuse(_ id: ConnectionID, _ error: HTTPError, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
         connections[id.slot].hasBody = true

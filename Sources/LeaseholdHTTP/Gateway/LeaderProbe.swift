@@ -17,7 +17,6 @@ struct LeaderProbe {
     /// When the first probe was sent after which none was answered.
     private(set) var unansweredSince: MonotonicTime?
 
-    /// When the next probe is due.
     var deadline: MonotonicTime { inFlight == nil ? nextAt : .never }
 
     /// Whether a leader has answered recently.

@@ -60,7 +60,6 @@ extension HTTPError {
     /// An object or a parameter breaks a rule of Kubernetes or of Leasehold.
     static func invalid(_ message: String) -> HTTPError { HTTPError(.unprocessableContent, "usage", message) }
 
-    /// The object does not exist.
     static func notFound(_ name: ObjectName) -> HTTPError { HTTPError(.notFound, "not_found", "\(name) not found") }
 
     /// A write does not fit the current object. Clients read it again.

@@ -1,7 +1,6 @@
 package import LeaseholdBase
 internal import LeaseholdReports
 
-/// A response with its whole body.
 package struct HTTPResponse: Sendable {
     package var status: HTTPStatus
     /// The value of `Content-Type`.
@@ -17,7 +16,6 @@ package struct HTTPResponse: Sendable {
     /// Further fields of the header. Their values come from this program, never from a client.
     package var fields: [(name: String, value: String)] = []
 
-    /// The media type of text.
     package static let plainText = "text/plain; charset=utf-8"
 
     /// Creates a response with bytes that clients have stored. A browser never shows them.

@@ -34,6 +34,5 @@ package struct HistoryReport: Sendable {
             })
     }
 
-    /// How long a tenure lasted.
     package func lasted(_ tenure: TenureView) -> Nanoseconds { tenure.logTimes.upperBound - tenure.logTimes.lowerBound }
 }

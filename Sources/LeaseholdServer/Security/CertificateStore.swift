@@ -21,7 +21,6 @@ package struct CertificateStore: Sendable {
 
     /// The contexts of a node's own ports.
     struct NodeContexts {
-        /// For accepted connections of clients.
         let clients: TLSContext
         /// For accepted connections of other nodes.
         let peers: TLSContext

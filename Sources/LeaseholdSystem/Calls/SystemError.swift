@@ -19,7 +19,6 @@ package enum SystemCall: String, Hashable, Sendable {
     case signalfd, socketpair, spawn, stat, statvfs, thread, timerfd, truncate, unlink, waitpid, write
 }
 
-/// An error number of the operating system.
 package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
     package let rawValue: Int32
     package init(rawValue: Int32) { self.rawValue = rawValue }

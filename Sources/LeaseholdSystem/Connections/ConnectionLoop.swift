@@ -57,7 +57,6 @@ package struct ConnectionLoop: ~Copyable {
 
     /// The number of connections that were rejected because of a connection limit.
     package internal(set) var rejectedConnections = 0
-    /// The last error of a name lookup.
     package internal(set) var lastResolutionError: ResolutionError?
     /// The time limit for establishing an outgoing connection.
     package var dialTimeout = ConnectionTimeouts.dial

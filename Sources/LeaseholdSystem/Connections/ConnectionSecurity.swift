@@ -1,6 +1,5 @@
 internal import LeaseholdBase
 
-/// How a listener protects its connections.
 package struct ListenerSecurity: Sendable {
     /// The credentials of this side, for accepted connections.
     package var context: TLSContext
@@ -14,7 +13,6 @@ package struct ListenerSecurity: Sendable {
     /// Runs the handshakes of the listener, and those that its loop dials.
     var thread = HandshakeThread.shared
 
-    /// Who connects to a listener.
     package enum Callers: Sendable {
         /// Other nodes. The addresses that the loop dials are those of members, and have capacity of their own.
         case nodes

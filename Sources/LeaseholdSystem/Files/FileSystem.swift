@@ -8,7 +8,6 @@ package enum FileSystem {
         case missing, file, directory, other
     }
 
-    /// Returns the type of the entry at a path.
     package static func kind(of path: String) throws(SystemError) -> Kind {
         switch try syscall(.stat, { unsafe leasehold_kind(path) }) {
         case 0: .missing

@@ -1,7 +1,6 @@
 internal import CLeaseholdSystem
 internal import LeaseholdBase
 
-/// The events of a descriptor.
 struct Readiness: OptionSet, Hashable, Sendable {
     let rawValue: UInt32
     static var readable: Readiness { Readiness(rawValue: UInt32(leasehold_event_readable)) }

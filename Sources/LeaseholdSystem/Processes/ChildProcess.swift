@@ -1,7 +1,6 @@
 internal import CLeaseholdSystem
 internal import LeaseholdBase
 
-/// How a process ended.
 package enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
     /// The process exited with a code.
     case exited(Int32)

@@ -3,7 +3,6 @@ internal import CLeaseholdSystem
 package enum CurrentProcess {
     package static var id: Int32 { leasehold_process_id() }
 
-    /// Returns the path of the running program.
     package static func executablePath() throws(SystemError) -> String {
         var path = [CChar](repeating: 0, count: 4097)
         let length = try syscall(.open) { unsafe leasehold_executable_path(&path, path.count - 1) }

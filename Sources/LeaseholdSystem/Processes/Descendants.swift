@@ -10,7 +10,6 @@ package enum Descendants {
         _ = try syscall(.prctl) { leasehold_become_subreaper() }
     }
 
-    /// A state change of a child.
     package enum Change: Hashable, Sendable {
         case ended(Int32, ExitStatus)
         /// The child was stopped by a signal.

@@ -13,7 +13,6 @@ package enum TLSProtocol: String, Sendable {
 
 /// The credentials and rules of connections that use TLS. Any thread can use them.
 @safe package final class TLSContext: @unchecked Sendable {
-    /// Which side of its connections a context is for.
     package enum Side: Sendable {
         /// Accepts connections. The certificate of the other side is verified, but the handshake is completed even if it
         /// is not valid, so that the owner can explain the refusal. See ``TLSIdentity``.

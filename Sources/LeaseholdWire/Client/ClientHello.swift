@@ -20,7 +20,6 @@ package enum ClientCredential: Hashable, Sendable {
 
 /// A client's first frame. With credentials, the client sends nothing more until it has received the ``ServerHello``.
 package struct ClientHello: Hashable, Sendable {
-    /// The protocol versions that the client supports.
     package var protocols: ProtocolRange
     /// The cluster that the client expects. Uninitialized to accept any.
     package var cluster: ClusterID

@@ -155,7 +155,6 @@ package enum BearerTokensRequest {
         return id
     }
 
-    /// Appends the request's body.
     package static func encode(after id: BearerTokenID, into bytes: inout [UInt8]) {
         bytes.append(uint64: id.rawValue)
         bytes.appendNoOptionalFields()
@@ -188,7 +187,6 @@ package struct ListRequest: ~Escapable {
         self.limit = limit == 0 ? WireLimits.pageLeases : Swift.min(limit, WireLimits.pageLeases)
     }
 
-    /// Appends the request's body.
     package static func encode(
         prefix: String, after: String, limit: Int, stale: Bool, wantsPrincipals: Bool = false,
         into bytes: inout [UInt8]

@@ -12,7 +12,6 @@ package struct FollowClaimsRequest: Hashable, Sendable {
 
     package init(claims: [ClaimID]) { self.claims = claims }
 
-    /// Appends the request's body.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint16: UInt16(clamping: claims.count))
         for claim in claims { bytes.append(uint64: claim.rawValue) }

@@ -74,7 +74,6 @@ package struct LeaderNotice: Hashable, Sendable {
     }
 }
 
-/// The response to a ping.
 package struct Pong: Hashable, Sendable {
     /// The correlation ID of the ping.
     package var correlation: CorrelationID

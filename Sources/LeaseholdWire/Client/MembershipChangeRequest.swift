@@ -22,7 +22,6 @@ package struct MembershipChangeRequest: Hashable, Sendable {
         case addresses = 3
     }
 
-    /// Appends the request's body.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(flag: isForced)
         switch change {
@@ -92,7 +91,6 @@ package struct MemberList: Hashable, Sendable {
         package var isVoter: Bool
 
         package var node: NodeID { member.id }
-        /// Where clients reach the member.
         package var clientAddress: String { member.clientAddress }
 
         package init(member: Member, isVoter: Bool) {

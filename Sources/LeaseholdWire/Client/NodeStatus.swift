@@ -66,7 +66,6 @@ package struct NodeStatus: Hashable, Sendable {
     /// The last index that the node has applied.
     package var applied: LogIndex
     package var process: UInt64
-    /// Where clients reach the node.
     package var clientAddress: String
     /// Where other nodes reach the node.
     package var peerAddress: String

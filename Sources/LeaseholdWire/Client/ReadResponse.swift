@@ -104,7 +104,6 @@ package struct SettingsResponse: Hashable, Sendable {
     /// The quotas and their usage, in the byte order of their prefixes.
     package var quotas: [QuotaUsage]
 
-    /// Appends the response's body.
     package static func encode(_ settings: Settings, quotas: [QuotaUsage], into bytes: inout [UInt8]) {
         bytes.append(uint16: UInt16(SettingKey.allCases.count))
         for key in SettingKey.allCases {

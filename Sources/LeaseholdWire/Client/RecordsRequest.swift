@@ -23,7 +23,6 @@ package struct RecordsRequest: Hashable, Sendable {
     /// Requests a page of records, in the byte order of their names.
     package init(prefix: String, after: String = "") { (name, isPrefix, self.after) = (prefix, true, after) }
 
-    /// Appends the request's body.
     package func encode(into bytes: inout [UInt8]) {
         for flag in [isStale, isPrefix, wantsContent] { bytes.append(flag: flag) }
         bytes.append(longText: name, upTo: 65_535)

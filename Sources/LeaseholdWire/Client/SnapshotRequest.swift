@@ -32,7 +32,6 @@ package struct SnapshotReference: Hashable, Sendable {
     /// Requests up to `count` bytes of the snapshot from an offset on.
     case piece(SnapshotReference, offset: Int, count: Int)
 
-    /// Appends the request's body.
     package func encode(into bytes: inout [UInt8]) {
         switch self {
         case .begin(let index):
@@ -133,7 +132,6 @@ package enum SnapshotResponse: Hashable, Sendable {
 
 package struct SnapshotPiece: Hashable, Sendable {
     package var reference: SnapshotReference
-    /// The offset of the bytes in the file.
     package var offset: Int
     /// The bytes. At least one.
     package var bytes: [UInt8]

@@ -19,7 +19,6 @@ package struct TokenRequest: ~Escapable {
         try reader.expectEnd()
     }
 
-    /// Appends the request's body.
     package static func encode(name: String, token: FencingToken, into bytes: inout [UInt8]) {
         bytes.append(uint64: token.rawValue)
         bytes.append(longText: name, upTo: 65_535)
@@ -56,7 +55,6 @@ package struct HistoryRequest: ~Escapable {
         try reader.expectEnd()
     }
 
-    /// Appends the request's body.
     package static func encode(name: String, into bytes: inout [UInt8]) {
         bytes.append(longText: name, upTo: 65_535)
         bytes.appendNoOptionalFields()

@@ -7,7 +7,6 @@ package import LeaseholdBase
 
     @inlinable package init(target: NodeID?) { self.target = target }
 
-    /// Appends the request's body.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: target?.rawValue ?? 0)
         bytes.appendNoOptionalFields()

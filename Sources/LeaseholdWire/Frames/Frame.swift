@@ -56,7 +56,6 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
 /// is reserved for clusters with several logs. This build supports group 0.
 @frozen package struct FrameHeader: Hashable, Sendable {
     package static let byteCount = 16
-    /// The format that this build supports.
     package static let format: UInt8 = 1
 
     package var kind: FrameKind

@@ -75,7 +75,6 @@ package struct WatchRequest: ~Escapable {
         self.position = hasPosition ? position : nil
     }
 
-    /// Appends the request's body.
     package static func encode(_ scope: WatchScope, after position: EventPosition?, into bytes: inout [UInt8]) {
         switch scope {
         case .name: bytes.append(1)
@@ -99,7 +98,6 @@ package struct WatchRequest: ~Escapable {
 
     @inlinable package init(watch: CorrelationID) { self.watch = watch }
 
-    /// Appends the request's body.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: watch.rawValue)
         bytes.appendNoOptionalFields()

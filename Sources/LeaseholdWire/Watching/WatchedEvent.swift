@@ -19,7 +19,6 @@ package struct WatchedEvent: Hashable, Sendable {
     package var claim: ClaimID
     /// The claim's fencing token. Zero if the claim never held the lease.
     package var token: FencingToken
-    /// The claim's label.
     package var holder: String
     /// The claim's value. Only for granted and updated claims.
     package var value: [UInt8]
@@ -91,7 +90,6 @@ package struct WatchedEvent: Hashable, Sendable {
             index: LogIndex(event.word(at: 4)), ordinal: UInt32(truncatingIfNeeded: event.word(at: 12)))
     }
 
-    /// Whether an encoded event is that of a record.
     package static func isOfRecord(_ event: RawSpan) -> Bool { event[2] > 4 }
 
     /// The name in an encoded event. The event must have been encoded by this build.

@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// Identifies the acquire to cancel.
 package struct Cancel: Hashable, Sendable {
     /// The request ID of the acquire.
     package var target: RequestID

@@ -1,6 +1,5 @@
 package import LeaseholdBase
 
-/// One claim in a renewal.
 package struct Renewal: Hashable, Sendable {
     package var claimID: ClaimID
     /// The lease that the claim must belong to. An empty name matches any lease.

@@ -1,6 +1,5 @@
 internal import LeaseholdBase
 
-/// A new value for a claim.
 package struct Update: Hashable, Sendable {
     package var claim: ClaimReference
     /// The value; up to 4 KiB.

@@ -256,3 +256,8 @@ extension Plan {
         }
     }
 }
+
+extension RandomSource {
+    /// Returns a new generator that is independent of this one.
+    mutating func fork() -> RandomSource { RandomSource(seed: next()) }
+}

@@ -54,9 +54,6 @@
     @inlinable public mutating func chance(_ numerator: UInt64, in denominator: UInt64) -> Bool {
         below(denominator) < numerator
     }
-
-    /// Returns a new generator that is independent of this one.
-    public mutating func fork() -> RandomSource { RandomSource(seed: next()) }
 }
 
 /// The finalizer of splitmix64: every input bit affects every output bit.

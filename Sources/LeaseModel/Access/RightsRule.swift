@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// What a principal may do with leases. Each right includes the ones before it.
 package enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
     /// Reading and watching leases.

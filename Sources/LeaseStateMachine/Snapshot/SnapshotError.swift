@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// Why a snapshot cannot be loaded. Offsets count from the first byte of the snapshot.
 package enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The bytes are damaged, incomplete, or describe an impossible state.

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// The lease is no longer held.
 ///
 /// ``Lease/ensureHeld()`` throws this error, and so does `withLease` if the lease was lost before its body returned.

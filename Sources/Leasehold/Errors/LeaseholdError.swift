@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// Why a call failed, and whether it may have taken effect.
 ///
 /// A call with the error *refused* or *not done* has changed nothing, and will change nothing later. After *unknown* it

@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 extension LeaseClient {
     /// Receives the events of a client. Attach logging, metrics or tracing here.
     ///

@@ -1,4 +1,5 @@
 internal import LeaseModel
+internal import LeaseholdBase
 internal import LeaseholdClientCore
 
 /// A holder of a lease, as the cluster reported it.

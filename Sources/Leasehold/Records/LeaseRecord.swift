@@ -1,4 +1,5 @@
 internal import LeaseModel
+internal import LeaseholdBase
 
 /// A small value that belongs to a lease name and outlives its holders: the last processed offset, the time of the last
 /// run. Each holder reads it from ``Lease/record``, and leaves its progress with

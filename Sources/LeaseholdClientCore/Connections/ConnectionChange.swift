@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// A connection that was opened, lost or not established, for events and metrics.
 package struct ConnectionChange: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {

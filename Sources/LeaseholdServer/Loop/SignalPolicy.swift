@@ -1,3 +1,4 @@
+internal import LeaseholdBase
 package import LeaseholdSystem
 
 /// How a node responds to signals.

@@ -1,4 +1,5 @@
 internal import CLeaseholdSystem
+internal import LeaseholdBase
 
 /// Why a directory could not be locked.
 package enum DirectoryLockError: Error, Hashable, Sendable, CustomStringConvertible {

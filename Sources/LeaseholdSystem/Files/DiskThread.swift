@@ -1,4 +1,5 @@
 internal import CLeaseholdSystem
+internal import LeaseholdBase
 
 /// A file operation that would block an event loop for too long.
 package enum DiskJob: Hashable, Sendable {

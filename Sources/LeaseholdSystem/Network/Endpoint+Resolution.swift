@@ -1,4 +1,5 @@
 internal import CLeaseholdSystem
+internal import LeaseholdBase
 
 /// A socket address in the form of the kernel.
 struct SocketAddress: Sendable {

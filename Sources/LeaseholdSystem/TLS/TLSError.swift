@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// Why TLS cannot be used on this machine or with these files.
 package enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
     /// OpenSSL cannot be loaded. Contains the reason.

@@ -36,7 +36,7 @@ public struct LeaseStatus: Hashable, Sendable {
     public let holderCount: Int
     /// The number of claims in the queue.
     public let waiterCount: Int
-    /// The version of the lease's record, or nil if it has none or the node is too old to report it.
+    /// The version of the lease's record, or nil if it has none.
     /// ``LeaseClient/record(_:consistency:timeout:)`` reads the content.
     public let recordVersion: UInt64?
     /// The state that the read has seen.

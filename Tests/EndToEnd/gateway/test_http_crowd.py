@@ -1,4 +1,4 @@
-"""Many idle, slow and broken HTTP connections at once."""
+"""The HTTP interface at its limits: 10,000 connections, and 100,000 idempotency keys."""
 
 import concurrent.futures
 import contextlib
@@ -10,7 +10,9 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.gateway import API, Caller, Library, exchange, metrics_of, post
-from harness.timing import Timeout, boot_time, milliseconds, percentile, say, wait_for
+from harness.timing import boot_time, milliseconds, percentile, say, wait_for
+
+pytestmark = [pytest.mark.nightly, pytest.mark.timeout(300)]
 
 CONNECTIONS = 10_000
 #: How many idempotency keys a cluster remembers.
@@ -26,11 +28,8 @@ KINDS = [
 ]
 
 
-@pytest.mark.timeout(300)
 @pytest.mark.alone
-@pytest.mark.nightly
-def test_http_crowd(stage):
-    """10,000 HTTP connections each get their answer, and do not slow down native clients."""
+def test_10000_connections_get_their_answers_and_do_not_slow_down_native_clients(stage):
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     cluster = Cluster(stage, "crowd", http=True)
@@ -56,13 +55,11 @@ def test_http_crowd(stage):
             assert answer.startswith(b"HTTP/1.1 %d " % status), f"the answer {answer!r} instead of status {status}"
     say(f"{CONNECTIONS} connections, {per_node} of them at the leader, got their answers")
     say(f"p50 of a native read: {before * 1e6:.0f} µs before, {during * 1e6:.0f} µs beside them")
-    if during > 3 * before:
-        raise Timeout("native reads are slower beside HTTP connections")
-    full_key_table(cluster)
+    assert during <= 3 * before, "native reads are slower beside HTTP connections"
 
 
-def full_key_table(cluster):
-    """When all idempotency keys are in use, a new one is refused at once. Request IDs need none."""
+@pytest.mark.alone
+def test_full_key_table_refuses_a_new_key_at_once_but_not_a_request_id(cluster):
     address, body = cluster.leader().http_address, {"name": "busy"}
     caller = Caller(address)
     caller.post("acquire", ttl="1h", **body)

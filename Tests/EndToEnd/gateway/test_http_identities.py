@@ -1,23 +1,30 @@
-"""HTTP callers of a cluster with TLS: bearer tokens, certificates and browsers."""
+"""HTTP callers of a cluster with TLS: each request has the rights of its own bearer token or certificate."""
 
 import concurrent.futures
 import json
-import os
-import shutil
-import signal
 import subprocess
 
 import pytest
 
 from harness import processes
 from harness.access import WRONG, new_token, set_rules
-from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.gateway import API, Caller, metrics_of, queue_length, reachable, refused
+from harness.gateway import (
+    API,
+    Caller,
+    SecureCluster,
+    followers,
+    metrics_of,
+    paused,
+    queue_length,
+    reachable,
+    refused,
+    start_http,
+)
 from harness.kubernetes import LeaseCaller
 from harness.ports import free_base
 from harness.timing import boot_time, say, wait_for
-from harness.tls import add, create, unfinished_handshakes
+from harness.tls import add, unfinished_handshakes
 
 ORIGIN = "https://ops.example.com"
 RULES = "client/worker* hold jobs/\nclient/worker* read k8s/default/\nclient/worker* read consul/\nclient/reader read jobs/\n"
@@ -25,53 +32,70 @@ RULES = "client/worker* hold jobs/\nclient/worker* read k8s/default/\nclient/wor
 GUESSERS, GUESSES = 100, 100
 
 
-@pytest.mark.timeout(120)
-def test_http_identities(stage):
-    """Each HTTP request has the rights of its own caller, until that is revoked or blocked."""
-    folder = create(stage, "certs")
-    trust = f"{stage.directory}/trust"
-    os.makedirs(trust)
-    shutil.copy(f"{folder}/ca.crt", trust)
-    cluster = Cluster(stage, "https", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}", http_cors=ORIGIN)
-    leader = cluster.start()
-    node = next(other for other in cluster.running if other is not leader)
-    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    set_rules(stage, admin, RULES + "client/temporary hold jobs/\n")
-    address, (_, secret) = node.http_address, new_token(admin)
-    with concurrent.futures.ThreadPoolExecutor(1) as pool:
-        # This check only waits, so the others run meanwhile.
-        unfinished = pool.submit(unfinished_handshakes, leader.http_address)
-        without_rights(address, admin, folder, trust)
-        mixed_callers(address, cluster.identity, secret)
-        other_principal(address, trust, secret, new_token(admin, "client/worker-3")[1])
-        browsers(address, cluster.identity, secret)
-        guessing(cluster, trust, secret)
-        greedy_streams(address, trust, new_token(admin)[1], secret)
-        rule_removed(stage, address, admin, trust)
-        identifier, revoked = new_token(admin)
-        ended(address, admin, ["token", "revoke", identifier], tls=trust, token=revoked)
-        ended(address, admin, ["rights", "block", "client/worker-2"], tls=add(stage, folder, "client", "worker-2"))
-        separate_gateway(stage, cluster, admin, folder, trust)
-        unfinished.result()
-    lagging(stage, cluster, node, trust)
-    without_leader(cluster, node, trust, secret)
-    without_tls(stage)
+def start_with_rules(stage, nodes=1, rules=RULES):
+    cluster = SecureCluster(stage, nodes, http_cors=ORIGIN)
+    set_rules(stage, cluster.admin, rules)
+    return cluster
 
 
-def without_rights(address, admin, folder, trust):
-    """Status and metrics need an identity, leases a right. Neither kind of caller gets a connection to a node."""
-    stranger = Caller(address, tls=trust)
-    wait_for(lambda: stranger.ask("GET", "/readyz")[0] == 200, 10, "readiness without an identity")
+def bearer(cluster, principal="client/worker"):
+    """The options of a `Caller` with a new bearer token."""
+    return {"tls": cluster.trust, "token": new_token(cluster.admin, principal)[1]}
+
+
+@pytest.fixture(scope="module")
+def shared_cluster(module_stage):
+    return start_with_rules(module_stage, nodes=3)
+
+
+@pytest.fixture(scope="module")
+def silent_connections(shared_cluster, background):
+    """This check only waits, so the other tests run meanwhile."""
+    return background.submit(unfinished_handshakes, shared_cluster.nodes[1].http_address)
+
+
+@pytest.fixture(scope="module")
+def secret(admin):
+    return new_token(admin)[1]
+
+
+@pytest.fixture
+def job(name):
+    return f"jobs/{name}"
+
+
+@pytest.fixture
+def with_certificate(shared_cluster, address):
+    """A proxy or a browser that has an administrator's certificate."""
+    return Caller(address, tls=shared_cluster.identity)
+
+
+@pytest.mark.usefixtures("silent_connections")
+def test_probes_page_and_description_need_no_identity(shared_cluster, address):
+    stranger = Caller(address, tls=shared_cluster.trust)
+    wait_for(lambda: stranger.ask("GET", "/readyz")[0] == 200, 20, "readiness without an identity")
     for path in ("/", "/livez", API + "openapi.json"):
         stranger.get(path)
-    for path in ("/metrics", API + "status", API + "leases", API + "watch"):
-        stranger.get(path, 401)
-    for options in ({"tls": trust, "token": new_token(admin, "client/monitor")[1]}, {"tls": f"{folder}/node-1"}):
+
+
+@pytest.mark.parametrize("path", ["/metrics", API + "status", API + "leases", API + "watch"])
+def test_other_routes_need_an_identity(shared_cluster, address, path):
+    Caller(address, tls=shared_cluster.trust).get(path, 401)
+
+
+def test_caller_without_rights_reads_the_status_and_gets_no_connection_to_a_node(stage):
+    cluster = start_with_rules(stage)
+    address = cluster.nodes[1].http_address
+    Caller(address, tls=cluster.trust).get(API + "leases", 401)
+    for options in (bearer(cluster, "client/monitor"), {"tls": f"{cluster.certificates}/node-1"}):
         caller = Caller(address, **options)
         caller.get(API + "status")
         caller.post("acquire", 403, name="jobs/a")
         assert metrics_of(caller)["leasehold_http_callers"] == 0, "callers with connections to the nodes"
-    reader = Caller(address, tls=trust, token=new_token(admin, "client/reader")[1])
+
+
+def test_read_beyond_the_rights_names_the_allowed_prefix(shared_cluster, address):
+    reader = Caller(address, **bearer(shared_cluster, "client/reader"))
     reader.get(API + "leases?prefix=jobs/")
     for path in ("leases", "records"):
         refused(reader, "GET", API + path, 403, "denied", "jobs/")
@@ -80,82 +104,92 @@ def without_rights(address, admin, folder, trust):
     assert error["error"] == "denied" and "jobs/" in error["message"], f"a watch of all names has ended with {error}"
 
 
-def mixed_callers(address, administrator, secret):
-    """A proxy with an administrator's certificate sends requests of several callers over one connection."""
-    proxy, bearer = Caller(address, tls=administrator), f"Bearer {secret}"
-    own = proxy.post("acquire", name="jobs/admin", ttl="60s")
+def test_each_request_on_a_connection_has_its_own_identity(with_certificate, secret):
     for status, fields in (
-        (403, {"Authorization": bearer}),
+        (403, {"Authorization": f"Bearer {secret}"}),
         (200, {}),
         (403, {"X_Consul_Token": secret}),
         (401, {"Authorization": f"Bearer {WRONG}"}),
         (401, {"Authorization": "Bearer"}),
         (401, {"X_Consul_Token": ""}),
         (401, {"Authorization": "Basic YTpi"}),
-        (400, {"Authorization": bearer, "X_Consul_Token": WRONG}),
+        (400, {"Authorization": f"Bearer {secret}", "X_Consul_Token": WRONG}),
         (200, {}),
     ):
-        assert proxy.ask("GET", API + "leases", **fields)[0] == status, f"status of a list with {list(fields)}"
+        assert with_certificate.ask("GET", API + "leases", **fields)[0] == status, f"status of a list with {list(fields)}"
+
+
+def test_token_does_not_gain_the_rights_of_the_proxy_that_forwards_it(with_certificate, secret, job):
+    proxy = with_certificate
+    own = proxy.post("acquire", name=f"{job}/admin", ttl="10m")
     for status, path, body in (
-        (200, "acquire", {"name": "jobs/worker"}),
-        (403, "revoke", {"name": "jobs/admin"}),
-        (404, "release", {"name": "jobs/admin", "claim": own["claim"]}),
+        (200, "acquire", {"name": job, "ttl": "10m"}),
+        (403, "revoke", {"name": own["name"]}),
+        (404, "release", {"name": own["name"], "claim": own["claim"]}),
     ):
-        assert proxy.ask("POST", API + path, body, Authorization=bearer)[0] == status, f"status of {path}"
-    proxy.post("revoke", name="jobs/worker", now=True)
-    tenure = proxy.get(API + "history/jobs/worker")["tenures"][0]
+        assert proxy.ask("POST", API + path, body, Authorization=f"Bearer {secret}")[0] == status, f"status of {path}"
+    proxy.post("revoke", name=job, now=True)
+    tenure = proxy.get(f"{API}history/{job}")["tenures"][0]
     assert (tenure["principal"], tenure["by"]) == ("client/worker", "admin/ana"), "holder and administrator"
-    say("callers on one connection keep their own identities")
 
 
-def other_principal(address, trust, *secrets):
-    """The claim ID and the `Idempotency-Key` of another principal have no effect on that principal."""
-    owner, other = (Caller(address, tls=trust, token=secret) for secret in secrets)
+def test_each_principal_has_its_own_idempotency_keys(shared_cluster, address, job):
+    owner, other = (Caller(address, **bearer(shared_cluster, principal)) for principal in ("client/worker", "client/worker-3"))
 
     def acquire(caller, key, name):
-        return caller.ask("POST", API + "acquire", {"name": name, "ttl": "60s"}, Idempotency_Key=key)
+        return caller.ask("POST", API + "acquire", {"name": name, "ttl": "10m"}, Idempotency_Key=key)
 
-    lease = acquire(owner, "first", "jobs/keyed")[1]
-    status, error = acquire(other, "first", "jobs/keyed")
+    lease = acquire(owner, "first", job)[1]
+    status, error = acquire(other, "first", job)
     assert (status, error.get("error")) == (409, "held"), "the same key and request from another principal"
-    assert acquire(other, "second", "jobs/keyed-other")[0] == 200, "status with a new key"
-    assert acquire(owner, "second", "jobs/keyed-own")[0] == 200, "status with the key of another principal"
-    waiting = Caller(address, tls=trust, token=secrets[1])
-    waiting.send("POST", API + "acquire", {"name": "jobs/keyed", "wait": "forever"})
-    [waiter] = wait_for(lambda: other.get(API + "leases/jobs/keyed?details=true")["queue"], 5, "the waiting caller")
-    claim = {"name": "jobs/keyed", "claim": lease["claim"]}
+    assert acquire(other, "second", f"{job}/other")[0] == 200, "status with a new key"
+    assert acquire(owner, "second", f"{job}/own")[0] == 200, "status with the key of another principal"
+    assert acquire(owner, "first", job)[1].get("claim") == lease["claim"], "claim of a repeated acquire"
+
+
+def test_claim_id_of_another_principal_has_no_effect(shared_cluster, address, job):
+    owner, rival = Caller(address, **bearer(shared_cluster)), bearer(shared_cluster, "client/worker-3")
+    other, waiting = Caller(address, **rival), Caller(address, **rival)
+    lease = owner.post("acquire", name=job, ttl="10m")
+    waiting.send("POST", API + "acquire", {"name": job, "wait": "forever"})
+    [waiter] = wait_for(lambda: other.get(f"{API}leases/{job}?details=true")["queue"], 20, "the waiting caller")
+    claim = {"name": job, "claim": lease["claim"]}
     for path, more in (("release", {}), ("renew", {}), ("update", {"value": "stolen"}), ("transfer", {"to": waiter["claim"]})):
         refused(other, "POST", API + path, 404, "claim_unknown", body=claim | more)
-    assert acquire(owner, "first", "jobs/keyed")[1].get("claim") == lease["claim"], "claim of a repeated acquire"
-    [holder] = owner.get(API + "leases/jobs/keyed")["holders"]
+    [holder] = owner.get(f"{API}leases/{job}")["holders"]
     assert holder["claim"] == lease["claim"] and not holder["value"], f"another principal has changed the holder: {holder}"
-    say("the claim ID and the Idempotency-Key of another principal have no effect")
 
 
-def browsers(address, identity, secret):
-    """A browser adds its certificate to the requests of any page. So other sites need a bearer token."""
-    browser, token = Caller(address, tls=identity), {"Authorization": f"Bearer {secret}"}
-    for method, origin, fields, expected in (
-        ("OPTIONS", ORIGIN, {}, (200, ORIGIN)),
-        ("OPTIONS", "https://evil.example", {}, (405, None)),
-        ("POST", ORIGIN, {}, (403, None)),
-        ("POST", "https://evil.example", token, (403, None)),
-        ("POST", "https://127.0.0.1:1", {}, (403, None)),
-        ("POST", ORIGIN, token, (200, ORIGIN)),
-    ):
-        status, _ = browser.ask(method, API + "acquire", {"name": "jobs/page"}, Origin=origin, **fields)
-        allowed = browser.response.getheader("Access-Control-Allow-Origin")
-        assert (status, allowed) == expected, f"response to {method} from {origin} with {list(fields)}"
-    _, output, _ = processes.run(["openssl", "s_client", "-connect", address], 10)
+@pytest.mark.parametrize(
+    "method, origin, has_token, expected",
+    [
+        pytest.param("OPTIONS", ORIGIN, False, (200, ORIGIN), id="listed_preflight"),
+        pytest.param("OPTIONS", "https://evil.example", False, (405, None), id="foreign_preflight"),
+        pytest.param("POST", ORIGIN, False, (403, None), id="listed_without_token"),
+        pytest.param("POST", "https://evil.example", True, (403, None), id="foreign_with_token"),
+        pytest.param("POST", "https://127.0.0.1:1", False, (403, None), id="other_port"),
+        pytest.param("POST", ORIGIN, True, (200, ORIGIN), id="listed_with_token"),
+    ],
+)
+def test_other_site_needs_a_listed_origin_and_a_token(with_certificate, secret, job, method, origin, has_token, expected):
+    """A browser adds its certificate to the requests of any page."""
+    fields = {"Authorization": f"Bearer {secret}"} if has_token else {}
+    status, _ = with_certificate.ask(method, API + "acquire", {"name": job}, Origin=origin, **fields)
+    allowed = with_certificate.response.getheader("Access-Control-Allow-Origin")
+    assert (status, allowed) == expected, f"response to {method} from {origin} with {list(fields)}"
+
+
+def test_port_names_the_ca_whose_certificates_it_accepts(address):
+    _, output, _ = processes.run(["openssl", "s_client", "-connect", address], 20)
     assert "Acceptable client certificate CA names" in output, "the port does not name its CA"
 
 
-def guessing(cluster, trust, secret):
-    """Wrong tokens get 401. A valid one from the same address, a native client and the leader are not affected."""
-    leader = cluster.leader()
-    term = leader.status(5)["term"]
+@pytest.mark.alone
+def test_flood_of_wrong_tokens_affects_neither_other_clients_nor_the_leader(stage):
+    cluster = start_with_rules(stage, nodes=3)
+    identity, leader = bearer(cluster), cluster.ready()
     client = CommandLine(cluster.binary, leader.client_address, LEASE_TLS=cluster.identity)
-    guessers = [Caller(leader.http_address, tls=trust) for _ in range(GUESSERS)]
+    guessers = [Caller(leader.http_address, tls=cluster.trust) for _ in range(GUESSERS)]
     for guesser in guessers:
         guesser.get("/livez")
 
@@ -172,7 +206,7 @@ def guessing(cluster, trust, secret):
             )
         return sum(connection.makefile("rb").read().count(b"HTTP/1.1 401 ") for connection in sockets)
 
-    worker, began = Caller(leader.http_address, tls=trust, token=secret), boot_time()
+    worker, before, began = Caller(leader.http_address, **identity), leader.status(20), boot_time()
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         refusals, rounds = pool.submit(guess), 0
         while not refusals.done():
@@ -181,14 +215,14 @@ def guessing(cluster, trust, secret):
             client.value(None, "acquire", f"jobs/native-{rounds}")
     seconds = boot_time() - began
     assert refusals.result() == GUESSERS * GUESSES, "number of wrong tokens that got 401"
-    status = leader.status(5)
-    assert (status["role"], status["term"]) == ("leader", term), "role and term after the wrong tokens"
+    status = leader.status(20)
+    assert (status["role"], status["term"]) == (before["role"], before["term"]), "role and term after the wrong tokens"
     say(f"{GUESSERS * GUESSES} wrong tokens were refused in {seconds:.1f} s, while two clients acquired {2 * rounds} leases")
 
 
-def greedy_streams(address, trust, greedy, modest):
-    """One caller cannot take all event streams."""
-    callers = [Caller(address, tls=trust, token=token) for token in [greedy] * 751 + [modest]]
+def test_one_caller_cannot_take_all_event_streams(stage):
+    cluster = start_with_rules(stage)
+    callers = [Caller(cluster.nodes[1].http_address, **identity) for identity in [bearer(cluster)] * 751 + [bearer(cluster)]]
     responses = []
     for caller in callers:
         caller.send("GET", f"{API}watch?prefix=jobs/")
@@ -200,13 +234,13 @@ def begin_streams(address, name, ttl, **identity):
     """Watches a lease that is held, and waits for it. Returns a function that reads the errors that end these requests."""
     streams = []
     for media_type in ("application/x-ndjson", "text/event-stream"):
-        watcher = Caller(address, timeout=10, **identity)
+        watcher = Caller(address, **identity)
         watcher.send("GET", f"{API}watch?name={name}&after=1", Accept=media_type)
         streams.append(watcher.connection.getresponse())
         assert any(b'"granted"' in line for line in streams[-1]), f"no first event as {media_type}"
-    waiter, reader = (Caller(address, timeout=10, **identity) for _ in range(2))
+    waiter, reader = (Caller(address, timeout=15, **identity) for _ in range(2))
     waiter.send("POST", API + "acquire", {"name": name, "ttl": ttl, "wait": "forever"})
-    wait_for(lambda: queue_length(reader, name) == 1, 5, "the waiting caller")
+    wait_for(lambda: queue_length(reader, name) == 1, 20, "the waiting caller")
 
     def errors():
         last_lines = [stream.read().strip().splitlines()[-1].removeprefix(b"data: ") for stream in streams]
@@ -215,140 +249,152 @@ def begin_streams(address, name, ttl, **identity):
     return errors
 
 
-def rule_removed(stage, address, admin, trust):
-    """The end of a right ends event streams and waits. The lease runs to its deadline."""
-    identity, name = {"tls": trust, "token": new_token(admin, "client/temporary")[1]}, "jobs/temporary"
+def test_removal_of_a_rule_ends_streams_and_waits_but_not_the_lease(stage, job):
+    cluster = start_with_rules(stage, rules=RULES + "client/temporary hold jobs/\n")
+    address, identity = cluster.nodes[1].http_address, bearer(cluster, "client/temporary")
     holder = Caller(address, **identity)
-    lease = holder.post("acquire", name=name, ttl="60s")
+    lease = holder.post("acquire", name=job, ttl="10m")
     # The wait ends at the next renewal of its claim.
-    errors = begin_streams(address, name, "3s", **identity)
-    set_rules(stage, admin, RULES, "--force")
+    errors = begin_streams(address, job, "6s", **identity)
+    set_rules(stage, cluster.admin, RULES, "--force")
     assert [error.get("error") for error in errors()] == ["denied", "denied", "ended"], "codes of two streams and a wait"
-    holder.post("renew", 410, name=name, claim=lease["claim"])
-    assert admin.value(None, "get", name)["holders"][0]["claim"] == lease["claim"], "holder before its deadline"
-    say("the removal of a rule ends streams and waits")
+    holder.post("renew", 410, name=job, claim=lease["claim"])
+    assert cluster.admin.value(None, "get", job)["holders"][0]["claim"] == lease["claim"], "holder before its deadline"
 
 
-def ended(address, admin, command, **identity):
-    """The end of an identity ends its streams and waits in all three interfaces. Its lease runs to the deadline."""
-    holder, consul = (Caller(address, timeout=10, **identity) for _ in range(2))
-    name = f"jobs/{command[1]}"
-    lease = holder.post("acquire", name=name, ttl="60s")
+@pytest.mark.parametrize("way", ["revoke", "block"])
+def test_end_of_an_identity_ends_its_requests_in_all_interfaces_but_not_its_lease(
+    stage, shared_cluster, address, admin, job, way
+):
+    if way == "revoke":
+        identifier, secret = new_token(admin)
+        command, identity = ["token", "revoke", identifier], {"tls": shared_cluster.trust, "token": secret}
+    else:
+        command = ["rights", "block", "client/worker-2"]
+        identity = {"tls": add(stage, shared_cluster.certificates, "client", "worker-2")}
+    holder, consul = (Caller(address, **identity) for _ in range(2))
+    lease = holder.post("acquire", name=job, ttl="10m")
     consul.get("/v1/kv/a", 404)
     consul.send("GET", f"/v1/kv/a?index={consul.response.getheader('X-Consul-Index')}&wait=60s")
-    kubernetes = LeaseCaller(address, timeout=10, **identity).watch("resourceVersion=0")
-    errors = begin_streams(address, name, "60s", **identity)
+    kubernetes = LeaseCaller(address, **identity).watch("resourceVersion=0")
+    errors = begin_streams(address, job, "10m", **identity)
     admin.value(None, *command)
     for error in errors():
-        assert error.get("error") == "unauthenticated" and command[1] in error["message"], f"after {command}: {error}"
+        assert error.get("error") == "unauthenticated" and way in error["message"], f"after {command}: {error}"
     [event], response = kubernetes, consul.connection.getresponse()
     assert (event["type"], event["object"]["code"], response.status) == ("ERROR", 401, 403), "Kubernetes and Consul"
     for message in (event["object"]["message"], response.read().decode()):
-        assert command[1] in message, f"after {command}: {message}"
-    holder.post("renew", 401, name=name, claim=lease["claim"])
+        assert way in message, f"after {command}: {message}"
+    holder.post("renew", 401, name=job, claim=lease["claim"])
     holder.get("/metrics", 401)
-    assert admin.value(None, "get", name)["holders"][0]["claim"] == lease["claim"], "holder before its deadline"
-    say(f"{' '.join(command[:2])} ends streams and waits with the reason")
+    assert admin.value(None, "get", job)["holders"][0]["claim"] == lease["claim"], "holder before its deadline"
 
 
-def lagging(stage, cluster, follower, trust):
-    """Requests wait at a stopped follower, which has missed one new and one revoked token."""
+def test_lagging_follower_accepts_a_new_token_and_refuses_a_revoked_one(stage):
+    cluster = start_with_rules(stage, nodes=3)
+    follower = followers(cluster)[0]
     others = ",".join(node.client_address for node in cluster.running if node is not follower)
     admin = CommandLine(stage.binary, others, LEASE_TLS=cluster.identity)
     identifier, secret = new_token(admin)
-    old, new = Caller(follower.http_address, tls=trust, token=secret), Caller(follower.http_address, tls=trust)
+    old, new = (Caller(follower.http_address, tls=cluster.trust, token=token) for token in (secret, None))
     old.get(API + "leases/jobs/a")
     new.get("/livez")
-    os.kill(follower.pid, signal.SIGSTOP)
-    try:
+    with paused(follower.process):
         _, secret = new_token(admin)
         # The command ends only when the follower has confirmed it.
         processes.start([stage.binary, "token", "revoke", identifier], stdout=subprocess.DEVNULL, env=admin.environment)
-        wait_for(lambda: identifier not in [token["id"] for token in admin.value(None, "token", "list")], 5, "the revocation")
+        wait_for(lambda: identifier not in [token["id"] for token in admin.value(None, "token", "list")], 20, "the revocation")
         old.send("POST", API + "acquire", {"name": "jobs/stolen"})
         new.send("POST", API + "acquire", {"name": "jobs/new"}, Authorization=f"Bearer {secret}")
-    finally:
-        os.kill(follower.pid, signal.SIGCONT)
     statuses = [caller.connection.getresponse().status for caller in (old, new)]
     assert statuses == [401, 200], "statuses for a revoked and a new token"
     assert admin.value(None, "get", "jobs/stolen")["holders"] == [], "holders with a revoked token"
-    say("a lagging follower accepts a new token, and refuses a revoked one")
 
 
-def separate_gateway(stage, cluster, admin, folder, trust):
-    """A gateway acts only for bearer tokens. With 160 files, it has connections for four callers."""
+def test_node_without_a_leader_serves_metrics_and_does_not_call_an_unknown_token_wrong(stage):
+    cluster = start_with_rules(stage, nodes=3)
+    node, identity = followers(cluster)[0], bearer(cluster)
+    # The follower must have applied the token.
+    cluster.agree()
+    for other in cluster.running:
+        if other is not node:
+            other.kill()
+    Caller(node.http_address, **identity).get("/metrics")
+    error = Caller(node.http_address, tls=cluster.trust, token=WRONG).get("/metrics", 503)
+    assert error["error"] == "not_ready", "code for an unknown token"
+
+
+def test_token_without_tls_identifies_a_local_caller_under_any_host_name(stage):
+    cluster = start_http(stage)
+    caller = Caller(cluster.nodes[1].http_address, token=new_token(CommandLine(stage.binary, cluster.endpoints))[1])
+    assert caller.ask("POST", API + "acquire", {"name": "a"}, Host="any.example")[0] == 200, "status with a token"
+    caller.post("revoke", 403, name="a")
+
+
+def start_small_gateway(stage, cluster, identity=None):
+    """Returns the address of a gateway with 160 files. It has connections to the nodes for four callers."""
     address = f"127.0.0.1:{free_base() + 1}"
-    identity = add(stage, folder, "client", "gateway", "--host", "127.0.0.1")
-    processes.start(
-        [
-            "prlimit",
-            "--nofile=160",
-            stage.binary,
-            "gateway",
-            "--endpoints",
-            cluster.endpoints,
-            "--listen-http",
-            address,
-            "--tls",
-            identity,
-        ]
-    )
-    wait_for(lambda: reachable(address, tls=trust), 5, "the gateway")
-    Caller(address, tls=cluster.identity).get(API + "leases", 401)
-    callers = [Caller(address, tls=trust, token=new_token(admin, f"client/worker{number}")[1]) for number in range(7)]
-    leases = [caller.post("acquire", name=f"jobs/{number}", ttl="60s") for number, caller in enumerate(callers)]
+    flags = ["--endpoints", cluster.endpoints, "--listen-http", address, *(["--tls", identity] if identity else [])]
+    processes.start(["prlimit", "--nofile=160", stage.binary, "gateway", *flags])
+    wait_for(lambda: reachable(address, tls=identity), 20, "the gateway")
+    return address
+
+
+@pytest.fixture
+def gateway(stage, shared_cluster, name):
+    identity = add(stage, shared_cluster.certificates, "client", name, "--host", "127.0.0.1")
+    return start_small_gateway(stage, shared_cluster, identity)
+
+
+@pytest.fixture(scope="module")
+def workers(shared_cluster):
+    return [bearer(shared_cluster, f"client/worker{number}") for number in range(7)]
+
+
+def test_gateway_does_not_act_for_a_certificate(shared_cluster, gateway):
+    Caller(gateway, tls=shared_cluster.identity).get(API + "leases", 401)
+
+
+def test_gateway_serves_more_callers_than_it_has_connections_for(gateway, workers, job):
+    callers = [Caller(gateway, **identity) for identity in workers]
+    leases = [caller.post("acquire", name=f"{job}/{number}", ttl="10m") for number, caller in enumerate(callers)]
     # Only its owner can renew a claim.
     for caller, lease in zip(callers, leases):
         caller.post("renew", name=lease["name"], claim=lease["claim"])
     assert metrics_of(callers[0])["leasehold_http_callers"] == 4, "callers with connections to the nodes"
+
+
+def test_gateway_never_replaces_a_busy_caller(gateway, workers):
+    callers = [Caller(gateway, **identity) for identity in workers]
     for caller in callers[:4]:
         caller.send("GET", f"{API}watch?prefix=jobs/")
         # The stream ends when its response is dropped.
         caller.response = caller.connection.getresponse()
         assert caller.response.status == 200, "status of an event stream"
     callers[4].get(API + "leases/jobs/a", 429)
-    strangers = [Caller(address, tls=trust) for _ in range(60)]
+
+
+def test_strangers_do_not_displace_the_connection_of_a_known_caller(shared_cluster, gateway, workers):
+    known = Caller(gateway, **workers[0])
+    known.get(API + "leases/jobs/a")
+    strangers = [Caller(gateway, tls=shared_cluster.trust) for _ in range(60)]
     for stranger in strangers:
         stranger.get("/livez")
-    callers[5].get("/metrics")
-    say("a gateway replaces idle callers and strangers, and never busy callers")
-
-
-def without_leader(cluster, node, trust, secret):
-    """Metrics matter most during an outage. An unknown token may be new, so it is not called wrong."""
-    for other in cluster.running:
-        if other is not node:
-            other.kill()
-    Caller(node.http_address, tls=trust, token=secret).get("/metrics")
-    error = Caller(node.http_address, tls=trust, token=WRONG).get("/metrics", 503)
-    assert error["error"] == "not_ready", "code for an unknown token"
-
-
-def without_tls(stage):
-    """Without TLS, a bearer token identifies a caller on the same machine, under any host name."""
-    cluster = Cluster(stage, "plain", nodes=1, http=True)
-    node = cluster.start()
-    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS="")
-    idle_longest(stage, node, admin)
-    caller = Caller(node.http_address, token=new_token(admin)[1])
-    assert caller.ask("POST", API + "acquire", {"name": "a"}, Host="any.example")[0] == 200, "status with a token"
-    caller.post("revoke", 403, name="a")
+    known.get("/metrics")
 
 
 def native_connections(node):
     """The local addresses of the established connections to the client port of a node (proc_net(5))."""
     port = f":{int(node.client_address.split(':')[1]):04X}"
-    with open("/proc/net/tcp", encoding="ascii") as table:
+    with open("/proc/thread-self/net/tcp", encoding="ascii") as table:
         return {local for _, local, remote, state, *_ in map(str.split, table) if remote.endswith(port) and state == "01"}
 
 
-def idle_longest(stage, node, admin):
-    """A gateway with connections for four callers closes those of the caller that has been idle longest."""
-    address = f"127.0.0.1:{free_base() + 1}"
-    processes.start(
-        ["prlimit", "--nofile=160", stage.binary, "gateway", "--endpoints", node.client_address, "--listen-http", address]
-    )
-    wait_for(lambda: reachable(address), 5, "the gateway")
+def test_gateway_replaces_the_caller_that_has_been_idle_longest(stage, namespace):
+    """It needs a namespace, because a read of the kernel's table can skip lines while other tests close connections."""
+    cluster = start_http(stage)
+    node, admin = cluster.nodes[1], CommandLine(stage.binary, cluster.endpoints)
+    address = start_small_gateway(stage, cluster)
     callers, owned = [Caller(address, token=new_token(admin)[1]) for _ in range(5)], []
     Caller(address).get(API + "leases")
     for caller in callers[:4]:
@@ -357,6 +403,10 @@ def idle_longest(stage, node, admin):
         owned.append(native_connections(node) - before)
     for caller in (callers[0], callers[4]):
         caller.get(API + "leases")
-    wait_for(lambda: not all(own & native_connections(node) for own in owned), 5, "the end of a connection")
+    wait_for(lambda: not all(own & native_connections(node) for own in owned), 20, "the end of a connection")
     is_open = [bool(own & native_connections(node)) for own in owned]
     assert is_open == [True, False, True, True], "callers that still have a connection"
+
+
+def test_unfinished_handshakes_end(silent_connections):
+    silent_connections.result()

@@ -57,8 +57,7 @@ EXCLUSIONS = [
 
 @pytest.mark.timeout(900)
 @pytest.mark.nightly
-def test_openapi(stage):
-    """Schemathesis finds no difference between the HTTP interface and its description."""
+def test_responses_match_the_openapi_description(stage):
     folder = packages.install("schemathesis", PACKAGES)
     cluster = Cluster(stage, "openapi", http=True)
     address = cluster.start().http_address

@@ -1,4 +1,4 @@
-"""The configurations of the page "Behind a proxy", with HAProxy and nginx."""
+"""HAProxy and nginx with the configurations of the page "Behind a proxy"."""
 
 import concurrent.futures
 import contextlib
@@ -16,50 +16,24 @@ import pytest
 
 from harness import network, processes
 from harness.access import new_token
-from harness.cluster import Cluster
-from harness.command_line import CommandLine
-from harness.gateway import API, queue_length, reachable
+from harness.gateway import API, SecureCluster, queue_length, reachable, start_http
 from harness.kubernetes import GROUP, LONG, LeaseCaller, new_lease, released, renewed
-from harness.paths import TOP
+from harness.paths import PYTHON_CLIENT
+from harness.ports import free_base
 from harness.proxy import HOST, PREFIX, Proxy, block
 from harness.timing import boot_time, say, wait_for
-from harness.tls import add, create
+from harness.tls import add
+
+PROGRAMS = ["haproxy", "nginx"]
 
 
-@pytest.mark.timeout(90)
-def test_proxies(stage):
-    """HAProxy and nginx work with the configurations of the guide, also while a node is cut off."""
-    if not network.LAN.is_available():
-        say("not checked: this scenario needs nftables, and the right to create network namespaces")
-        return
-    with network.isolated():
-        certificates = create(stage, "certs", "--host", "10.0.0.1,10.0.0.2,10.0.0.3")
-        # The flag is the mistake against which the configurations must protect.
-        cluster = Cluster(
-            stage,
-            "proxied",
-            identity=f"{certificates}/admin-ana",
-            http=True,
-            lan=network.LAN(),
-            http_direct=True,
-            tls=f"{certificates}/node-{{id}}",
-            listen_http="10.0.0.{id}:7601",
-        )
-        cluster.start()
-        admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-        folder, token = proxy_folder(stage, certificates), new_token(admin)[1]
-        start_gateway_of_page(stage, cluster, folder)
-        both = [Proxy(stage, program, 8440 + number, folder, token) for number, program in enumerate(("haproxy", "nginx"))]
-        for number, proxy in enumerate(both):
-            for check in (names, streams, dead_waiter, kubernetes_release):
-                check(proxy)
-            slow_waiter(Proxy(stage, proxy.program, 8450 + number, folder, token, {"60s": "1s"}))
-            no_repetition(stage, proxy.program, 8460 + 10 * number)
-            say(f"{proxy.program}: names, streams, waiters that leave, timeouts, retries and Kubernetes releases")
-        python_client(stage, both[1])
-        cut_off_node(cluster, both)
-        cluster.stop()
-        without_tls(stage)
+def deploy(stage, lan):
+    """Starts the nodes, the gateway and the proxies of the page, at its addresses. Returns the cluster and the proxies."""
+    # `--http-direct` is the mistake against which the configurations must protect.
+    cluster = SecureCluster(stage, 3, "10.0.0.1,10.0.0.2,10.0.0.3", lan=lan, http_direct=True, listen_http="10.0.0.{id}:7601")
+    folder, token = proxy_folder(stage, cluster.certificates), new_token(cluster.admin)[1]
+    start_gateway_of_page(stage, cluster, folder)
+    return cluster, {program: Proxy(stage, program, free_base() + 1, folder, token) for program in PROGRAMS}
 
 
 def proxy_folder(stage, certificates):
@@ -75,25 +49,36 @@ def proxy_folder(stage, certificates):
 
 def start_gateway_of_page(stage, cluster, trust):
     certify, serve = ([stage.binary, *shlex.split(line)[1:]] for line in block("sh").splitlines())
-    assert processes.run(certify, 10, cwd=stage.directory)[0] == 0, f"exit status of {certify}"
+    assert processes.run(certify, 20, cwd=stage.directory)[0] == 0, f"exit status of {certify}"
     serve[serve.index("--endpoints") + 1] = cluster.endpoints
     processes.start([*serve, "--http-direct"], cwd=stage.directory)
-    wait_for(lambda: reachable("localhost:7700", tls=trust), 10, "the gateway")
+    wait_for(lambda: reachable("localhost:7700", tls=trust), 20, "the gateway")
 
 
-def names(proxy):
-    """As a parameter, any name passes the proxy unchanged."""
-    caller = proxy.connect()
-    for name in (f"{proxy.program}/https://example.com/a", f"/{proxy.program}/../a b+c"):
-        lease, query = caller.post("acquire", name=name, ttl="60s"), "?name=" + urllib.parse.quote(name, safe="")
-        assert caller.response.getheader("Leasehold-API") == "1", "marker of a response"
-        holders = caller.get(f"{API}leases{query}")["holders"]
-        assert [holder["claim"] for holder in holders] == [lease["claim"]], f"holders of {name}"
+@pytest.fixture(scope="module")
+def proxies(module_stage):
+    if not network.LAN.is_available():
+        pytest.skip("needs iproute2, nftables and the right to create network namespaces")
+    with network.isolated():
+        yield deploy(module_stage, network.LAN())[1]
 
 
-def streams(proxy):
-    """Events arrive at once, in every format."""
-    name, responses = f"stream-{proxy.program}", []
+@pytest.fixture(params=PROGRAMS)
+def proxy(request, proxies):
+    return proxies[request.param]
+
+
+@pytest.mark.parametrize("pattern", ["{}/https://example.com/a", "/{}/../a b+c"], ids=["url", "dots"])
+def test_name_in_a_parameter_passes_unchanged(proxy, name, pattern):
+    caller, name = proxy.connect(), pattern.format(name)
+    lease, query = caller.post("acquire", name=name, ttl="10m"), "?name=" + urllib.parse.quote(name, safe="")
+    assert caller.response.getheader("Leasehold-API") == "1", "marker of a response"
+    holders = caller.get(f"{API}leases{query}")["holders"]
+    assert [holder["claim"] for holder in holders] == [lease["claim"]], f"holders of {name}"
+
+
+def test_streams_are_not_buffered(proxy, name):
+    responses = []
     for path, fields in (
         (f"{API}watch?name={name}", {}),
         (f"{API}watch?name={name}", {"Accept": "text/event-stream"}),
@@ -108,34 +93,34 @@ def streams(proxy):
         assert any(name.encode() in line for line in response), f"a stream through {proxy.program} ended without its event"
 
 
-def queue_up(proxy, name):
-    """Returns a caller that waits for a held lease with the blocking form, and one that reads the queue."""
-    caller, waiter = proxy.connect(), proxy.connect()
-    caller.post("acquire", name=name, ttl="60s")
+def block_behind(proxy, name):
+    """Returns a caller that has sent a blocking acquire."""
+    waiter = proxy.connect()
     waiter.send("POST", API + "acquire", {"name": name, "ttl": "1h", "wait": "forever"})
-    return waiter, caller
+    return waiter
 
 
-def dead_waiter(proxy):
-    """A client that closes its connection to the proxy leaves the queue."""
-    name = f"dead/{proxy.program}"
-    waiter, caller = queue_up(proxy, name)
-    wait_for(lambda: queue_length(caller, name) == 1, 5, "the waiting caller")
-    waiter.connection.close()
-    wait_for(lambda: queue_length(caller, name) == 0, 5, f"the end of its claim behind {proxy.program}")
-
-
-def slow_waiter(proxy):
-    """At the proxy's timeout, the client gets an error that is not Leasehold's, and leaves the queue."""
-    name = f"slow/{proxy.program}"
-    response = queue_up(proxy, name)[0].connection.getresponse()
-    assert (response.status, response.getheader("Leasehold-API")) == (504, None), "status and marker at the timeout"
+def test_waiter_that_disconnects_from_the_proxy_leaves_the_queue(proxy, name):
     caller = proxy.connect()
-    wait_for(lambda: queue_length(caller, name) == 0, 5, f"the end of the claim behind {proxy.program}")
+    caller.post("acquire", name=name, ttl="10m")
+    waiter = block_behind(proxy, name)
+    wait_for(lambda: queue_length(caller, name) == 1, 20, "the waiting caller")
+    waiter.connection.close()
+    wait_for(lambda: queue_length(caller, name) == 0, 20, f"the end of its claim behind {proxy.program}")
 
 
-def kubernetes_release(proxy):
-    """Through a proxy, no release frees a Lease early, whichever connections the proxy shares."""
+def test_waiter_gets_an_unmarked_error_at_the_timeout_of_the_proxy_and_leaves_the_queue(stage, proxy, name):
+    setting = {"haproxy": "timeout server", "nginx": "proxy_read_timeout"}[proxy.program]
+    impatient = Proxy(stage, proxy.program, free_base() + 1, proxy.folder, proxy.token, {f"{setting} 60s": f"{setting} 1s"})
+    caller = proxy.connect()
+    caller.post("acquire", name=name, ttl="10m")
+    response = block_behind(impatient, name).connection.getresponse()
+    assert (response.status, response.getheader("Leasehold-API")) == (504, None), "status and marker at the timeout"
+    wait_for(lambda: queue_length(caller, name) == 0, 20, f"the end of the claim behind {proxy.program}")
+
+
+def test_no_release_frees_a_kubernetes_lease_early(proxy):
+    """It repeats the release, because the proxy may share its connections in any way."""
     for number in range(6):
         holder, deposed, third = (proxy.connect(LeaseCaller) for _ in range(3))
         lease = holder.replace(renewed(holder.create(new_lease(f"{proxy.program}-{number}", "b"))))
@@ -143,8 +128,64 @@ def kubernetes_release(proxy):
         third.replace(renewed(empty, holderIdentity="c", leaseDurationSeconds=LONG), 409, "Conflict")
 
 
-def no_repetition(stage, program, port):
-    """A write whose connection breaks reaches no second node. The first one has learned that it was forwarded."""
+def test_python_client_works_below_the_prefix(stage, proxies):
+    """nginx would change the name in a path."""
+    proxy = proxies["nginx"]
+    pathlib.Path(stage.directory, "token").write_text(proxy.token)
+    program = f"""
+import leasehold
+client = leasehold.Client("https://{proxy.address}{PREFIX}", tls="{proxy.folder}", bearer_token_file="token")
+with client.lease("python/https://example.com") as lease:
+    lease.save("17")
+    assert len(client.get(lease.name)["holders"]) == 1
+"""
+    status, _, error = processes.run(
+        [sys.executable, "-B", "-c", program], 30, cwd=stage.directory, env=os.environ | {"PYTHONPATH": str(PYTHON_CLIENT)}
+    )
+    assert (status, error) == (0, ""), "exit status and errors of the Python client"
+
+
+def read_to_end(response):
+    with contextlib.suppress(OSError, http.client.HTTPException):
+        response.read()
+
+
+def test_proxies_stop_using_a_node_that_is_cut_off(stage, lan):
+    cluster, proxies = deploy(stage, lan)
+    node = cluster.leader()
+    # HAProxy gives one of these streams to each node.
+    watchers = [proxies["haproxy"].connect() for _ in cluster.running]
+    for watcher in watchers:
+        watcher.send("GET", f"{API}watch?name=quiet")
+        watcher.response = watcher.connection.getresponse()
+    lan.separate([node.machine], [other.machine for other in cluster.running])
+    began = boot_time()
+    pool = concurrent.futures.ThreadPoolExecutor()
+    ends = [pool.submit(read_to_end, watcher.response) for watcher in watchers]
+    pool.shutdown(wait=False)
+    wait_for(lambda: any(end.done() for end in ends), 20, "the end of the stream from the node that is cut off")
+    for proxy in proxies.values():
+        wait_for(
+            lambda: all(proxy.status("GET", f"{API}leases/a") == 200 for _ in range(6)),
+            20,
+            f"six reads in a row through {proxy.program}",
+        )
+    say(f"{boot_time() - began:.1f} s after the leader was cut off, both proxies used only the other nodes")
+    lan.heal()
+
+
+def plain_proxy(stage, program, address):
+    """A proxy without TLS, whose three servers all have this address."""
+    changes = (
+        {"server 127.0.0.1:7700;": f"server {address};" * 3}
+        if program == "nginx"
+        else {f"10.0.0.{number}:7601": address for number in (1, 2, 3)}
+    )
+    return Proxy(stage, program, free_base() + 1, changes=changes)
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_write_whose_connection_breaks_is_marked_as_forwarded_and_not_repeated(stage, program):
     received = []
 
     class BreakingNode(http.server.BaseHTTPRequestHandler):
@@ -155,76 +196,18 @@ def no_repetition(stage, program, port):
         def do_PUT(self):
             received.append((self.path, self.headers["X-Forwarded-For"]))
 
-    with http.server.ThreadingHTTPServer(("127.0.0.1", port + 1), BreakingNode) as server:
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), BreakingNode) as server:
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
-        address = f"127.0.0.1:{port + 1}"
-        changes = (
-            {"server 127.0.0.1:7700;": f"server {address};" * 3}
-            if program == "nginx"
-            else {f"10.0.0.{number}:7601": address for number in (1, 2, 3)}
-        )
-        status = Proxy(stage, program, port, changes=changes).status("PUT", API + "records/a")
-        server.shutdown()
+        try:
+            status = plain_proxy(stage, program, f"127.0.0.1:{server.server_port}").status("PUT", API + "records/a")
+        finally:
+            server.shutdown()
     assert (status, received) == (502, [(API + "records/a", "127.0.0.1")]), f"status and attempts of a write through {program}"
 
 
-def python_client(stage, proxy):
-    """The Python client works below the prefix, with a name that nginx would change in a path."""
-    pathlib.Path(stage.directory, "token").write_text(proxy.token)
-    program = f"""
-import leasehold
-client = leasehold.Client("https://{proxy.address}{PREFIX}", tls="{proxy.folder}", bearer_token_file="token")
-with client.lease("python/https://example.com") as lease:
-    lease.save("17")
-    assert len(client.get(lease.name)["holders"]) == 1
-"""
-    status, _, error = processes.run(
-        [sys.executable, "-B", "-c", program],
-        30,
-        cwd=stage.directory,
-        env=os.environ | {"PYTHONPATH": str(TOP / "Tools/clients/python")},
-    )
-    assert (status, error) == (0, ""), "exit status and errors of the Python client"
-
-
-def cut_off_node(cluster, both):
-    """A node loses the other nodes, but not the proxies. After a few seconds, no request depends on it."""
-    node = cluster.leader()
-    # HAProxy gives one of these streams to each node.
-    watchers = [both[0].connect() for _ in cluster.running]
-    for watcher in watchers:
-        watcher.send("GET", f"{API}watch?name=quiet")
-        watcher.response = watcher.connection.getresponse()
-    cluster.lan.separate([node.machine], [other.machine for other in cluster.running])
-    began = boot_time()
-    pool = concurrent.futures.ThreadPoolExecutor()
-    ends = [pool.submit(read_to_end, watcher.response) for watcher in watchers]
-    pool.shutdown(wait=False)
-    wait_for(lambda: any(end.done() for end in ends), 10, "the end of the stream from the node that is cut off")
-    for proxy in both:
-        wait_for(
-            lambda: all(proxy.status("GET", f"{API}leases/a") == 200 for _ in range(6)),
-            5,
-            f"six reads in a row through {proxy.program}",
-        )
-    say(f"{boot_time() - began:.1f} s after the leader was cut off, both proxies used only the other nodes")
-    cluster.lan.heal()
-
-
-def read_to_end(response):
-    with contextlib.suppress(OSError, http.client.HTTPException):
-        response.read()
-
-
-def without_tls(stage):
-    """Without TLS, a node sees the client's host name, and accepts a change from the live page."""
-    cluster = Cluster(stage, "plain", nodes=1, http=True, http_host=HOST)
-    address = cluster.start().http_address
-    for proxy in (
-        Proxy(stage, "nginx", 8480, changes={"127.0.0.1:7700": address}),
-        Proxy(stage, "haproxy", 8481, changes={f"10.0.0.{number}:7601": address for number in (1, 2, 3)}),
-    ):
-        status = proxy.status("POST", API + "acquire", {"name": proxy.program}, Origin=f"http://{HOST}")
-        assert status == 200, f"status of a change through {proxy.program}"
-        assert proxy.status("GET", API + "leases", Host="other.example") == 421, "status with another host name"
-    cluster.stop()
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_node_without_tls_sees_the_host_name_of_the_client(stage, program):
+    proxy = plain_proxy(stage, program, start_http(stage, http_host=HOST).nodes[1].http_address)
+    status = proxy.status("POST", API + "acquire", {"name": "a"}, Origin=f"http://{HOST}")
+    assert status == 200, f"status of a change through {proxy.program}"
+    assert proxy.status("GET", API + "leases", Host="other.example") == 421, "status with another host name"

@@ -1,14 +1,22 @@
 """Clients of the HTTP interface, and gateways that serve it."""
 
+import contextlib
 import http.client
 import json
+import os
+import pathlib
 import random
+import shutil
+import signal
 import socket
 
 from harness import processes
 from harness.client import tls_context
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
 from harness.ports import free_base
 from harness.timing import wait_for
+from harness.tls import create
 
 API = "/leasehold/v1/"
 
@@ -124,3 +132,47 @@ def post(address, path, body, fields, status=200):
     found, value = Caller(address).ask("POST", API + path, body, **fields)
     assert found in (status if isinstance(status, tuple) else [status]), f"{path} {body} got {found}, not {status}: {value}"
     return value
+
+
+def start_http(stage, nodes=1, **options):
+    """Returns a running cluster that serves HTTP."""
+    cluster = Cluster(stage, f"http-{len(stage.clusters)}", nodes=nodes, http=True, **options)
+    cluster.start()
+    return cluster
+
+
+class SecureCluster(Cluster):
+    """A running cluster that serves HTTPS. `hosts` are further names in the certificates of its nodes."""
+
+    def __init__(self, stage, nodes=1, hosts=None, **options):
+        self.certificates = create(stage, "certs", "--nodes", str(nodes), *(["--host", hosts] if hosts else []))
+        #: A certificate folder without an identity.
+        self.trust = f"{stage.directory}/trust"
+        os.makedirs(self.trust)
+        shutil.copy(f"{self.certificates}/ca.crt", self.trust)
+        identity, tls = f"{self.certificates}/admin-ana", f"{self.certificates}/node-{{id}}"
+        super().__init__(stage, "https", nodes=nodes, identity=identity, http=True, tls=tls, **options)
+        self.admin = CommandLine(self.binary, self.endpoints, LEASE_TLS=identity)
+        self.start()
+
+
+def followers(cluster):
+    leader = cluster.leader()
+    return [node for node in cluster.running if node is not leader]
+
+
+@contextlib.contextmanager
+def paused(*running):
+    """Stops processes for the duration of the block."""
+
+    def have_stopped():
+        threads = (path for process in running for path in pathlib.Path(f"/proc/{process.pid}/task").glob("*/stat"))
+        return all(path.read_text().rsplit(") ", 1)[1][0] == "T" for path in threads)
+
+    processes.signal_all(running, signal.SIGSTOP)
+    try:
+        # One thread receives the signal. The others run until the kernel has scheduled that one.
+        wait_for(have_stopped, 20, "the stop of all threads", interval=0.002)
+        yield
+    finally:
+        processes.signal_all(running, signal.SIGCONT)

@@ -9,10 +9,10 @@ import time
 import pytest
 
 from harness import packages, processes
-from harness.cluster import Cluster
-from harness.consul import PACKAGES
-from harness.gateway import start_gateway
-from harness.timing import Timeout, boot_time, say, wait_for
+from harness.gateway import paused, start_gateway
+from harness.timing import boot_time, say, wait_for
+
+pytestmark = [pytest.mark.nightly, pytest.mark.timeout(500)]
 
 #: Records one tenure: it appends the time to a file for as long as the condition is true.
 WORK = """
@@ -126,8 +126,7 @@ class Election:
             began, count, earlier_kills = self.round
             successors, limit = self.tenures[count:], self.takeover_limit + kills - earlier_kills
             took = (successors[0][0] if successors else boot_time()) - began
-            if took > limit:
-                raise Timeout(f"{self.name}: no new leader within {limit:g} s")
+            assert took <= limit, f"{self.name}: no new leader within {limit:g} s"
             if successors:
                 self.takeovers.append(took)
                 self.round = None
@@ -153,18 +152,15 @@ class Election:
         )
 
 
-@pytest.mark.timeout(500)
-@pytest.mark.nightly
-def test_consul_electors(stage):
-    """py-consul, `consul lock` and its semaphore never have too many leaders, while nodes and electors are killed."""
+@pytest.fixture
+def elections(stage, cluster):
+    """py-consul, `consul lock` and its semaphore, behind a gateway."""
     program = packages.consul_program()
-    folder = packages.install("py-consul", PACKAGES)
-    cluster = Cluster(stage, "electors")
-    cluster.start()
+    folder = packages.installed("py-consul")
     address, _ = start_gateway(stage, cluster)
     environment = dict(os.environ, CONSUL_HTTP_ADDR=address, PYTHONPATH=str(folder))
     lock, child = [program, "lock", "-verbose", "-shell=false"], [sys.executable, "-c", CHILD]
-    elections = [
+    return [
         Election(stage, "py-consul", [sys.executable, "-B", "-c", ELECTOR], environment, 1, 10, 1, 0.5, renewal=2),
         Election(stage, "consul lock", [*lock, "go/lock", *child], environment, 1, 15, 15, 5, renewal=7.5),
         # The lock-delay does not protect a semaphore, so its holders have little time for retries.
@@ -180,6 +176,9 @@ def test_consul_electors(stage):
             renewal=7.5,
         ),
     ]
+
+
+def test_never_too_many_leaders_while_nodes_and_electors_are_killed(cluster, elections):
     kills = 0
     while not all(election.is_done for election in elections):
         for _ in range(10):
@@ -194,8 +193,6 @@ def test_consul_electors(stage):
         cluster.ready()
     for election in elections:
         election.report()
-    outage(cluster, elections)
-    for election in elections:
         election.check_exclusion()
     say(
         f"never too many leaders in {sum(len(election.tenures) for election in elections)} tenures, "
@@ -203,17 +200,19 @@ def test_consul_electors(stage):
     )
 
 
-def outage(cluster, elections):
-    """Leaders that hear nothing from the cluster stop before a cluster behind a partition could choose others."""
-    for election in elections:
-        wait_for(lambda: len(election.leaders) == election.limit, 60, f"the leaders of {election.name}", 0.2)
-    nodes, began = [node.process for node in cluster.running], boot_time()
-    processes.signal_all(nodes, signal.SIGSTOP)
-    try:
+def test_leaders_without_a_cluster_stop_before_it_could_choose_others(cluster, elections):
+    def have_leaders():
+        for election in elections:
+            election.restart_electors()
+        return all(len(election.leaders) == election.limit for election in elections)
+
+    wait_for(have_leaders, 60, "the leaders of all elections", 0.2)
+    began = boot_time()
+    with paused(*(node.process for node in cluster.running)):
         time.sleep(max(election.stop_limit for election in elections) + 1)
         for election in elections:
             worked = max(last for _, last, _, _ in election.tenures) - began
             assert worked < election.stop_limit, f"{election.name}: a leader worked for {worked:.1f} s without a cluster"
             say(f"{election.name}: the work stopped {worked:.1f} s after the cluster (limit {election.stop_limit:g} s)")
-    finally:
-        processes.signal_all(nodes, signal.SIGCONT)
+    for election in elections:
+        election.check_exclusion()

@@ -17,9 +17,9 @@ from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.electors import SOURCES, build_go_elector
 from harness.gateway import start_gateway
-from harness.kubernetes import PYTHON_PACKAGE, LeaseCaller, token_of, version_of, write_kubeconfig
-from harness.packages import BUILD, install
-from harness.timing import Timeout, say, wait_for
+from harness.kubernetes import LeaseCaller, token_of, version_of, write_kubeconfig
+from harness.packages import BUILD, install, installed
+from harness.timing import say, wait_for
 
 #: In seconds. The Python package accepts no shorter retry period.
 DURATION, RENEW_DEADLINE, RETRY_PERIOD = 5, 3, 1
@@ -127,8 +127,9 @@ class Group:
         for ending, elector, began in self.endings:
             ended = leaders[leaders.index(elector) + 1].time_of("started")
             limit = DURATION + 5 * RETRY_PERIOD + sum(began <= kill <= ended for kill in kills)
-            if ended - began > limit:
-                raise Timeout(f"{self.name} had a new leader {ended - began:.1f} s after {ending}; the limit is {limit} s")
+            assert ended - began <= limit, (
+                f"{self.name} had a new leader {ended - began:.1f} s after {ending}; the limit is {limit} s"
+            )
             delays.setdefault(ending, []).append(ended - began)
         say(
             f"{self.name}: {len(leaders)} leaders, at least {min(gaps):.2f} s apart; "
@@ -142,9 +143,9 @@ class Group:
 
 @pytest.mark.timeout(1500)
 @pytest.mark.nightly
-def test_kubernetes_electors(stage):
-    """Electors of client-go, Python and Java never lead together, while they and the Leasehold leader are killed."""
-    program, modules = build_go_elector(), install("kubernetes-python", PYTHON_PACKAGE)
+def test_electors_never_lead_together(stage):
+    """The electors and the Leasehold leader are killed meanwhile."""
+    program, modules = build_go_elector(), installed("kubernetes-python")
     java = build_java_elector()
     cluster = Cluster(stage, "electors")
     cluster.start()

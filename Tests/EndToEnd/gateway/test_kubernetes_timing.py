@@ -1,10 +1,8 @@
 """The rules of the Lease API that depend on time. They take two minutes, so `Tools/nightly` runs this."""
 
-import concurrent.futures
 import json
 import os
 import select
-import signal
 import subprocess
 import sys
 import time
@@ -12,12 +10,12 @@ import time
 import pytest
 
 from harness import processes
-from harness.cluster import Cluster
-from harness.command_line import CommandLine
-from harness.gateway import events_of
-from harness.kubernetes import KUBECTL, PYTHON_PACKAGE, Kubectl, LeaseCaller, holders, new_lease, released, renewed, version_of
-from harness.packages import install
-from harness.timing import boot_time, say
+from harness.gateway import API, Caller, events_of, followers, paused, start_http
+from harness.kubernetes import Kubectl, LeaseCaller, new_lease, released, renewed, version_of
+from harness.packages import install, installed
+from harness.timing import boot_time
+
+pytestmark = [pytest.mark.nightly, pytest.mark.timeout(400)]
 
 #: In seconds.
 BOOKMARK_INTERVAL, IDLE_TIME, HEARTBEAT_INTERVAL = 60, 120, 10
@@ -43,32 +41,45 @@ assert second.acquire(blocking=False)
 """
 
 
-@pytest.mark.timeout(400)
-@pytest.mark.nightly
-def test_kubernetes_timing(stage):
-    """Watches get a bookmark every minute, idle connections stay open, and nodes wait for a version that they lack."""
-    program, modules = install("kubectl", KUBECTL), install("kubernetes-python", PYTHON_PACKAGE)
-    modules = os.pathsep.join(map(str, [modules, install("sherlock", ["sherlock==0.4.1"])]))
-    cluster = Cluster(stage, "timing", http=True, http_direct=True)
-    leader = cluster.start()
-    follower = next(node for node in cluster.running if node is not leader)
-    admin = CommandLine(stage.binary, cluster.endpoints)
-    lagging_node(leader.http_address, follower)
-    kubectl = Kubectl(stage, program, f"http://{follower.http_address}")
-    environment = kubectl.environment | {"PYTHONPATH": modules}
-    status, _, error = processes.run([sys.executable, "-B", "-c", SHERLOCK], 60, env=environment)
+@pytest.fixture(scope="module")
+def shared_cluster(module_stage):
+    return start_http(module_stage, nodes=3, http_direct=True)
+
+
+@pytest.fixture
+def kubectl(stage, address):
+    return Kubectl(stage, f"http://{address}")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def idle_holder(address, background):
+    """The future numbers of holders before and after a release on a connection that is idle while the other tests run."""
+
+    def holder_count():
+        return len(Caller(address).get(f"{API}leases/k8s/default/idle")["holders"])
+
+    def release_after_silence():
+        caller = LeaseCaller(address)
+        lease, began = caller.create(new_lease("idle", "a")), boot_time()
+        is_closed = select.select([caller.connection.sock], [], [], IDLE_TIME)[0]
+        assert not is_closed, f"an idle connection was closed after {boot_time() - began:.0f} s"
+        before = holder_count()
+        caller.replace(released(lease))
+        return before, holder_count()
+
+    return background.submit(release_after_silence)
+
+
+def test_sherlock_releases_its_lock_at_once(kubectl):
+    modules = os.pathsep.join(map(str, [installed("kubernetes-python"), install("sherlock", ["sherlock==0.4.1"])]))
+    status, _, error = processes.run(
+        [sys.executable, "-B", "-c", SHERLOCK], 60, env=kubectl.environment | {"PYTHONPATH": modules}
+    )
     assert status == 0, f"sherlock has exited with {status}: {error}"
-    say("sherlock's lock was free directly after its release")
-    with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        checks = [pool.submit(bookmarks, follower), pool.submit(idle_connection, follower.http_address, admin)]
-        real_watches(follower.http_address, kubectl, environment)
-        for check in checks:
-            check.result()
-    future_list(follower.http_address)
 
 
-def real_watches(address, kubectl, environment):
-    """The watches of kubectl, which uses client-go, and of the Python package skip heartbeats."""
+def test_watches_of_kubectl_and_python_skip_heartbeats(address, kubectl):
+    environment = kubectl.environment | {"PYTHONPATH": str(installed("kubernetes-python"))}
     caller = LeaseCaller(address, "heartbeats")
     watches = {
         "kubectl": kubectl.start("get", "leases", "-n", "heartbeats", "-w", "--no-headers"),
@@ -79,37 +90,30 @@ def real_watches(address, kubectl, environment):
         caller.create(new_lease(name))
         for client, watch in watches.items():
             assert watch.stdout.readline().split()[:1] == [name], f"event of {client}"
-    for watch in watches.values():
-        watch.kill()
-    say("kubectl and the Python package skipped the heartbeats of a quiet watch")
 
 
-def lagging_node(address, follower):
-    """A stopped follower receives requests for a version that it has not applied. None gets older data, or 410."""
-    writer = LeaseCaller(address, "lagging")
+def test_lagging_node_waits_for_the_requested_version(cluster):
+    follower, other = followers(cluster)
+    writer = LeaseCaller(other.http_address, "lagging")
     getter, lister, watcher = (LeaseCaller(follower.http_address, "lagging") for _ in range(3))
     lease = writer.create(new_lease("a", "a"))
     for caller in (getter, lister, watcher):
         caller.read("a")
-    os.kill(follower.pid, signal.SIGSTOP)
-    try:
+    with paused(follower.process):
         for _ in range(20):
             lease = writer.replace(renewed(lease))
         query = f"resourceVersion={version_of(lease)}"
         getter.send("GET", f"{getter.leases}/a?{query}")
         lister.send("GET", f"{lister.leases}?{query}&resourceVersionMatch=NotOlderThan")
         watcher.send("GET", f"{watcher.leases}?watch=true&{query}")
-    finally:
-        os.kill(follower.pid, signal.SIGCONT)
     assert json.load(getter.connection.getresponse()) == lease, "the Lease from a lagging node"
     assert json.load(lister.connection.getresponse()).get("items") == [lease], "the list from a lagging node"
     events = watcher.connection.getresponse()
     lease = writer.replace(renewed(lease))
     assert next(events_of(events)) == {"type": "MODIFIED", "object": lease}, "first event from a lagging node"
-    say("a lagging node answered a get, a list and a watch with the requested version")
 
 
-def future_list(address):
+def test_list_of_a_future_version_gets_504(address):
     """A list is never older than the requested version. Kubernetes waits for that version, and then answers 504."""
     caller = LeaseCaller(address)
     version = version_of(caller.call("GET", "")) + 1000
@@ -117,9 +121,9 @@ def future_list(address):
     assert status == 504, f"status of a list that must have the version {version} ({value['metadata']})"
 
 
-def bookmarks(node):
+def test_watch_gets_a_bookmark_each_minute_and_another_continues_from_it(shared_cluster, address):
     """Only a watch that allows bookmarks gets them. They have the applied index, also if other objects have changed."""
-    began, address = boot_time(), node.http_address
+    began, node = boot_time(), next(node for node in shared_cluster.running if node.http_address == address)
     writer = LeaseCaller(address, "elsewhere")
     allowing, other = (
         LeaseCaller(address, "quiet", timeout=BOOKMARK_INTERVAL + 30).watch(query) for query in ("allowWatchBookmarks=true", "")
@@ -136,17 +140,9 @@ def bookmarks(node):
     lease = LeaseCaller(address, "quiet").create(new_lease("last"))
     for events in (allowing, other, resumed):
         assert next(events) == {"type": "ADDED", "object": lease}, "first event after the bookmarks"
-    say("a watch got a bookmark each minute, and another one continued from it")
 
 
-def idle_connection(address, admin):
-    """After two idle minutes, the holder's connection still releases its Lease at once."""
-    caller = LeaseCaller(address)
-    lease = caller.create(new_lease("idle", "a"))
-    began = boot_time()
-    is_closed = select.select([caller.connection.sock], [], [], IDLE_TIME)[0]
-    assert not is_closed, f"an idle connection was closed after {boot_time() - began:.0f} s"
-    assert len(holders(admin, "idle")) == 1, "holders before the release"
-    caller.replace(released(lease))
-    assert holders(admin, "idle") == [], "holders after the release"
-    say(f"a connection was idle for {IDLE_TIME} s, and then released its Lease at once")
+def test_connection_still_releases_its_lease_after_two_idle_minutes(idle_holder):
+    before, after = idle_holder.result()
+    assert before == 1, "holders before the release"
+    assert after == 0, "holders after the release"

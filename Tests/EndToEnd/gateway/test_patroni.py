@@ -6,19 +6,18 @@ import json
 import os
 import pathlib
 import signal
-import site
 import sys
 import threading
 import time
 
 import pytest
 
-from harness import consul, network, packages, processes
+from harness import packages, processes
 from harness.cluster import Cluster
 from harness.gateway import API, Caller
 from harness.timing import boot_time, say, wait_for
 
-PACKAGES = [*consul.PACKAGES, "patroni==4.1.5", "psycopg==3.3.11", "psycopg-binary==3.3.11"]
+PACKAGES = [*packages.REQUIRED["py-consul"], "patroni==4.1.5", "psycopg==3.3.11", "psycopg-binary==3.3.11"]
 #: Patroni's defaults, in seconds.
 TIMING = {"ttl": 30, "loop_wait": 10, "retry_timeout": 10}
 #: For each run: what the primary loses, how its Patroni reaches Leasehold, and the seconds from a renewal to the fault.
@@ -118,17 +117,21 @@ class Member:
             os.kill(int((self.home / "data/postmaster.pid").read_text().split("\n")[0]), signal.SIGQUIT)
 
 
-@pytest.mark.timeout(600)
-@pytest.mark.nightly
-def test_patroni(stage):
-    """A primary of Patroni that is cut off commits nothing after its successor's first commit."""
-    assert network.LAN.is_available(), "this scenario needs nftables, and the right to create network namespaces"
+@pytest.fixture
+def programs(monkeypatch):
+    """The folders of Patroni and PostgreSQL. Name it before `lan`, from where no download is possible."""
     postgres = glob.glob("/usr/lib/postgresql/*/bin/initdb")
     assert postgres, "PostgreSQL is missing: install the package postgresql"
-    programs = packages.install("patroni", PACKAGES), os.path.dirname(max(postgres))
-    site.addsitedir(str(programs[0]))
-    with network.isolated(), contextlib.ExitStack() as stack:
-        cluster = Cluster(stage, "patroni", http=True, lan=network.LAN(), insecure=True)
+    modules = packages.install("patroni", PACKAGES)
+    monkeypatch.syspath_prepend(modules)
+    return modules, os.path.dirname(max(postgres))
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.nightly
+def test_primary_that_is_cut_off_commits_nothing_after_the_first_commit_of_its_successor(stage, programs, lan):
+    with contextlib.ExitStack() as stack:
+        cluster = Cluster(stage, "patroni", http=True, lan=lan, insecure=True)
         cluster.start()
 
         def start_members(name, statement):
@@ -164,7 +167,6 @@ def test_patroni(stage):
             )
         assert all(last < first for last, first in results.values()), "two primaries committed at the same time"
         assert all(first < FAILOVER_LIMIT for _, first in results.values()), f"no failover within {FAILOVER_LIMIT} s"
-        cluster.stop()
 
 
 def wait_for_renewal(caller, scope):

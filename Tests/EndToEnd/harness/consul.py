@@ -4,15 +4,6 @@ import json
 
 from harness.gateway import Caller
 
-PACKAGES = [
-    "py-consul==1.8.0",
-    "requests==2.34.2",
-    "urllib3==2.8.1",
-    "idna==3.22",
-    "charset-normalizer==3.5.3",
-    "certifi==2026.10.19.post1",
-]
-
 
 class Agent:
     """A client of Consul's API with one connection. `token` is sent as X-Consul-Token."""
@@ -50,3 +41,8 @@ class Agent:
 
     def delete(self, target, expected=True):
         assert self.ask("DELETE", f"kv/{target}") is expected, f"DELETE {target} must answer {expected}"
+
+
+def blocked_read(address, target, index, wait="25s"):
+    """Begins a blocking read. Returns the client that receives its response."""
+    return Agent(address).send("GET", f"kv/{target}{'&' if '?' in target else '?'}index={index}&wait={wait}")

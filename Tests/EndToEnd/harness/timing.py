@@ -29,6 +29,13 @@ def wait_for(condition, seconds, what, interval=0.02):
         time.sleep(interval)
 
 
+def in_time(began, limit, what):
+    """Returns the seconds since `began`, which must not exceed the limit."""
+    took = boot_time() - began
+    assert took <= limit, f"{what} took {took:.2f} s, more than {limit:g} s"
+    return took
+
+
 def milliseconds(seconds):
     """Formats seconds as milliseconds."""
     return f"{seconds * 1000:.0f} ms"

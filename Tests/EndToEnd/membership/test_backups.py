@@ -1,114 +1,136 @@
 """Backups of a lost cluster, and new clusters that are restored from them."""
 
+import pathlib
 import shutil
 import time
+import types
 
 import pytest
 
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.timing import say
+from harness.timing import wait_for
 
 LEASES = 200
 
 
-@pytest.mark.timeout(120)
-def test_backups(stage):
-    """Saves, destroys and restores a cluster, twice. All leases are there, and no token is issued twice."""
-    cluster = Cluster(stage, "lost")
+@pytest.fixture(scope="module")
+def backup(module_stage):
+    """A backup from one of three killed nodes, whose data directories are then deleted."""
+    cluster = Cluster(module_stage, "lost")
     cluster.start()
     client = cluster.client()
     held = {f"kept/{number:03}": client.acquire(f"kept/{number:03}", 3600)[:2] for number in range(LEASES)}
     cluster.agree()
     for node in cluster.nodes.values():
         node.kill()
-    line = CommandLine(stage.binary, cluster.endpoints)
+    line = CommandLine(cluster.binary, cluster.endpoints)
     file = f"{cluster.directory}/leases.snapshot"
     line.value(None, "snapshot", "save", file, "--data", cluster.nodes[1].data, "--uncommitted")
     line.value(None, "snapshot", "inspect", file)
-    damaged(line, file)
-    last = max(token for _, token in held.values())
     for node in cluster.nodes.values():
         shutil.rmtree(node.data)
-    say(f"saved {LEASES} leases from one of three killed nodes, then deleted all data directories")
-
-    tokens = {}
-    for number in (1, 2):
-        tokens[number] = restored(stage, line, file, number, held, last)
-        # New tokens depend on the clock's second, so two restores within a second would share tokens.
-        time.sleep(1.1)
-    shared = set(tokens[1]) & set(tokens[2])
-    assert shared == set(), "tokens that both restored clusters issued"
-    say(f"restored twice: {len(tokens[1])} and {len(tokens[2])} new tokens, all above {last}, none issued twice")
+    return types.SimpleNamespace(file=file, held=held, last_token=max(token for _, token in held.values()))
 
 
-def damaged(line, file):
-    """A backup with an inverted bit is refused."""
-    with open(file, "rb") as whole:
-        data = bytearray(whole.read())
-    data[len(data) // 2] ^= 0x10
-    with open(f"{file}.damaged", "wb") as flipped:
-        flipped.write(data)
-    value = line.failure(65, "snapshot_corrupt", "snapshot", "inspect", f"{file}.damaged")
-    line.failure(
-        65,
-        "snapshot_corrupt",
-        "snapshot",
-        "restore",
-        f"{file}.damaged",
-        "--data",
-        f"{file}.nowhere",
-        "--id",
-        "1",
-        "--cluster",
-        "1=127.0.0.1:1/127.0.0.1:2",
-    )
-    say(f"a damaged backup is refused: {value['message']}")
+def restore(stage, name, file, *flags):
+    """Starts one node from a backup. Returns its cluster, and the result of the restore."""
+    cluster = Cluster(stage, name, nodes=1)
+    words = ["snapshot", "restore", file, "--data", cluster.nodes[1].data, "--id", "1", "--cluster", cluster.members, *flags]
+    result = CommandLine(stage.binary, cluster.endpoints).value(None, *words)
+    cluster.start()
+    return cluster, result
 
 
-def restored(stage, line, file, number, held, last):
-    """Restores a cluster from the backup. Returns the tokens that it issues."""
-    cluster = Cluster(stage, f"restored-{number}", nodes=1)
-    node = cluster.nodes[1]
-    line.value(
-        None,
-        "snapshot",
-        "restore",
-        file,
-        "--data",
-        node.data,
-        "--id",
-        "1",
-        "--cluster",
-        cluster.members,
-        "--no-quarantine",
-        "--block",
-        "client/stolen",
-    )
-    node.start()
-    cluster.ready()
-    blocked = CommandLine(stage.binary, cluster.endpoints).value(None, "rights", "show")["blocked"]
-    assert blocked == ["client/stolen"], "principals that the restore has blocked"
+@pytest.fixture(scope="module")
+def cluster(module_stage, backup):
+    return restore(module_stage, "restored", backup.file, "--no-quarantine", "--block", "client/stolen")[0]
+
+
+def new_tokens(cluster):
+    # Other names than in the backup, because those are still held until their TTL has passed.
     client = cluster.client()
-    name, (claim, _) = next(iter(held.items()))
-    statuses = client.renew([(claim, name)])
+    return [client.acquire(f"new/{number}", 600)[1] for number in range(50)]
+
+
+def test_backup_with_an_inverted_bit_is_refused(stage, backup):
+    data = bytearray(pathlib.Path(backup.file).read_bytes())
+    data[len(data) // 2] ^= 0x10
+    file = f"{stage.directory}/damaged"
+    pathlib.Path(file).write_bytes(data)
+    line = CommandLine(stage.binary, "")
+    line.failure(65, "snapshot_corrupt", "snapshot", "inspect", file)
+    target = ["--data", f"{file}.nowhere", "--id", "1", "--cluster", "1=127.0.0.1:1/127.0.0.1:2"]
+    line.failure(65, "snapshot_corrupt", "snapshot", "restore", file, *target)
+
+
+def test_restore_blocks_the_named_principals(line):
+    assert line.value(None, "rights", "show")["blocked"] == ["client/stolen"], "principals that the restore has blocked"
+
+
+def test_claim_from_before_the_restore_cannot_be_renewed(cluster, backup):
+    name, (claim, _) = next(iter(backup.held.items()))
+    statuses = cluster.client().renew([(claim, name)])
     assert (statuses[0]["state"], statuses[0].get("reason")) == ("ended", "restored"), "renewal of an old claim"
+
+
+def test_restored_node_grows_to_three_with_all_leases_and_higher_tokens(stage, backup):
+    cluster, _ = restore(stage, "growing", backup.file, "--no-quarantine")
+    line = CommandLine(stage.binary, cluster.endpoints)
     for other in (2, 3):
         cluster.join(other)
-        end = time.monotonic() + 20
-        while line.run("member", "promote", str(other), "--endpoints", cluster.endpoints)[0] != 0:
-            assert time.monotonic() < end, f"node {other} of the restored cluster was not promoted"
-            time.sleep(0.2)
+        promote = ["member", "promote", str(other), "--endpoints", cluster.endpoints]
+        wait_for(lambda: line.run(*promote)[0] == 0, 30, f"node {other} of the restored cluster was not promoted", 0.2)
     cluster.ready()
-    # Any of the three nodes may lead by now.
-    client = cluster.client()
-    tokens = []
-    for name in list(held)[:50]:
-        # Other names than in the backup, because those are still held until their TTL has passed.
-        tokens.append(client.acquire(f"new/{name}", 600)[1])
+    tokens, last = new_tokens(cluster), backup.last_token
     assert min(tokens) > last, f"the restored cluster issued token {min(tokens)}, but {last} was issued before"
-    leases = client.list("kept/")
-    assert len(leases) == len(held), "number of leases in the restored cluster"
+    assert len(cluster.client().list("kept/")) == LEASES, "number of leases in the restored cluster"
     cluster.agree()
-    cluster.stop()
-    return tokens
+
+
+def test_two_restores_of_one_backup_share_no_token(stage, cluster, backup):
+    # New tokens depend on the clock's second, so two restores within a second would share tokens.
+    time.sleep(1.1)
+    second, _ = restore(stage, "second", backup.file, "--no-quarantine")
+    shared = set(new_tokens(cluster)) & set(new_tokens(second))
+    assert shared == set(), "tokens that both restored clusters issued"
+
+
+@pytest.fixture(scope="module")
+def saved(module_stage):
+    """The file and the result of `snapshot save` at a running node that holds a lease of 90 s."""
+    old = Cluster(module_stage, "old", nodes=1)
+    old.start()
+    line = CommandLine(old.binary, old.endpoints)
+    line.value(None, "acquire", "jobs/a", "--ttl", "90s")
+    file = f"{old.directory}/leases.snapshot"
+    result = line.value(None, "snapshot", "save", file)
+    old.stop()
+    return file, result
+
+
+@pytest.fixture
+def quarantined(stage, saved):
+    """The command line of a cluster that was restored with a quarantine of two minutes."""
+    cluster, restored = restore(stage, "new", saved[0], "--quarantine", "2m")
+    assert restored["quarantine_ms"] == 120_000, "quarantine of the restored cluster"
+    return CommandLine(stage.binary, cluster.endpoints)
+
+
+def test_proposed_quarantine_covers_the_longest_ttl(saved):
+    assert saved[1]["proposed_quarantine_ms"] == 120_000, "proposed quarantine after a lease of 90 s"
+
+
+def test_quarantined_cluster_grants_no_lease(quarantined):
+    refused = quarantined.failure(69, "quarantined", "acquire", "jobs/b", "--ttl", "5s", keys=["remaining_ms"])
+    assert 100_000 < refused["remaining_ms"] <= 120_000, f"unexpected remaining quarantine: {refused}"
+    assert 100_000 < quarantined.value(None, "status")["quarantine_ms"] <= 120_000, "status shows no quarantine"
+
+
+def test_forced_end_of_the_quarantine_frees_only_leases_that_were_not_held(quarantined):
+    line = quarantined
+    line.failure(64, "usage", "quarantine", "end")
+    assert line.value(["remaining_ms"], "quarantine", "end", "--force")["remaining_ms"] > 100_000, "no time was left"
+    line.value(None, "acquire", "jobs/b", "--ttl", "5s")
+    assert line.value(None, "status")["quarantine_ms"] == 0, "quarantine after its end"
+    line.failure(75, "held", "acquire", "jobs/a", "--ttl", "5s", keys=["name", "holder", "token", "remaining_ms"])

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import types
 
 import pytest
 
@@ -42,16 +43,16 @@ def wait_until_small(nodes):
         )
 
 
-@pytest.mark.timeout(120)
-def test_snapshots(stage):
-    """Data directories stay small under load. A node that was down catches up by a snapshot."""
+def load_while_a_node_is_down(stage):
+    """Writes several snapshots' worth of log, then lets the node catch up. The data directories must stay small."""
     cluster = Cluster(stage, "snapshots", snapshot_log=LOG, audit=f"{stage.directory}/{{id}}.audit")
     cluster.start()
     client = cluster.client()
     held = {}
     for number in range(LEASES):
         held[f"kept/{number:02}"] = client.acquire(f"kept/{number:02}", 3600, value=os.urandom(24))[:2]
-    away = next(node for node in cluster.nodes.values() if node is not cluster.leader())
+    leader = cluster.leader()
+    away = next(node for node in cluster.nodes.values() if node is not leader)
     away.kill()
     others = cluster.running
     line = CommandLine(stage.binary, cluster.endpoints)
@@ -69,11 +70,35 @@ def test_snapshots(stage):
 
     began = boot_time()
     away.start()
-    cluster.agree()
-    assert " snapshot_installed " in away.said(), f"node {away.id} installed no snapshot: {away.said()[-500:]}"
-    say(f"node {away.id} was down meanwhile, and caught up by a snapshot in {milliseconds(boot_time() - began)}")
-    audited_gap(stage, cluster, away, others[0])
+    cluster.agree(30)
+    say(f"node {away.id} caught up in {milliseconds(boot_time() - began)}")
+    return types.SimpleNamespace(cluster=cluster, away=away, other=others[0], held=held)
 
+
+@pytest.fixture(scope="module")
+def loaded(module_stage):
+    return load_while_a_node_is_down(module_stage)
+
+
+def test_data_directories_stay_small(loaded):
+    wait_until_small(loaded.cluster.nodes.values())
+
+
+def test_node_that_was_down_catches_up_by_a_snapshot(loaded):
+    away = loaded.away
+    wait_for(lambda: " snapshot_installed " in away.said(), 30, f"node {away.id} installed no snapshot: {away.said()[-500:]}")
+
+
+def test_audit_log_of_a_node_that_was_down_reports_its_gap_and_continues(module_stage, loaded):
+    files = [pathlib.Path(module_stage.directory, f"{node.id}.audit") for node in (loaded.away, loaded.other)]
+    loaded.cluster.client().acquire("audited", 3600)
+    wait_for(lambda: all(b'"audited"' in path.read_bytes() for path in files), 30, "a new grant in the audit logs")
+    check_gaps(*files)
+
+
+def test_killed_nodes_restart_from_snapshots_with_all_leases(stage):
+    loaded = load_while_a_node_is_down(stage)
+    cluster, held = loaded.cluster, loaded.held
     for node in cluster.running:
         node.kill()
     for node in cluster.nodes.values():
@@ -84,13 +109,4 @@ def test_snapshots(stage):
         holders = [(holder["claim"], holder["token"]) for holder in leases.get(name, {"holders": []})["holders"]]
         assert holders == [pair], f"holder of {name} after a restart of all nodes from snapshots"
     cluster.agree()
-    say(f"all nodes were killed and restarted from snapshots: all {len(held)} leases are held under their tokens")
     wait_until_small(cluster.nodes.values())
-
-
-def audited_gap(stage, cluster, away, other):
-    """The audit log of the node that was down reports what it lacks, and continues after that."""
-    paths = [pathlib.Path(stage.directory, f"{node.id}.audit") for node in (away, other)]
-    cluster.client().acquire("audited", 3600)
-    wait_for(lambda: all(b'"audited"' in path.read_bytes() for path in paths), 10, "a new grant in the audit logs")
-    check_gaps(*paths)

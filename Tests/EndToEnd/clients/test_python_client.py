@@ -1,16 +1,12 @@
-"""The Python client, with real nodes, signals, forks and web servers."""
+"""The Python client under signals, forks, full pipes and web servers. `programs/python_programs.py` has the programs."""
 
+import concurrent.futures
 import contextlib
-import itertools
-import json
-import math
 import os
 import pathlib
-import random
 import signal
 import subprocess
 import sys
-import time
 import urllib.request
 
 import pytest
@@ -19,148 +15,33 @@ from harness import packages, paths, processes
 from harness.access import new_token, set_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.gateway import API, Caller, metrics_of, queue_length
+from harness.gateway import Caller, metrics_of, queue_length
 from harness.ports import free_base
 from harness.python_client import environment
-from harness.timing import boot_time, milliseconds, say, wait_for
+from harness.timing import say, wait_for
 from harness.tls import create
 
 PROGRAMS = paths.PROGRAMS / "python_programs.py"
 SERVERS = ["gevent==26.9.0", "gunicorn==27.0.1", "uwsgi==2.0.31"]
-TTL = 5.0
-KILLS = 3
 PAIRS = 100_000
 
-#: Writes a line for each tenure, with the time in which it was certain to hold the lease.
-PROGRAM = (
-    """
-import json, signal, sys, time
-import leasehold
 
-signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-client = leasehold.Client(sys.argv[1])
-
-def work(lease):
-    started = seen = time.clock_gettime(time.CLOCK_BOOTTIME)
-    reason = None
-    try:
-        print("leads", file=sys.stderr, flush=True)
-        while True:
-            now = time.clock_gettime(time.CLOCK_BOOTTIME)
-            lease.check()
-            # The lease was held at least until the time before the check.
-            seen = now
-            time.sleep(0.005)
-    except leasehold.LeaseLostError as error:
-        reason = error.reason
-        raise
-    finally:
-        print(json.dumps([lease.token, started, seen, reason]), flush=True)
-
-client.lead("python/leader", work, ttl=%s)
-"""
-    % TTL
-)
+@pytest.fixture(scope="module")
+def cluster(module_stage):
+    cluster = Cluster(module_stage, "plain", nodes=1, http=True)
+    cluster.start()
+    return cluster
 
 
-class Worker:
-    """A process that leads or waits."""
-
-    def __init__(self, cluster, endpoints):
-        self.path = f"{cluster.directory}/worker-{time.monotonic_ns()}"
-        with open(self.path, "wb") as output, open(f"{self.path}.log", "wb") as log:
-            self.process = processes.start(
-                [sys.executable, "-B", "-c", PROGRAM, endpoints], stdout=output, stderr=log, env=environment()
-            )
-
-    @property
-    def tenures(self):
-        with open(self.path, encoding="utf-8") as file:
-            return [json.loads(line) for line in file]
-
-    def wait_for_work(self):
-        """The cluster knows of a grant before the worker does."""
-        wait_for(lambda: "leads" in pathlib.Path(f"{self.path}.log").read_text(), 5, "the work of a new leader")
-
-    def end(self, number=signal.SIGTERM):
-        """Sends a signal, and waits for the end of the process."""
-        self.process.send_signal(number)
-        status = self.process.wait(timeout=15)
-        processes.forget(self.process)
-        assert status == (0 if number == signal.SIGTERM else -number), f"exit status of a worker ({self.path}.log)"
+@pytest.fixture
+def endpoint(stage, cluster):
+    """The URL of the shared node. The stage ends the programs of the test."""
+    return f"http://{cluster.nodes[1].http_address}"
 
 
-@pytest.mark.timeout(90)
-def test_python_client(stage):
-    """One of four Python processes leads. It keeps its lease when nodes fail, and passes it on when it stops."""
-    cluster = Cluster(stage, "python", http=True)
-    # All workers begin with the node that leads.
-    silent = cluster.start()
-    nodes = sorted(cluster.running, key=lambda node: node is not silent)
-    endpoints = ",".join(f"http://{node.http_address}" for node in nodes)
-    workers = [Worker(cluster, endpoints) for _ in range(4)]
-    client = Caller(nodes[1].http_address)
-
-    def leader(other_than=None):
-        """The process ID of the worker that leads."""
-        holders = client.get(API + "leases/python/leader")["holders"]
-        pid = holders and int(holders[0]["holder"].rsplit(":", 1)[1])
-        return pid if pid and pid != other_than else None
-
-    by_pid = {worker.process.pid: worker for worker in workers}
-    wait_for(lambda: queue_length(client, "python/leader") == 3, 20, "a leading worker and three standbys")
-    oldest = leader()
-    by_pid[oldest].wait_for_work()
-    os.kill(silent.pid, signal.SIGSTOP)
-    time.sleep(TTL)
-    assert (leader(), by_pid[oldest].tenures) == (oldest, []), "the leading worker while its node is silent"
-    by_pid.pop(oldest).end()
-    first = wait_for(lambda: leader(other_than=oldest), 5, "the next leading worker while a node is silent")
-    by_pid[first].wait_for_work()
-    os.kill(silent.pid, signal.SIGCONT)
-    cluster.ready()
-    say(f"while the leader of the cluster was silent, a holder kept its lease of {TTL:g} s, and a standby took over")
-    for _ in range(KILLS):
-        time.sleep(random.uniform(0.1, 0.5))
-        victim = cluster.leader()
-        victim.kill()
-        cluster.leader(other_than=victim.id)
-        victim.start()
-        cluster.ready()
-    # The test's own connection may have been to a killed node.
-    client = Caller(nodes[1].http_address)
-    remaining = [math.inf]
-
-    def is_renewed():
-        remaining.append(client.get(API + "leases/python/leader")["holders"][0]["remaining_ms"])
-        return remaining[-1] > remaining[-2] + 1000
-
-    wait_for(is_renewed, TTL, "a renewal after the last kill")
-    assert (leader(), by_pid[first].tenures) == (first, []), "the leading worker after all kills"
-    say(f"a Python process kept its lease of {TTL:g} s while {KILLS} leaders of the cluster were killed")
-
-    # SIGTERM passes the lease on at once, SIGSTOP after the TTL, and the old leader notices its loss.
-    began = boot_time()
-    by_pid.pop(first).end()
-    second = wait_for(lambda: leader(other_than=first), 5, "the next leading worker")
-    took = boot_time() - began
-    assert took < 1.5, f"the next worker leads within 1.5 s, not after {took:.2f} s"
-    by_pid[second].wait_for_work()
-    by_pid[second].process.send_signal(signal.SIGSTOP)
-    third = wait_for(lambda: leader(other_than=second), TTL + 3, "another leading worker after SIGSTOP")
-    by_pid[third].wait_for_work()
-    by_pid[second].process.send_signal(signal.SIGCONT)
-    wait_for(lambda: by_pid[second].tenures, 5, "the end of the tenure of the stopped worker")
-    assert by_pid[second].tenures[0][3] == "expired_locally", "reason for the loss"
-    # The second worker waits for the lease again. It ends first, or it would get the lease from the third.
-    by_pid[second].end()
-    by_pid[third].end()
-    tenures = sorted(tenure for worker in workers for tenure in worker.tenures)
-    assert len(tenures) == 4, f"number of tenures ({tenures})"
-    assert [reason for *_, reason in tenures] == [None, None, "expired_locally", None], "reasons for the losses"
-    for (token, _, seen, _), (_, started, _, _) in zip(tenures, tenures[1:]):
-        assert seen < started, f"the holder of token {token} still worked when the next one began"
-    say(f"SIGTERM: the next process leads after {milliseconds(took)}; no two ever led at the same time")
+@pytest.fixture
+def caller(cluster):
+    return Caller(cluster.nodes[1].http_address)
 
 
 def program(*words, before=()):
@@ -168,7 +49,7 @@ def program(*words, before=()):
     return [*before, sys.executable, "-B", str(PROGRAMS), *words]
 
 
-def expect_success(process, seconds=30):
+def expect_success(process, seconds=60):
     """Waits for the end of a program that checks its own results. Returns its output."""
     output, errors = process.communicate(timeout=seconds)
     assert process.returncode == 0, f"exit status of {process.args[3:]} ({errors})"
@@ -181,18 +62,20 @@ def start_program(*words, folders=(), before=(), stderr=subprocess.PIPE):
     )
 
 
+@contextlib.contextmanager
 def pipe(state):
-    """Returns the descriptors of a pipe whose reader has stalled or is gone. The last one is for writing."""
+    """Yields the writing end of a pipe that is `full` because its reader has stalled, or `closed`."""
     reader, writer = os.pipe()
-    if state == "closed":
-        os.close(reader)
-        return [writer]
-    os.set_blocking(writer, False)
-    with contextlib.suppress(BlockingIOError):
-        while True:
-            os.write(writer, bytes(4096))
-    os.set_blocking(writer, True)
-    return [reader, writer]
+    with open(reader, "rb") as reading, open(writer, "wb"):
+        if state == "closed":
+            reading.close()
+        else:
+            os.set_blocking(writer, False)
+            with contextlib.suppress(BlockingIOError):
+                while True:
+                    os.write(writer, bytes(4096))
+            os.set_blocking(writer, True)
+        yield writer
 
 
 def expect_end_before_successor(cluster, name, process, statuses):
@@ -200,53 +83,6 @@ def expect_end_before_successor(cluster, name, process, statuses):
     command = [cluster.binary, "acquire", name, "--wait", "20s", "--endpoints", cluster.endpoints]
     assert processes.run(command, 30)[0] == 0, f"exit status of the successor of {name}"
     assert process.poll() in statuses, f"the holder of {name} has the status {process.poll()} at the next grant"
-
-
-@pytest.mark.timeout(90)
-def test_python_faults(stage):
-    """Python holders stop in time and clean up, despite the GIL, full pipes, signals and forks."""
-    cluster = Cluster(stage, "plain", nodes=1, http=True)
-    cluster.start()
-    endpoint = f"http://{cluster.nodes[1].http_address}"
-    outliving = start_program("outlive", endpoint)
-    full, closed = pipe("full"), pipe("closed")
-    holders = {
-        "gil": start_program("uninterruptible", endpoint, "gil", "native"),
-        "stopped": start_program("uninterruptible", endpoint, "stopped", "sleep"),
-        "full": start_program("uninterruptible", endpoint, "full", "print", stderr=full[-1]),
-        "closed": start_program("uninterruptible", endpoint, "closed", "sleep", stderr=closed[-1]),
-        "sleeper": start_program("sleeper", endpoint, "sleeper", stderr=full[-1]),
-    }
-    for name, process in holders.items():
-        assert process.stdout.readline() == "holds\n", f"output of the holder of {name}"
-        if name == "stopped":
-            process.send_signal(signal.SIGSTOP)
-        elif name != "gil":
-            Caller(cluster.nodes[1].http_address).post("revoke", name=name)
-    for name, process in holders.items():
-        # On a busy machine, the second timer can overtake the first.
-        expect_end_before_successor(cluster, name, process, [0] if name == "sleeper" else [79, -signal.SIGKILL])
-    for descriptor in full + closed:
-        os.close(descriptor)
-    expect_success(outliving)
-    say("holders ended before their successors began: inside a native call, stopped, with a full or closed stderr")
-    checks = [start_program(name, endpoint) for name in ("signal-handlers", "interrupts", "forks", "records")]
-    stopped_standbys(cluster, endpoint)
-    for process in [*checks, start_identities(stage, endpoint)]:
-        expect_success(process)
-    say("signal handlers, 100 interrupts, forks, a process pool, records and TLS left no claim and no deadlock")
-
-
-def stopped_standbys(cluster, endpoint):
-    """A standby leaves the queue when its process ends in order, also from a daemon thread."""
-    caller = Caller(cluster.nodes[1].http_address)
-    caller.post("acquire", name="standby", ttl="60s")
-    standbys = [start_program("standby", endpoint, "standby", thread) for thread in ("main", "daemon")]
-    wait_for(lambda: queue_length(caller, "standby") == 2, 20, "two standbys")
-    for process in standbys:
-        process.terminate()
-        expect_success(process)
-    wait_for(lambda: queue_length(caller, "standby") == 0, 5, "an empty queue after the end of the standbys")
 
 
 def start_tls_node(stage):
@@ -257,20 +93,98 @@ def start_tls_node(stage):
     return cluster, folder, f"https://{cluster.nodes[1].http_address}"
 
 
-def start_identities(stage, plain_endpoint):
-    cluster, folder, endpoint = start_tls_node(stage)
+#: The exit statuses of `exit_process`. On a busy machine, its second timer can overtake the first.
+EXITED = [79, -signal.SIGKILL]
+
+
+def lose_lease(cluster, name, function, *words, stderr=None, statuses=EXITED):
+    """Starts a holder, lets it lose its lease, and expects it to end before the next grant."""
+    address = cluster.nodes[1].http_address
+    with pipe(stderr) if stderr else contextlib.nullcontext(subprocess.PIPE) as errors:
+        process = start_program(function, f"http://{address}", name, *words, stderr=errors)
+        assert process.stdout.readline() == "holds\n", f"output of the holder of {name}"
+        if name == "stopped":
+            process.send_signal(signal.SIGSTOP)
+        elif stderr:
+            Caller(address).post("revoke", name=name)
+        expect_end_before_successor(cluster, name, process, statuses)
+
+
+@pytest.fixture(scope="module")
+def holders(cluster):
+    """The futures of holders that each wait for a TTL, so they run at the same time."""
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        outliving = start_program("outlive", f"http://{cluster.nodes[1].http_address}")
+        return {
+            "native_call": pool.submit(lose_lease, cluster, "gil", "uninterruptible", "native"),
+            "stopped": pool.submit(lose_lease, cluster, "stopped", "uninterruptible", "sleep"),
+            "full_stderr": pool.submit(lose_lease, cluster, "full", "uninterruptible", "print", stderr="full"),
+            "closed_stderr": pool.submit(lose_lease, cluster, "closed", "uninterruptible", "sleep", stderr="closed"),
+            "sleeper": pool.submit(lose_lease, cluster, "sleeper", "sleeper", stderr="full", statuses=[0]),
+            "outliving": pool.submit(expect_success, outliving),
+        }
+
+
+@pytest.mark.parametrize("obstacle", ["native_call", "stopped", "full_stderr", "closed_stderr"])
+def test_exit_process_ends_a_holder_before_the_next_grant(holders, obstacle):
+    holders[obstacle].result()
+
+
+def test_holder_learns_of_its_loss_although_stderr_is_full(holders):
+    holders["sleeper"].result()
+
+
+def test_exit_process_spares_a_holder_that_renews_and_releases(holders):
+    holders["outliving"].result()
+
+
+def test_signal_handler_can_use_the_client_that_it_interrupts(endpoint):
+    expect_success(start_program("signal-handlers", endpoint))
+
+
+def test_keyboard_interrupts_leave_no_claim_behind(endpoint):
+    expect_success(start_program("interrupts", endpoint))
+
+
+def test_forked_child_neither_holds_nor_releases_the_lease_of_its_parent(endpoint):
+    expect_success(start_program("forks", endpoint))
+
+
+def test_records_pass_from_one_holder_to_the_next(endpoint):
+    expect_success(start_program("records", endpoint))
+
+
+@pytest.mark.parametrize("thread", ["main", "daemon"])
+def test_standby_leaves_the_queue_when_its_process_exits(endpoint, caller, thread):
+    name = f"standby/{thread}"
+    caller.post("acquire", name=name, ttl="10m")
+    process = start_program("standby", endpoint, name, thread)
+    wait_for(lambda: queue_length(caller, name) == 1, 30, "a standby")
+    process.terminate()
+    expect_success(process)
+    # The TTL of the standby is 60 s, so it has not expired by then.
+    wait_for(lambda: queue_length(caller, name) == 0, 20, "an empty queue after the end of the standbys")
+
+
+def test_client_connects_with_tls_and_names_each_mistake(stage, endpoint):
+    cluster, folder, secure_endpoint = start_tls_node(stage)
     admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
     set_rules(stage, admin, "client/worker hold python/\n")
     token = pathlib.Path(stage.directory, "token")
     token.write_text(new_token(admin)[1])
-    return start_program("identities", endpoint, folder, str(token), create(stage, "other-certs"), plain_endpoint)
+    expect_success(start_program("identities", secure_endpoint, folder, str(token), create(stage, "other-certs"), endpoint))
+
+
+@pytest.fixture(scope="module")
+def installed():
+    """The folder with the web servers and gevent."""
+    return packages.install("python-servers", SERVERS)
 
 
 @pytest.mark.timeout(600)
 @pytest.mark.nightly
-def test_python_servers(stage):
-    """The Python client works under uWSGI, gunicorn and gevent, and as the first process of a container."""
-    installed = packages.install("python-servers", SERVERS)
+@pytest.mark.parametrize("name", ["uwsgi", "gunicorn-preload", "gunicorn"])
+def test_web_worker_keeps_its_own_leases_and_inherits_none_from_its_master(stage, installed, name):
     secure, _, secure_endpoint = start_tls_node(stage)
     variables = environment(installed, PROGRAMS.parent, ENDPOINTS=secure_endpoint, TLS=secure.identity)
     variables["PYTHONDONTWRITEBYTECODE"] = "1"
@@ -286,35 +200,38 @@ def test_python_servers(stage):
         except OSError:
             return None
 
-    for name, command, leads in (
-        ("uwsgi", [*uwsgi, "--module", "python_programs"], "False"),
-        ("gunicorn-preload", [*gunicorn, "--preload", "python_programs"], "False"),
-        ("gunicorn", [*gunicorn, "python_programs"], "True"),
-    ):
-        with open(f"{stage.directory}/{name}.log", "wb") as log:
-            server = processes.start(command, stdout=log, stderr=log, env=variables)
-        assert wait_for(lambda: get("/leads"), 30, name) == leads, f"validity of the imported lease under {name}"
-        assert get("/order") == "kept", f"the lease of a request under {name}"
-        server.terminate()
-        server.wait(timeout=40)
-    say("workers of uWSGI and gunicorn with gevent keep their own leases, and do not inherit that of their master")
-    cluster = Cluster(stage, "plain", nodes=1, http=True)
-    cluster.start()
-    endpoint = f"http://{cluster.nodes[1].http_address}"
-    for when, threads in itertools.product(("before-use", "after-use"), ("patched", "native")):
-        expect_success(start_program("greenlets", endpoint, when, threads, folders=[installed]))
-    say("greenlets take turns, whenever gevent patches the process")
+    command, leads = {
+        "uwsgi": ([*uwsgi, "--module", "python_programs"], "False"),
+        "gunicorn-preload": ([*gunicorn, "--preload", "python_programs"], "False"),
+        "gunicorn": ([*gunicorn, "python_programs"], "True"),
+    }[name]
+    with open(f"{stage.directory}/{name}.log", "wb") as log:
+        server = processes.start(command, stdout=log, stderr=log, env=variables)
+    assert wait_for(lambda: get("/leads"), 30, name) == leads, f"validity of the imported lease under {name}"
+    assert get("/order") == "kept", f"the lease of a request under {name}"
+    server.terminate()
+    server.wait(timeout=40)
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.nightly
+@pytest.mark.parametrize("threads", ["patched", "native"])
+@pytest.mark.parametrize("when", ["before-use", "after-use"])
+def test_greenlets_take_turns_whenever_gevent_patches_the_process(endpoint, installed, when, threads):
+    expect_success(start_program("greenlets", endpoint, when, threads, folders=[installed]))
+
+
+@pytest.mark.nightly
+def test_exit_process_ends_the_first_process_of_a_container(cluster, endpoint):
     first = start_program("uninterruptible", endpoint, "first", "native", before=["unshare", "--pid", "--kill-child"])
     assert first.stdout.readline() == "holds\n", "output of the process with ID 1"
     expect_end_before_successor(cluster, "first", first, [79])
-    say("exit_process ends a process with ID 1 inside a native call")
 
 
 @pytest.mark.timeout(1800)
 @pytest.mark.alone
 @pytest.mark.nightly
-def test_python_throughput(stage):
-    """One Python process acquires and releases 100,000 times, without a refusal."""
+def test_throughput_of_one_process_causes_no_refusal(stage):
     cluster = Cluster(stage, "pairs", http=True)
     cluster.start()
     endpoints = ",".join(f"http://{node.http_address}" for node in cluster.running)

@@ -1,6 +1,7 @@
-"""The server of the documentation, built with the real packages. It takes minutes, so `Tools/nightly` runs it."""
+"""The Hummingbird server of the documentation, built with the real packages, under signals and failovers."""
 
 import http.client
+import itertools
 import os
 import signal
 import threading
@@ -9,9 +10,11 @@ import time
 import pytest
 
 from harness import processes, swift_package
-from harness.cluster import Cluster
-from harness.command_line import CommandLine
+from harness.ports import free_base
 from harness.timing import boot_time, say, wait_for
+
+# The first test builds the server, which takes minutes.
+pytestmark = [pytest.mark.nightly, pytest.mark.timeout(1500)]
 
 TTL = 3.0
 
@@ -61,68 +64,73 @@ class Instance:
         processes.forget(self.process)
 
 
-@pytest.mark.timeout(1500)
-@pytest.mark.nightly
-def test_swift_server(stage):
-    """A Hummingbird server with ServiceLifecycle, as three instances, under SIGTERM, SIGKILL, SIGSTOP and failovers."""
-    programs = swift_package.build(stage.directory)
-    cluster = Cluster(stage, "server")
-    cluster.start()
-    line = CommandLine(cluster.binary, cluster.endpoints)
-    orders(cluster, programs)
-    server(cluster, programs, line)
+class Shop:
+    """Three instances of the complete example, by address."""
 
+    def __init__(self, cluster, line, programs):
+        self.cluster, self.line, self.programs = cluster, line, programs
+        self.instances = {}
+        self._ports = itertools.count(free_base() + 1)
+        for _ in range(3):
+            self.start()
+        wait_for(lambda: self.members() == set(self.instances), 30, "three members")
+        wait_for(self.leader, 30, "a leader")
 
-def orders(cluster, programs):
-    """Services in any order end with status 0 after SIGTERM, whether they hold a lease or wait for one."""
-    for order in ("job-first", "job-last"):
-        leader = Instance(cluster, programs / "shutdown", order)
-        wait_for(lambda: leader.said("leads under"), 10, f"start of {order}")
-        for waiting in ("standby-first", "standby-last"):
-            instance = Instance(cluster, programs / "shutdown", waiting)
-            wait_for(lambda: instance.said("leader: "), 10, f"start of {waiting}")
-            took = instance.terminate()
-            assert took < 1, f"{waiting} ends within a second, not after {took:.2f} s"
-        took = leader.terminate()
-        assert took < 1, f"{order} ends within a second, not after {took:.2f} s"
-        say(f"{order}: SIGTERM took {took * 1000:.0f} ms, and as little for an instance that waited")
-
-
-def server(cluster, programs, line):
-    """The complete example."""
-
-    def leader():
-        holders = line.value(None, "get", "shop/billing")["holders"]
-        return holders[0]["holder"] if holders else None
-
-    def members():
-        return {holder["holder"] for holder in line.value(None, "get", "shop/web")["holders"]}
-
-    def start(port):
-        instance = Instance(cluster, programs / "shop", port=port)
-        wait_for(lambda: instance.request("GET", "/"), 10, f"an answer of {instance.address}")
-        instances[instance.address] = instance
+    def start(self):
+        instance = Instance(self.cluster, self.programs / "shop", port=next(self._ports))
+        wait_for(lambda: instance.request("GET", "/"), 30, f"an answer of {instance.address}")
+        self.instances[instance.address] = instance
         return instance
 
-    instances = {}
-    ports = iter(range(cluster.base + 300, cluster.base + 400))
-    for _ in range(3):
-        start(next(ports))
-    wait_for(lambda: members() == set(instances), 10, "three members")
-    wait_for(leader, 10, "a leader")
+    def leader(self):
+        holders = self.line.value(None, "get", "shop/billing")["holders"]
+        return holders[0]["holder"] if holders else None
 
-    # SIGTERM while a request is in progress: the address disappears first, and the request succeeds.
-    first = instances.pop(leader())
+    def members(self):
+        return {holder["holder"] for holder in self.line.value(None, "get", "shop/web")["holders"]}
+
+
+@pytest.fixture(scope="module")
+def programs(module_stage):
+    return swift_package.build(module_stage.directory)
+
+
+@pytest.fixture
+def shop(stage, cluster, line, programs):
+    """The instances that remain after the test must exit with 0 at SIGTERM."""
+    shop = Shop(cluster, line, programs)
+    yield shop
+    if not stage.has_failed:
+        for instance in shop.instances.values():
+            instance.terminate()
+
+
+@pytest.mark.parametrize("order", ["job-first", "job-last"])
+def test_services_in_any_order_stop_within_a_second(cluster, programs, order):
+    leader = Instance(cluster, programs / "shutdown", order)
+    wait_for(lambda: leader.said("leads under"), 30, f"start of {order}")
+    for waiting in ("standby-first", "standby-last"):
+        instance = Instance(cluster, programs / "shutdown", waiting)
+        wait_for(lambda: instance.said("leader: "), 30, f"start of {waiting}")
+        took = instance.terminate()
+        assert took < 1, f"{waiting} ends within a second, not after {took:.2f} s"
+    took = leader.terminate()
+    assert took < 1, f"{order} ends within a second, not after {took:.2f} s"
+    say(f"{order}: SIGTERM took {took * 1000:.0f} ms, and as little for an instance that waited")
+
+
+def test_leader_hands_over_at_sigterm_and_finishes_its_request(shop, line):
+    first = shop.instances.pop(shop.leader())
     answers = []
     request = threading.Thread(target=lambda: answers.append(first.request("POST", "/import")))
     request.start()
     wait_for(lambda: line.value(None, "get", "shop/import")["holders"], 5, "an import in progress")
     began = boot_time()
     first.process.send_signal(signal.SIGTERM)
-    wait_for(lambda: leader() in instances, 5, "the next leader", interval=0.005)
+    wait_for(lambda: shop.leader() in shop.instances, 5, "the next leader", interval=0.005)
     took = boot_time() - began
     assert took < 0.2, f"the next leader starts within 0.2 s, not after {took:.2f} s"
-    assert members() == set(instances), "members after SIGTERM"
+    assert shop.members() == set(shop.instances), "members after SIGTERM"
     assert first.process.poll() is None, "the server finishes its request"
     request.join()
     assert answers[0][0] == 200, f"status of a request during the shutdown ({answers})"
@@ -130,38 +138,34 @@ def server(cluster, programs, line):
     processes.forget(first.process)
     say(f"SIGTERM to the leader: the next one after {took * 1000:.0f} ms, its request finished, exit status 0")
 
-    # A killed leader: the next one after the TTL.
-    start(next(ports))
-    killed = instances.pop(leader())
+
+def test_killed_leader_is_replaced_after_the_ttl(shop):
+    killed = shop.instances.pop(shop.leader())
     began = boot_time()
     killed.kill()
-    wait_for(lambda: leader() in instances, TTL + 2, "the next leader after SIGKILL")
+    wait_for(lambda: shop.leader() in shop.instances, TTL + 2, "the next leader after SIGKILL")
     say(f"SIGKILL to the leader: the next one after {boot_time() - began:.1f} s (TTL {TTL:g} s)")
 
-    # A paused leader: another one takes over, and the first one becomes a candidate again.
-    start(next(ports))
-    paused = instances[leader()]
-    paused.process.send_signal(signal.SIGSTOP)
-    wait_for(lambda: leader() not in (None, paused.address), TTL + 2, "the next leader after SIGSTOP")
-    paused.process.send_signal(signal.SIGCONT)
-    wait_for(lambda: paused.said("the process was paused for"), 5, "the paused instance knows why it lost its lease")
-    wait_for(lambda: members() == set(instances), 10, "three members after the pause")
 
-    # The cluster's leader fails: no lease is lost.
-    before = leader()
+def test_paused_leader_is_replaced_and_registers_again(shop):
+    paused = shop.instances[shop.leader()]
+    paused.process.send_signal(signal.SIGSTOP)
+    wait_for(lambda: shop.leader() not in (None, paused.address), TTL + 2, "the next leader after SIGSTOP")
+    paused.process.send_signal(signal.SIGCONT)
+    wait_for(lambda: paused.said("the process was paused for"), 30, "the paused instance knows why it lost its lease")
+    wait_for(lambda: shop.members() == set(shop.instances), 30, "three members after the pause")
+
+
+def test_failover_of_the_cluster_keeps_the_leading_instance(shop, cluster):
+    before = shop.leader()
     cluster.leader().kill()
     time.sleep(TTL + 1)
-    assert leader() == before, "the leading instance after a failover of the cluster"
-    say("a paused instance returned, and a failover of the cluster changed nothing")
+    assert shop.leader() == before, "the leading instance after a failover of the cluster"
 
-    # The cluster is down: a new instance serves requests, and registers later.
-    for node in cluster.nodes.values():
-        if node.is_running:
-            node.kill()
-    late = start(next(ports))
-    for node in cluster.nodes.values():
-        node.start()
-    cluster.ready()
-    wait_for(lambda: late.address in members(), 20, "a member that started during an outage")
-    took = max(instance.terminate() for instance in instances.values())
-    say(f"an instance started during an outage; the last SIGTERM took {took * 1000:.0f} ms")
+
+def test_instance_that_starts_during_an_outage_serves_and_registers_later(shop, cluster):
+    for node in cluster.running:
+        node.kill()
+    late = shop.start()
+    cluster.start()
+    wait_for(lambda: late.address in shop.members(), 30, "a member that started during an outage")

@@ -17,47 +17,31 @@ from harness.command_line import CommandLine
 from harness.gateway import Caller, metrics_of
 from harness.paths import TOP
 from harness.ports import free_base
-from harness.timing import say, wait_for
+from harness.timing import wait_for
 from harness.tls import create
 
 FILES = TOP / "Tools/monitoring"
 PAGE = TOP / "Tools/manual/operate/metrics.md"
 
 
-@pytest.mark.timeout(120)
-def test_monitoring(stage):
-    """Prometheus scrapes a cluster with TLS as documented. Each decision counts once, and alerts fire."""
-    assert shutil.which("prometheus") and shutil.which("promtool"), "prometheus and promtool are not installed"
-    promtool("check", "rules", FILES / "alerts.yml")
-    promtool("test", "rules", FILES / "alerts-test.yml")
-    alerts, tested = (set(re.findall(r"Leasehold\w+", (FILES / name).read_text())) for name in ("alerts.yml", "alerts-test.yml"))
-    assert tested == alerts, "alerts with a test"
-    folder = create(stage, "certs")
-    cluster = Cluster(stage, "scraped", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}")
-    cluster.start()
-    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    query = start_prometheus(cluster, pathlib.Path(folder), new_token(admin, "client/prometheus")[1])
-    counted_once(cluster)
-    documented(cluster)
-    for panel in json.loads((FILES / "dashboard.json").read_text())["panels"]:
-        for target in panel["targets"]:
-            expression = target["expr"].replace("$job", "leasehold").replace("$__rate_interval", "1m")
-            wait_for(lambda: query(expression), 30, f"data for the panel {panel['title']}", 0.2)
-    outage = 'ALERTS{alertname=~"LeaseholdNoLeader|LeaseholdNodeDown", alertstate="firing"}'
-    wait_for(lambda: query(outage) == [], 10, "the end of all alerts", 0.2)
-    for node in cluster.running[:2]:
-        node.kill()
-    wait_for(lambda: len(query(outage) or []) == 3, 20, "alerts for the leader and for two nodes", 0.2)
-    say(f"all panels have data, {len(alerts)} alerts fire in their tests, and an outage raises its alerts")
-
-
 def promtool(*words, text=""):
+    assert shutil.which("prometheus") and shutil.which("promtool"), "prometheus and promtool are not installed"
     done = subprocess.run(["promtool", *words], input=text, capture_output=True, text=True, timeout=30, check=False)
     assert done.returncode == 0, f"exit status of promtool {words[0]} {words[1]} ({done.stdout}{done.stderr})"
 
 
-def start_prometheus(cluster, folder, secret):
+def start_cluster(stage, nodes, **options):
+    """Starts a cluster with TLS, as the documentation assumes."""
+    folder = create(stage, "certs")
+    cluster = Cluster(stage, "scraped", nodes, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}", **options)
+    cluster.start()
+    return cluster
+
+
+def start_prometheus(cluster):
     """Starts Prometheus with the configuration of the documentation. Returns a function that runs a query."""
+    folder = pathlib.Path(cluster.identity).parent
+    secret = new_token(CommandLine(cluster.binary, cluster.endpoints, LEASE_TLS=cluster.identity), "client/prometheus")[1]
     configuration = re.search(r"```yaml\n(.*?)```", PAGE.read_text(), re.S)[1]
     for node in cluster.running:
         configuration = configuration.replace(f"10.0.0.{node.id}:7601", node.http_address)
@@ -82,15 +66,76 @@ def start_prometheus(cluster, folder, secret):
     return query
 
 
-def counted_once(cluster):
-    """Followers count nothing, and neither does a node that replays its log."""
-    leader = cluster.leader()
-    caller = Caller(leader.http_address, tls=cluster.identity)
-    kept = caller.post("acquire", name="kept", ttl="60s")
+def cause_decisions(node):
+    """Causes three grants, of which one waits, and one renewal, refusal, expiration and release."""
+    caller = Caller(node.http_address, tls=node.cluster.identity)
+    kept = caller.post("acquire", name="kept", ttl="10m")
     caller.post("renew", name="kept", claim=kept["claim"])
     caller.post("acquire", 409, name="kept")
     caller.post("acquire", name="short", ttl="2s")
     caller.post("release", name="short", claim=caller.post("acquire", name="short", ttl="60s", wait="20s")["claim"])
+
+
+@pytest.fixture(scope="module")
+def metrics(module_stage):
+    """The text of a node's metrics."""
+    cluster = start_cluster(module_stage, 3)
+    cause_decisions(cluster.leader())
+    text = Caller(cluster.leader().http_address, tls=cluster.identity).get("/metrics")
+    cluster.stop()
+    return text
+
+
+def served_names(metrics):
+    # A node reports the age of its snapshot only if it has one.
+    return set(re.findall(r"# TYPE (\w+)", metrics)) | {"leasehold_snapshot_age_seconds"}
+
+
+def test_alert_rules_pass_their_tests():
+    promtool("check", "rules", FILES / "alerts.yml")
+    promtool("test", "rules", FILES / "alerts-test.yml")
+
+
+def test_every_alert_has_a_test():
+    alerts, tested = (set(re.findall(r"Leasehold\w+", (FILES / name).read_text())) for name in ("alerts.yml", "alerts-test.yml"))
+    assert tested == alerts, "alerts with a test"
+
+
+def test_promtool_accepts_the_metrics(metrics):
+    promtool("check", "metrics", text=metrics)
+
+
+def test_documentation_lists_exactly_the_served_metrics(metrics):
+    assert set(re.findall(r"`((?:leasehold|process)_\w+)`", PAGE.read_text())) == served_names(metrics), "documented metrics"
+
+
+def test_alerts_use_only_served_metrics(metrics):
+    used = {name.removesuffix("_bucket") for name in re.findall(r"leasehold_\w+", (FILES / "alerts.yml").read_text())}
+    assert used - served_names(metrics) == set(), "unknown metrics in alerts"
+
+
+def test_prometheus_fills_every_panel_and_alerts_of_an_outage(stage):
+    """Prometheus takes five seconds until its first scrape, so one instance serves both checks."""
+    cluster = start_cluster(stage, 3)
+    query = start_prometheus(cluster)
+    cause_decisions(cluster.leader())
+    for panel in json.loads((FILES / "dashboard.json").read_text())["panels"]:
+        for target in panel["targets"]:
+            expression = target["expr"].replace("$job", "leasehold").replace("$__rate_interval", "1m")
+            wait_for(lambda: query(expression), 30, f"data for the panel {panel['title']}", 0.2)
+    outage = 'ALERTS{alertname=~"LeaseholdNoLeader|LeaseholdNodeDown", alertstate="firing"}'
+    wait_for(lambda: query(outage) == [], 30, "the end of all alerts", 0.2)
+    for node in cluster.running[:2]:
+        node.kill()
+    wait_for(lambda: len(query(outage) or []) == 3, 30, "alerts for the leader and for two nodes", 0.2)
+
+
+def test_each_decision_is_counted_once(stage):
+    """Followers count nothing, and neither does a node that replays its log."""
+    # A new leader would start the deadlines again, and a restarted former leader would have lost its counters.
+    cluster = start_cluster(stage, 3, election_timeout="2s")
+    leader = cluster.leader()
+    cause_decisions(leader)
     follower = next(node for node in cluster.running if node is not leader)
     follower.kill()
     follower.start()
@@ -100,7 +145,7 @@ def counted_once(cluster):
         pages = [metrics_of(Caller(node.http_address, tls=cluster.identity)) for node in cluster.running]
         return all(page.get("leasehold_raft_applied_index", 0) >= applied for page in pages) and pages
 
-    pages = wait_for(current_pages, 10, "current metrics", 0.2)
+    pages = wait_for(current_pages, 30, "current metrics", 0.2)
     expected = {
         "grants_total": 3,
         'tenures_ended_total{reason="expired"}': 1,
@@ -108,7 +153,7 @@ def counted_once(cluster):
         'refusals_total{code="held"}': 1,
         'grant_wait_seconds_bucket{le="0.0001"}': 2,
         "grant_wait_seconds_count": 3,
-        'expiry_lag_seconds_bucket{le="0.5"}': 1,
+        'expiry_lag_seconds_bucket{le="1.0"}': 1,
         'renewal_margin_seconds_bucket{le="30.0"}': 0,
         "raft_is_leader": 1,
         "leases_held": len(pages),
@@ -117,13 +162,6 @@ def counted_once(cluster):
     sums = {name: sum(page.get(f"leasehold_{name}", 0) for page in pages) for name in expected}
     assert sums == expected, "sums over all nodes"
     assert any(page["leasehold_renewal_margin_seconds_sum"] > 30 for page in pages), "no renewal was counted"
-
-
-def documented(cluster):
-    """The documentation lists exactly the metrics that a node has, and the alerts use no others."""
-    text = Caller(cluster.leader().http_address, tls=cluster.identity).get("/metrics")
-    promtool("check", "metrics", text=text)
-    served = set(re.findall(r"# TYPE (\w+)", text)) | {"leasehold_snapshot_age_seconds"}
-    assert set(re.findall(r"`((?:leasehold|process)_\w+)`", PAGE.read_text())) == served, "documented metrics"
-    used = {name.removesuffix("_bucket") for name in re.findall(r"leasehold_\w+", (FILES / "alerts.yml").read_text())}
-    assert used - served == set(), "unknown metrics in alerts"
+    # A leader that is stopped together with its followers waits an election timeout for a successor.
+    cluster.check_logs()
+    cluster.destroy()

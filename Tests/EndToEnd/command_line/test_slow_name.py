@@ -30,14 +30,12 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
 """
 
 
-@pytest.mark.timeout(90)
-@pytest.mark.disk
-def test_slow_name(stage):
-    """Clients reach the other nodes at once if the name of one node is resolved slowly."""
+@pytest.mark.alone
+def test_slow_name_of_one_node_does_not_delay_clients(stage, tmp_path):
     compiler = shutil.which("cc") or shutil.which("clang")
-    if not compiler:
-        raise AssertionError("this scenario needs a C compiler")
-    library = f"{stage.directory}/slow_name.so"
+    assert compiler, "this test needs a C compiler"
+    # The stage may be on a file system that forbids executable files.
+    library = str(tmp_path / "slow_name.so")
     subprocess.run([compiler, "-shared", "-fPIC", "-x", "c", "-", "-o", library, "-ldl"], input=SLOW_NAME, text=True, check=True)
     cluster = Cluster(stage, "names")
     cluster.start()

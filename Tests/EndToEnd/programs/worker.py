@@ -1,4 +1,4 @@
-"""The command that the scenario `under-lease` runs under a lease. It writes a line every few milliseconds.
+"""The command that `command_line/test_run.py` runs under a lease. It writes a line every few milliseconds.
 
     worker.py DIRECTORY MODE
 

@@ -1,0 +1,103 @@
+"""`leasehold dev`: its output, its data and its nodes."""
+
+import os
+import signal
+import subprocess
+
+from harness import processes
+from harness.command_line import GRANT, NODE, RELEASE, STATUS, CommandLine, Dev, check_keys
+from harness.ports import free_base
+from harness.timing import milliseconds, say, wait_for
+
+
+def test_printed_commands_work(dev):
+    def printed():
+        commands = [text for text in dev.lines[4:] if text.startswith("  ")]
+        return len(commands) >= 3 and commands
+
+    wait_for(printed, 30, "three commands in the output of dev")
+    dev.line.table("status")
+    # dev prints its commands at once, so all have arrived by now.
+    for text in printed():
+        status, _, error = processes.run(["bash", "-c", text], 20, env=dev.line.environment)
+        assert status == 0, f"exit status of {text.strip()!r}, which dev printed ({error.strip()})"
+
+
+def test_status_describes_every_node(dev):
+    for node in wait_for(lambda: answering_nodes(dev.line, 3), 30, "the status of all nodes"):
+        check_keys(node, NODE, ["status"])
+
+
+def answering_nodes(line, count):
+    """The nodes in the status, if there are this many and each is a leader or a follower."""
+    nodes = line.value(STATUS, "status")["nodes"]
+    return len(nodes) == count and all(node["role"] in ("leader", "follower") for node in nodes) and nodes
+
+
+def test_restart_continues_with_the_same_ports_and_data(stage, dev):
+    line = dev.line
+    token = line.value(GRANT, "acquire", "kept", "--ttl", "10m")["token"]
+    cluster = line.value(STATUS, "status")["cluster"]
+    say(f"dev was ready after {milliseconds(dev.ready_after)}, and exited {milliseconds(dev.stop())} after SIGINT")
+    again = Dev(stage.binary, 3, dev.base, stage.directory)
+    assert line.value(STATUS, "status")["cluster"] == cluster, "cluster ID after a restart"
+    holders = line.value(None, "get", "kept")["holders"]
+    assert [holder["token"] for holder in holders] == [token], "tokens of the held lease after a restart"
+    again.stop()
+
+
+def test_directory_in_which_other_users_can_place_links_is_refused(stage):
+    directory = f"{stage.directory}/shared"
+    os.mkdir(directory)
+    os.chmod(directory, 0o777)
+    line = CommandLine(stage.binary, "", HOME=stage.directory)
+    line.failure(74, "io_error", "dev", "--data", directory)
+    assert os.listdir(directory) == [], "files in the refused directory"
+
+
+def test_killed_node_is_reported_with_the_command_that_restarts_it(dev):
+    line, victim = dev.line, dev.leader
+    seen = len(dev.lines)
+    os.kill(dev.pids[victim], signal.SIGKILL)
+    wait_for(lambda: dev.find(rf"^node {victim} pid {dev.pids[victim]} ", seen), 30, "a line about the killed node")
+    command = wait_for(lambda: dev.find(rf"^  (\S.* serve --id {victim} .*)$", seen), 30, "the command to restart it")[1]
+    assert dev.process.poll() is None, "dev exited together with a node"
+    status = line.value(STATUS, "status")["nodes"]
+    assert [node["role"] for node in status if node["id"] == victim] == ["unreachable"], "role of the killed node"
+    node = processes.start(["bash", "-c", f"exec {command}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def all_there():
+        nodes = answering_nodes(line, 3)
+        return nodes and len({(node["applied"], node["digest"]) for node in nodes}) == 1
+
+    wait_for(all_there, 30, "the restarted node to catch up")
+    node.terminate()
+    assert node.wait(timeout=30) == 0, "exit status of the restarted node after SIGTERM"
+
+
+def test_five_nodes_continue_after_two_are_killed(stage):
+    base, home = free_base(), stage.directory
+    dev = Dev(stage.binary, 5, base, home, "--nodes", "5", "--base-port", str(base), "--data", f"{home}/five")
+    line = CommandLine(stage.binary, dev.endpoints)
+    assert len(line.value(STATUS, "status")["nodes"]) == 5, "number of nodes"
+    first = line.value(GRANT, "acquire", "five", "--ttl", "10m")
+    for number in (dev.leader, dev.leader % 5 + 1):
+        os.kill(dev.pids[number], signal.SIGKILL)
+    holders = line.value(None, "get", "five")["holders"]
+    assert [holder["token"] for holder in holders] == [first["token"]], "tokens after two of five nodes were killed"
+    line.value(RELEASE, "release", "five", "--claim", first["claim"])
+    dev.stop()
+
+
+def test_journal_inspect_finds_no_damage_after_a_clean_stop(stage, dev):
+    line = dev.line
+    for number in range(11):
+        line.value(GRANT, "acquire", f"journal/{number}")
+    wait_for(lambda: len({node["applied"] for node in answering_nodes(line, 3) or []}) == 1, 30, "the same log on all nodes")
+    dev.stop()
+    directory = f"{stage.directory}/.local/state/leasehold/dev/1"
+    text = line.table("journal", "inspect", directory)
+    assert "first damage" in text, f"journal inspect does not report the first damage: {text[-300:]!r}"
+    value = line.value(None, "journal", "inspect", directory)
+    assert value["first_damage"] is None, "first damage of a valid journal"
+    assert value["entry_count"] > 10, f"the journal has only {value['entry_count']} entries"

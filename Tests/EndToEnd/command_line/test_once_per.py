@@ -1,0 +1,88 @@
+"""`leasehold run --once-per`: several machines start the same job, and it succeeds once."""
+
+import pathlib
+import subprocess
+
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.timing import wait_for
+
+
+@pytest.fixture(scope="module")
+def cluster(module_stage):
+    cluster = Cluster(module_stage, "schedule", nodes=1)
+    cluster.start()
+    return cluster
+
+
+@pytest.fixture
+def runs(stage):
+    """The file to which each run of a job appends the name of its machine."""
+    path = pathlib.Path(stage.directory, "runs")
+    path.touch()
+    return path
+
+
+def start(line, host, job, script, ttl="60s"):
+    """Starts a job as cron does, without a terminal."""
+    command = [line.binary, "run", job, "--once-per", "1m", "--ttl", ttl, "--holder", host, "--", "sh", "-c", script]
+    return processes.start(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=line.environment)
+
+
+def mail(process):
+    """Returns the exit status, and the output that cron would mail."""
+    output, _ = process.communicate(timeout=30)
+    return process.returncode, output
+
+
+def test_machine_that_starts_after_a_success_skips_the_job(line, runs):
+    for host in ("first", "second"):
+        assert mail(start(line, host, "cron/short", f"echo {host} >>{runs}")) == (0, ""), f"job of {host}"
+    assert runs.read_text().split() == ["first"], "runs of a short job on two machines"
+
+
+def test_success_shows_in_get_and_history(stage, line):
+    assert mail(start(line, "first", "cron/shown", "true")) == (0, "")
+    success = line.value(None, "get", "cron/shown")["last_success"]
+    assert success["holder"] == "first" and 0 < success["remaining_ms"] <= 45_000, f"unexpected last success: {success}"
+    tenure = line.value(None, "history", "cron/shown")
+    assert [entry["succeeded"] for entry in tenure] == [True], "history of the short job"
+
+
+def test_machines_that_start_during_a_run_wait_and_accept_its_success(stage, line, runs):
+    gate = pathlib.Path(stage.directory, "gate")
+    running = start(line, "first", "cron/long", f"echo first >>{runs}; until [ -e {gate} ]; do sleep 0.05; done")
+    wait_for(runs.read_text, 30, "start of the long job")
+    # A waiter learns of the success at its next renewal, after a third of its TTL.
+    waiting = [start(line, host, "cron/long", f"echo {host} >>{runs}", ttl="6s") for host in ("second", "third")]
+    wait_for(lambda: line.value(None, "get", "cron/long")["waiter_count"] == 2, 30, "two waiting machines")
+    gate.touch()
+    for process in (running, *waiting):
+        assert mail(process) == (0, ""), "result of the long job"
+    assert runs.read_text().split() == ["first"], "runs of a long job on three machines"
+
+
+def test_next_machine_runs_a_job_that_has_failed(line, runs):
+    assert mail(start(line, "first", "cron/failed", "exit 3"))[0] == 3, "exit status of a job that fails"
+    assert mail(start(line, "second", "cron/failed", f"echo second >>{runs}")) == (0, "")
+    assert runs.read_text().split() == ["second"], "runs of a job that failed"
+
+
+def test_next_machine_runs_a_job_whose_machine_has_died(line, runs):
+    dying = start(line, "second", "cron/died", f"echo second >>{runs}; sleep 60", ttl="2s")
+    wait_for(runs.read_text, 30, "start on the second machine")
+    waiting = start(line, "third", "cron/died", f"echo third >>{runs}")
+    dying.kill()
+    assert mail(waiting) == (0, ""), "result on the third machine after the second was killed"
+    assert runs.read_text().split() == ["second", "third"], "runs of a job whose machine died"
+
+
+def test_stopped_job_is_no_success_although_it_exits_with_0(line, runs):
+    stopped = start(line, "first", "cron/stopped", f"trap 'exit 0' TERM; echo first >>{runs}; while :; do sleep 0.1; done")
+    # Not as soon as the lease is held: the shell has to set its trap first.
+    wait_for(runs.read_text, 30, "start of the job that will be stopped")
+    stopped.terminate()
+    assert mail(stopped)[0] == 0, "exit status of the stopped job"
+    assert line.value(None, "get", "cron/stopped")["last_success"] is None, "last success of the stopped job"

@@ -1,171 +1,193 @@
-"""The audit logs of all nodes have the same lines, whatever happens to the nodes."""
+"""The audit log: what it contains, its rotation, and its equality on all nodes."""
 
 import json
 import os
 import pathlib
 import signal
 import subprocess
+import types
 
 import pytest
 
 from harness import processes
-from harness.access import WRONG, refusal
+from harness.access import WRONG, refusal, write_rules
 from harness.client import tls_context
-from harness.cluster import Cluster
-from harness.command_line import CommandLine
-from harness.timing import boot_time, say, wait_for
-from harness.tls import add, create, log_lines
+from harness.secure_cluster import SecureCluster
+from harness.timing import boot_time, wait_for
+from harness.tls import create, log_lines
 
 
-@pytest.mark.timeout(90)
-def test_audit(stage):
-    """Three nodes write equal audit logs, through failovers, restarts, changes of members and log rotation."""
-    folder = create(stage, "certs", "--nodes", "4")
-    worker_identity = add(stage, folder, "client", "worker")
-    cluster = Cluster(
-        stage, "audited", identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}", audit=f"{stage.directory}/{{id}}.audit"
-    )
+def start_audited(stage, name, nodes):
+    cluster = SecureCluster(stage, name, nodes, audit=f"{stage.directory}/{name}/{{id}}.audit")
     cluster.start()
-    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=worker_identity)
-    leases(admin, worker)
-    leader = cluster.leader()
-    leader.kill()
-    cluster.leader(other_than=leader.id)
-    token = changes(stage, admin, worker)
-    refusals(stage, cluster, worker_identity)
-    rotate(stage, cluster, worker)
-    leader.start()
-    cluster.ready()
-    members(cluster, admin)
-    worker.value(None, "acquire", "jobs/last", "--ttl", "60s")
-    cluster.agree()
-    compare(stage, cluster, token)
+    return cluster
 
 
-def leases(admin, worker):
-    """Grants, ends, breaks, revokes and transfers leases."""
-    claim = worker.value(None, "acquire", "jobs/a", "--ttl", "60s")["claim"]
-    worker.value(None, "renew", "jobs/a", "--claim", claim)
-    worker.value(None, "release", "jobs/a", "--claim", claim)
-    worker.value(None, "acquire", "jobs/revoked", "--ttl", "60s")
-    admin.value(None, "revoke", "jobs/revoked", "--now", "--note", "it is stuck")
-    assert [admin.value(None, "history", "jobs/revoked")[0][key] for key in ("principal", "by", "note")] == [
-        "client/worker",
-        "admin/ana",
-        "it is stuck",
-    ], "identities in the history"
-    worker.value(None, "acquire", "jobs/broken", "--ttl", "60s")
-    admin.value(None, "break", "jobs/broken", "--grace", "1s", "--by", "Ana")
-    transfer(worker)
-    worker.failure(77, "denied", "quota", "set", "jobs/", "5")
+def path_of(node):
+    return f"{node.cluster.directory}/{node.id}.audit"
 
 
-def transfer(worker):
-    """Transfers a lease to a client that waits for it."""
-    claim = worker.value(None, "acquire", "jobs/moved", "--ttl", "60s")["claim"]
-    waiting = processes.start(
-        [worker.binary, "acquire", "jobs/moved", "--ttl", "60s", "--wait", "30s"],
-        env=worker.environment,
-        stdout=subprocess.DEVNULL,
-    )
-    successor = wait_for(lambda: worker.value(None, "get", "jobs/moved", "--details")["queue"], 10, "a client that waits")[0][
-        "claim"
-    ]
-    worker.value(None, "transfer", "jobs/moved", "--claim", claim, "--to", successor)
-    assert waiting.wait(timeout=10) == 0, "exit status of the client that got the lease"
-    processes.forget(waiting)
+def text_lines(node):
+    """The complete lines of a node's audit log, including those from before a rotation."""
+    paths = [pathlib.Path(path_of(node) + suffix) for suffix in (".1", "")]
+    return "".join(path.read_text(encoding="utf-8") for path in paths if path.is_file()).split("\n")[:-1]
 
 
-def changes(stage, admin, worker):
-    """Changes settings, rights and bearer tokens without the node that was killed. Returns the ID of the token."""
-    wait_for(lambda: worker.run("acquire", "jobs/after", "--ttl", "60s")[0] == 0, 10, "a grant by the next leader")
-    admin.value(None, "settings", "set", "tenures-per-lease", "32")
-    path = f"{stage.directory}/rules"
-    with open(path, "w", encoding="utf-8") as file:
-        file.write("client/worker hold jobs/\n")
-    admin.value(None, "rights", "set", path)
-    admin.value(None, "rights", "block", "client/eve")
-    admin.value(None, "rights", "unblock", "client/eve")
-    token = admin.value(None, "token", "create", "client/cron")["id"]
-    admin.value(None, "token", "revoke", token, "--timeout", "2s")
-    return token
+def lines_of(node, action):
+    return [line for line in map(json.loads, text_lines(node)) if line.get("action") == action]
 
 
-def refusals(stage, cluster, identity):
-    """A node writes its refusals without an index: at most one line per second and caller, which counts the others."""
-    node, context = cluster.leader(), tls_context(identity)
-    path = pathlib.Path(stage.directory, f"{node.id}.audit")
+# One node
 
-    def lines(action):
-        complete = [json.loads(line) for line in path.read_text().split("\n")[:-1]]
-        return [line for line in complete if line.get("action") == action]
 
-    began = boot_time()
+@pytest.fixture(scope="module")
+def certs(module_stage):
+    return create(module_stage, "certs", "--nodes", "4")
+
+
+@pytest.fixture(scope="module")
+def node(module_stage, certs):
+    return start_audited(module_stage, "single", 1).nodes[1]
+
+
+@pytest.fixture
+def worker(node):
+    return node.cluster.line(node.cluster.client_identity("worker"))
+
+
+def test_history_names_the_holder_and_who_revoked_its_lease(node, worker):
+    worker.value(None, "acquire", "jobs/revoked", "--ttl", "1h")
+    node.cluster.admin.value(None, "revoke", "jobs/revoked", "--now", "--note", "it is stuck")
+    tenure = node.cluster.admin.value(None, "history", "jobs/revoked")[0]
+    expected = ["client/worker", "admin/ana", "it is stuck"]
+    assert [tenure[key] for key in ("principal", "by", "note")] == expected, "identities in the history"
+
+
+def test_refused_connections_are_counted_in_at_most_one_line_per_second(node):
+    context, began = tls_context(node.cluster.client_identity("worker")), boot_time()
     for _ in range(20):
-        code = refusal(node.client_address, tls=context, token=WRONG.encode(), timeout=5)
+        code = refusal(node.client_address, tls=context, token=WRONG.encode())
         assert code == "authentication", "refusal of a wrong token"
-    CommandLine(stage.binary, node.client_address, LEASE_TLS=identity).failure(77, "denied", "acquire", "services/a")
-    wait_for(lambda: sum(line["count"] for line in lines("connect")) == 20, 10, "20 refused connections in the audit log")
-    assert len(lines("connect")) <= boot_time() - began + 1, f"more than one line per second: {lines('connect')}"
-    for line in lines("connect"):
+    wait_for(
+        lambda: sum(line["count"] for line in lines_of(node, "connect")) == 20, 20, "20 refused connections in the audit log"
+    )
+    lines = lines_of(node, "connect")
+    assert len(lines) <= boot_time() - began + 1, f"more than one line per second: {lines}"
+    for line in lines:
         assert "index" not in line and line["address"] == "127.0.0.1" and "token" in line["note"], f"unexpected line {line}"
-    denied = wait_for(lambda: [line for line in lines("denied") if line["name"] == "services/a"], 10, "a denied acquire")[0]
+
+
+def test_denied_request_has_a_line_without_an_index(node, worker):
+    node.cluster.admin.value(None, "rights", "set", write_rules(node.cluster.stage, "client/worker hold jobs/\n"))
+    worker.failure(77, "denied", "acquire", "services/a")
+    denied = wait_for(
+        lambda: [line for line in lines_of(node, "denied") if line["name"] == "services/a"], 20, "a denied acquire"
+    )[0]
     assert [denied.get(key) for key in ("index", "principal", "note")] == [None, "client/worker", "hold"], "denied acquire"
-    say("refused connections and denied requests are audited, with a count")
 
 
-def rotate(stage, cluster, worker):
-    """After a rename and SIGHUP, a node continues in a new file. While it cannot write that, it keeps the lines."""
-    node = cluster.running[0]
-    path = f"{stage.directory}/{node.id}.audit"
+def test_node_grants_leases_and_keeps_their_lines_while_it_cannot_write_a_new_audit_log(stage):
+    cluster = start_audited(stage, "rotated", 1)
+    node, path = cluster.nodes[1], path_of(cluster.nodes[1])
     os.rename(path, f"{path}.1")
     # A folder in its place cannot be written even by root.
     os.mkdir(path)
     node.process.send_signal(signal.SIGHUP)
-    report = wait_for(lambda: log_lines(node, "audit_failed"), 5, "the error in the log")[0]
+    report = wait_for(lambda: log_lines(node, "audit_failed"), 20, "the error in the log")[0]
     assert path in report, f"the error does not name the file: {report}"
-    # One node is down, so the grant needs this one.
-    worker.value(None, "acquire", "jobs/unwritable", "--ttl", "60s")
+    cluster.admin.value(None, "acquire", "jobs/unwritable", "--ttl", "1h")
     os.rmdir(path)
     node.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: log_lines(node, "audit_resumed"), 5, "a new audit log after SIGHUP")
-    worker.value(None, "acquire", "jobs/rotated", "--ttl", "60s")
-    wait_for(lambda: "jobs/rotated" in open(path, encoding="utf-8").read(), 5, "a line in the new audit log")
+    wait_for(lambda: log_lines(node, "audit_resumed"), 20, "a new audit log after SIGHUP")
+    cluster.admin.value(None, "acquire", "jobs/rotated", "--ttl", "1h")
+    wait_for(lambda: "jobs/rotated" in pathlib.Path(path).read_text(encoding="utf-8"), 20, "a line in the new audit log")
+    assert [line["name"] for line in lines_of(node, "grant")] == ["jobs/unwritable", "jobs/rotated"], "audited grants"
     assert node.is_running, "SIGHUP has stopped the node"
 
 
-def members(cluster, admin):
-    """Adds a fourth node, and removes it."""
-    node = cluster.join(4)
-    wait_for(lambda: len(admin.value(None, "member", "list")["members"]) == 4, 15, "the fourth member")
+# Three nodes
+
+
+@pytest.fixture(scope="module")
+def audited(module_stage, certs):
+    """The audit logs of three nodes after a failover, a rotation, a restart, and changes of all kinds."""
+    cluster = start_audited(module_stage, "three", 3)
+    admin, worker = cluster.admin, cluster.line(cluster.client_identity("worker"))
+    use_leases(admin, worker)
+    leader = cluster.leader()
+    leader.kill()
+    cluster.leader(other_than=leader.id)
+    wait_for(lambda: worker.run("acquire", "jobs/after", "--ttl", "1h")[0] == 0, 30, "a grant by the next leader")
+    admin.value(None, "settings", "set", "tenures-per-lease", "32")
+    admin.value(None, "rights", "set", write_rules(module_stage, "client/worker hold jobs/\n"))
+    admin.value(None, "rights", "block", "client/eve")
+    admin.value(None, "rights", "unblock", "client/eve")
+    token = admin.value(None, "token", "create", "client/cron")["id"]
+    rotating = cluster.running[0]
+    os.rename(path_of(rotating), path_of(rotating) + ".1")
+    rotating.process.send_signal(signal.SIGHUP)
+    leader.start()
+    cluster.ready()
+    cluster.agree()
+    admin.value(None, "token", "revoke", token)
+    fourth = cluster.join(4)
+    wait_for(lambda: len(admin.value(None, "member", "list")["members"]) == 4, 30, "the fourth member")
     admin.value(None, "member", "remove", "4")
-    cluster.forget(node)
+    cluster.forget(fourth)
+    # If the broken lease ended while the logs are read, only some of them would have its line.
+    admin.run("revoke", "jobs/broken", "--now")
+    worker.value(None, "acquire", "jobs/last", "--ttl", "1h")
+    for node in cluster.running:
+        wait_for(lambda: "jobs/last" in str(lines_of(node, "grant")), 20, f"the last grant in the audit log of node {node.id}")
+    logs = {node.id: text_lines(node) for node in cluster.running}
+    cluster.stop()
+    return types.SimpleNamespace(logs=logs, entries=[json.loads(line) for line in indexed(logs[1])], token=token)
 
 
-def compare(stage, cluster, token):
-    """Compares the lines of all nodes, and checks that they name what has happened."""
-    logs = {}
-    for node in cluster.nodes.values():
-        path = f"{stage.directory}/{node.id}.audit"
-        text = ""
-        for name in (f"{path}.1", path):
-            if os.path.exists(name):
-                with open(name, encoding="utf-8") as file:
-                    text += file.read()
-        lines = text.splitlines()
-        logs[node.id] = [line for line in lines if line.startswith('{"index":')]
-        assert not any("gap" in line for line in lines), f"node {node.id} reports a gap: {lines}"
-    first = logs[min(logs)]
-    for number, lines in logs.items():
-        assert len(lines) == len(first), f"number of audit lines of node {number}"
-        for line, other in zip(lines, first):
-            assert line == other, f"audit line of node {number}"
-    entries = [json.loads(line) for line in first]
+def use_leases(admin, worker):
+    """Grants, renews, releases, revokes, breaks and transfers leases."""
+    claim = worker.value(None, "acquire", "jobs/a", "--ttl", "1h")["claim"]
+    worker.value(None, "renew", "jobs/a", "--claim", claim)
+    worker.value(None, "release", "jobs/a", "--claim", claim)
+    worker.value(None, "acquire", "jobs/revoked", "--ttl", "1h")
+    admin.value(None, "revoke", "jobs/revoked", "--now")
+    worker.value(None, "acquire", "jobs/broken", "--ttl", "1h")
+    admin.value(None, "break", "jobs/broken", "--grace", "1s", "--by", "Ana")
+    worker.failure(77, "denied", "quota", "set", "jobs/", "5")
+    claim = worker.value(None, "acquire", "jobs/moved", "--ttl", "1h")["claim"]
+    command = [worker.binary, "acquire", "jobs/moved", "--ttl", "1h", "--wait", "60s"]
+    waiting = processes.start(command, env=worker.environment, stdout=subprocess.DEVNULL)
+    queue = wait_for(lambda: worker.value(None, "get", "jobs/moved", "--details")["queue"], 20, "a client that waits")
+    worker.value(None, "transfer", "jobs/moved", "--claim", claim, "--to", queue[0]["claim"])
+    assert waiting.wait(timeout=30) == 0, "exit status of the client that got the lease"
+
+
+def indexed(lines):
+    """The lines about log entries. The others concern only one node."""
+    return [line for line in lines if line.startswith('{"index":')]
+
+
+def test_all_nodes_have_the_same_lines(audited):
+    first = indexed(audited.logs[1])
+    for number, lines in audited.logs.items():
+        assert indexed(lines) == first, f"audit line of node {number}"
+
+
+def test_restart_and_rotation_leave_no_gap(audited):
+    for number, lines in audited.logs.items():
+        assert not any("gap" in line for line in lines), f"node {number} reports a gap: {lines}"
+
+
+def test_lines_are_in_the_order_of_the_log(audited):
+    entries = audited.entries
     assert [entry["index"] for entry in entries] == sorted(entry["index"] for entry in entries), "order of the lines"
+
+
+def test_every_change_has_a_line(audited):
     # Only lines about leases have a token.
     found = {
-        (entry["action"], entry["name"] if "token" in entry else entry.get("subject"), entry.get("outcome")) for entry in entries
+        (entry["action"], entry["name"] if "token" in entry else entry.get("subject"), entry.get("outcome"))
+        for entry in audited.entries
     }
     for expected in (
         ("add_member", "1", "voter"),
@@ -180,11 +202,12 @@ def compare(stage, cluster, token):
         ("add_member", "4", "learner"),
         ("remove_member", "4", None),
         ("unblock", "client/eve", None),
-        ("create_token", token, "client/cron"),
-        ("revoke_token", token, None),
-        ("grant", "jobs/unwritable", None),
+        ("create_token", audited.token, "client/cron"),
+        ("revoke_token", audited.token, None),
         ("grant", "jobs/last", None),
     ):
         assert expected in found, f"no audit line says {expected}: {sorted(map(str, found))}"
-    assert not any(entry["action"] == "renew" for entry in entries), "a renewal was audited"
-    say(f"{len(first)} audit lines are equal on {len(logs)} nodes")
+
+
+def test_renewals_have_no_line(audited):
+    assert not any(entry["action"] == "renew" for entry in audited.entries), "a renewal was audited"

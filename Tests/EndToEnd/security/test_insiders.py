@@ -1,5 +1,6 @@
 """Clients and nodes with a valid certificate send what Leasehold's own programs never would."""
 
+import contextlib
 import hashlib
 import struct
 
@@ -8,56 +9,54 @@ import pytest
 from harness import wire
 from harness.client import Connection, ConnectionRefusedByNode
 from harness.cluster import Cluster
-from harness.command_line import CommandLine
 from harness.connections import MINUTE, greet
-from harness.timing import say, wait_for
-from harness.tls import add, create
+from harness.secure_cluster import SecureCluster
+from harness.timing import wait_for
 
 VICTIM, ATTACKER = b"client/victim", b"client/eve"
 
 
-@pytest.mark.timeout(90)
-def test_insiders(stage):
-    """A valid certificate lets nobody act for another client or node. A removed node has no influence."""
-    folder = create(stage, "certs")
-    victim, attacker = (add(stage, folder, "client", name) for name in ("victim", "eve"))
-    # With a long timeout, only an attack can change the term.
-    cluster = Cluster(stage, "inside", identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}", election_timeout="2s")
+@pytest.fixture(scope="module")
+def node(module_stage):
+    return SecureCluster(module_stage, nodes=1).start()
+
+
+def connect(node, identity):
+    return contextlib.closing(Connection(node.client_address, tls=identity, timeout=10))
+
+
+@pytest.mark.parametrize("has_tls", [True, False], ids=["tls", "plaintext"])
+def test_command_that_names_another_principal_never_reaches_the_log(stage, has_tls):
+    # The node is new, because the log grows by itself while a lease is held.
+    cluster = (SecureCluster if has_tls else Cluster)(stage, "new", nodes=1)
     leader = cluster.start()
-    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    # While no lease is held, the log of the cluster does not grow by itself.
-    foreign_principals(leader, attacker)
-    foreign_principals(Cluster(stage, "plain", nodes=1).start(), None)
-    assert refusal_of_proxy(leader, attacker) == "authentication", "refusal of a client that acts for others"
-    removed_node(cluster, admin, folder)
-    foreign_requests(leader, victim, attacker)
-    lost_token_response(leader, admin, cluster.identity)
-
-
-def foreign_principals(leader, identity):
-    """A command that names another principal never reaches the log."""
-    connection = Connection(leader.client_address, tls=identity)
-    own = [(claim, b"", ATTACKER if identity else b"") for claim in range(1, 50)]
-    last = leader.status(5)["last"]
-    for command in (
-        wire.acquire(7, 1, connection.welcome["log_time"], b"a", MINUTE, principal=VICTIM),
-        wire.renew(own + [(50, b"", VICTIM)] + own),
-    ):
-        assert wire.code_of(connection.ask(wire.COMMAND, command)) == "denied", "code for another principal"
-    assert leader.status(5)["last"] == last, "last index of the log"
-    connection.close()
+    own = [(claim, b"", ATTACKER if has_tls else b"") for claim in range(1, 50)]
+    last, _ = cluster.agree()
+    with connect(leader, cluster.client_identity("eve") if has_tls else None) as connection:
+        for command in (
+            wire.acquire(7, 1, connection.welcome["log_time"], b"a", MINUTE, principal=VICTIM),
+            wire.renew(own + [(50, b"", VICTIM)] + own),
+        ):
+            assert wire.code_of(connection.ask(wire.COMMAND, command, 10)) == "denied", "code for another principal"
+    assert leader.status(10)["last"] == last, "last index of the log"
 
 
 def refusal_of_proxy(node, identity):
     """The code with which a node refuses a connection that acts for an administrator; None if it accepts it."""
-    connection = Connection(node.client_address, tls=identity, greet=False)
+    connection = Connection(node.client_address, tls=identity, greet=False, timeout=10)
     connection.send(wire.client_hello(7, method=2, credentials=b"admin/ana"))
     try:
-        return connection.read_welcome(5)
+        return connection.read_welcome(10)
     except ConnectionRefusedByNode as refusal:
         return refusal.code
     finally:
         connection.close()
+
+
+def test_client_cannot_act_for_others(node):
+    assert refusal_of_proxy(node, node.cluster.client_identity("eve")) == "authentication", (
+        "refusal of a client that acts for others"
+    )
 
 
 def usurping_frames(sender, receiver):
@@ -79,60 +78,67 @@ def usurping_frames(sender, receiver):
     ]
 
 
-def removed_node(cluster, admin, folder):
-    """A node's certificate counts only for its own ID, and only while the node is a member."""
-    leader = cluster.leader()
-    removed, other = (node for node in cluster.running if node is not leader)
-    identity, sender = f"{folder}/node-{removed.id}", removed.status(5)
-    _, (kind, body) = greet(leader, identity, other.status(5))
+def test_certificate_of_a_node_counts_only_for_its_own_id(stage):
+    cluster = SecureCluster(stage)
+    cluster.start()
+    connection, (kind, body) = greet(cluster.nodes[1], f"{cluster.certs}/node-2", cluster.nodes[3].status(10))
+    connection.close()
     assert kind == wire.CONNECTION_ERROR, "response to a node that greets as another one"
     assert wire.read_connection_error(body)["code"] == "authentication", "code of that response"
+
+
+def test_removed_node_has_no_influence(stage):
+    # With a long timeout, only an attack can change the term.
+    cluster = SecureCluster(stage, election_timeout="2s")
+    leader = cluster.start()
+    removed = next(node for node in cluster.running if node is not leader)
+    identity, sender = f"{cluster.certs}/node-{removed.id}", removed.status(10)
+    cluster.agree()
     assert refusal_of_proxy(leader, identity) is None, "refusal of a member that acts for others"
-    admin.value(None, "member", "remove", str(removed.id), "--force")
+    cluster.admin.value(None, "member", "remove", str(removed.id), "--force")
     cluster.forget(removed)
     cluster.agree()
     for node in cluster.running:
         assert refusal_of_proxy(node, identity) == "authentication", "refusal of a removed node that acts for others"
-        before = node.status(5)
+        before = node.status(10)
         # A node stops if a member says that the cluster needs a newer program.
         connection, (kind, _) = greet(node, identity, sender, levels=(99, 99))
         assert kind == wire.PEER_HELLO_ANSWER, "response to a removed node"
         # The response to the ping shows that the node has read everything before it.
         connection.send(b"".join(usurping_frames(sender, before)) + wire.peer_ping(1))
-        while (frame := connection.receive(5))[0] != wire.PING:
+        while (frame := connection.receive(10))[0] != wire.PING:
             assert frame[0] != wire.CONNECTION_ERROR, f"a message was not well-formed: {frame[1]!r}"
         connection.close()
-        assert node.status(5) == before, f"status of node {node.id} after the messages of a removed node"
-    say("a removed node changes neither leader, term nor log")
+        assert node.status(10) == before, f"status of node {node.id} after the messages of a removed node"
 
 
-def foreign_requests(leader, victim_identity, attacker_identity):
-    """Guessed request IDs and claim IDs have no effect on their owner."""
-    victim, attacker = (Connection(leader.client_address, tls=tls) for tls in (victim_identity, attacker_identity))
-    seen = victim.welcome["log_time"]
-    first = wire.acquire(7, 1, seen, b"first", MINUTE, principal=VICTIM)
-    claim = victim.ask(wire.COMMAND, first, 5)["claim"]
-    waiter = attacker.ask(wire.COMMAND, wire.acquire(7, 1, seen, b"first", MINUTE, wait=MINUTE, principal=ATTACKER), 5)
-    assert waiter["status"]["state"] == "waiting", "state of an acquire with the request ID of another principal"
-    stolen = attacker.ask(wire.COMMAND, wire.transfer(8, 1, seen, claim, waiter["claim"], ATTACKER), 5)
-    assert wire.code_of(stolen) == "claim_unknown", "code of a transfer of another principal's claim"
-    for sequence in (1, 2):
-        answer = attacker.ask(wire.COMMAND, wire.cancel(9, sequence, seen, (7, sequence), b"first", ATTACKER), 5)
-        assert answer["outcome"] == "cancelled", "outcome of a cancel"
-    for command in (first, wire.acquire(7, 2, seen, b"second", MINUTE, principal=VICTIM)):
-        assert victim.ask(wire.COMMAND, command, 5)["status"]["state"] == "holding", "state of the victim's claim"
-    say("guessed request IDs and claim IDs do not affect their owner")
+def test_guessed_request_ids_and_claim_ids_do_not_affect_their_owner(node):
+    with (
+        connect(node, node.cluster.client_identity("victim")) as victim,
+        connect(node, node.cluster.client_identity("eve")) as attacker,
+    ):
+        seen = victim.welcome["log_time"]
+        first = wire.acquire(7, 1, seen, b"first", MINUTE, principal=VICTIM)
+        claim = victim.ask(wire.COMMAND, first, 10)["claim"]
+        waiter = attacker.ask(wire.COMMAND, wire.acquire(7, 1, seen, b"first", MINUTE, wait=MINUTE, principal=ATTACKER), 10)
+        assert waiter["status"]["state"] == "waiting", "state of an acquire with the request ID of another principal"
+        stolen = attacker.ask(wire.COMMAND, wire.transfer(8, 1, seen, claim, waiter["claim"], ATTACKER), 10)
+        assert wire.code_of(stolen) == "claim_unknown", "code of a transfer of another principal's claim"
+        for sequence in (1, 2):
+            answer = attacker.ask(wire.COMMAND, wire.cancel(9, sequence, seen, (7, sequence), b"first", ATTACKER), 10)
+            assert answer["outcome"] == "cancelled", "outcome of a cancel"
+        for command in (first, wire.acquire(7, 2, seen, b"second", MINUTE, principal=VICTIM)):
+            assert victim.ask(wire.COMMAND, command, 10)["status"]["state"] == "holding", "state of the victim's claim"
 
 
-def lost_token_response(leader, admin, identity):
-    """The retry of `token create` succeeds, and creates no second token."""
-    secret = b"leasehold_" + b"s" * 43
-    first, second = (Connection(leader.client_address, tls=identity) for _ in range(2))
-    command = wire.create_token(7, 1, first.welcome["log_time"], hashlib.sha256(secret).digest(), VICTIM, b"admin/ana")
-    first.send(wire.request(1, wire.COMMAND, command))
-    tokens = wait_for(lambda: admin.value(None, "token", "list"), 5, "the new token")
-    first.close()
-    answer = second.ask(wire.COMMAND, command, 5)
+def test_retry_of_token_create_creates_no_second_token(node):
+    secret, admin, identity = b"leasehold_" + b"s" * 43, node.cluster.admin, node.cluster.identity
+    with connect(node, identity) as first:
+        command = wire.create_token(7, 1, first.welcome["log_time"], hashlib.sha256(secret).digest(), VICTIM, b"admin/ana")
+        first.send(wire.request(1, wire.COMMAND, command))
+        tokens = wait_for(lambda: admin.value(None, "token", "list"), 20, "the new token")
+    with connect(node, identity) as second:
+        answer = second.ask(wire.COMMAND, command, 10)
     assert (answer["kind"], wire.code_of(answer)) == ("outcome", None), "response to the retry"
     assert admin.value(None, "token", "list") == tokens, "tokens after the retry"
-    Connection(leader.client_address, tls=identity, token=secret).close()
+    Connection(node.client_address, tls=identity, token=secret, timeout=10).close()

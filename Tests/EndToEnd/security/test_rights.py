@@ -1,18 +1,18 @@
 """Rules say who may read, hold and manage which leases."""
 
-import os
-import shutil
 import subprocess
+import types
 
 import pytest
 
 from harness import processes, wire
-from harness.access import set_rules, watch, write_rules
-from harness.client import Closed, Connection, ConnectionRefusedByNode
-from harness.cluster import Cluster
-from harness.command_line import CommandLine, check_documented
-from harness.timing import boot_time, say, wait_for
-from harness.tls import add, create
+from harness.access import refusal, set_rules, watch, write_rules
+from harness.certificates import AUTHORITY, concatenate, issue, signer, uris
+from harness.client import Closed, Connection
+from harness.command_line import check_documented
+from harness.secure_cluster import SecureCluster
+from harness.timing import boot_time, wait_for
+from harness.tls import add
 
 RULES = """
 # principal      right  names that begin with
@@ -21,106 +21,103 @@ client/w*        hold   shared/
 client/web       read   jobs/public/
 spiffe://company/* hold billing/
 """
+RULE_COUNT = 4
+WITHOUT_WORKER = "client/web read jobs/\n"
 
 
-@pytest.mark.timeout(180)
-def test_rights(stage):
-    """Clients have exactly the rights that the rules give them, through every node and after a failover."""
-    folder = create(stage, "certs", "--nodes", "3")
-    identities = {name: add(stage, folder, "client", name) for name in ("worker", "web")}
-    company = foreign_identity(stage, folder)
-    cluster = Cluster(stage, "restricted", identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}")
+def line_of(cluster, client, endpoints=None):
+    return cluster.line(cluster.client_identity(client), endpoints)
+
+
+@pytest.fixture(scope="module")
+def shared(module_stage):
+    """Three nodes that also trust the CA of a company."""
+    cluster = SecureCluster(module_stage, "restricted")
+    company = issue(module_stage, "company", None, AUTHORITY)
+    for number in cluster.nodes:
+        concatenate(f"{cluster.certs}/node-{number}/ca.crt", f"{cluster.certs}/ca.crt", f"{company}/tls.crt")
     cluster.start()
-    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    worker, web = (CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity) for identity in identities.values())
-    without_rules(worker, web)
-    billing = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=company)
-    billing.failure(77, "denied", "get", "billing/a")
-    first_rules(stage, admin, web)
-    shown = check_documented(admin, "rights show")
-    assert len(shown["rules"]) == RULES.count("\n") - 2, "number of rules"
-    billing.value(None, "acquire", "billing/a")
-    billing.failure(77, "denied", "acquire", "jobs/a")
-    web.failure(77, "denied", "acquire", "jobs/public/a")
-    foreign = web.value(None, "acquire", "shared/web", "--ttl", "60s")["claim"]
-    for address in cluster.addresses:
-        restricted(CommandLine(stage.binary, address, LEASE_TLS=identities["worker"]), foreign)
-    assert web.value(None, "renew", "shared/web", "--claim", foreign)["claim"] == foreign, "claim that was attacked"
-    say("a restricted client can hold jobs/, and is denied everything else through all nodes")
-    checked(admin, worker)
-    blocked(cluster, admin, worker, identities["worker"])
-    lost_right(stage, admin, worker)
-    next_holder(stage, admin, worker)
-    lost_wait(stage, admin, worker)
-    outdated_file(stage, admin)
-    invalid_rules(stage, admin)
-    removal_of_all_rules(stage, admin)
-    invalid_commands(stage, cluster, admin)
-    failover(stage, cluster, admin, worker)
-    restored(stage, cluster, admin, folder)
+    return cluster
 
 
-def foreign_identity(stage, folder):
-    """Lets another CA sign a client that calls itself an administrator, and adds the CA to all nodes. Returns the folder
-    of the client."""
-    identity = f"{stage.directory}/company"
-    os.makedirs(identity)
-    with open(f"{identity}/extensions", "w", encoding="utf-8") as file:
-        file.write("subjectAltName=URI:spiffe://company/billing\nextendedKeyUsage=clientAuth\n")
-    key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
-    for words in (
-        ["req", "-x509", *key, "-keyout", "other.key", "-out", "other.crt", "-subj", "/CN=Company", "-days", "30"],
-        ["req", "-new", *key, "-keyout", "tls.key", "-out", "request", "-subj", "/CN=admin\\/ana"],
-        [
-            "x509",
-            "-req",
-            "-in",
-            "request",
-            "-CA",
-            "other.crt",
-            "-CAkey",
-            "other.key",
-            "-CAcreateserial",
-            "-days",
-            "30",
-            "-extfile",
-            "extensions",
-            "-out",
-            "tls.crt",
-        ],
-    ):
-        status, _, error = processes.run(["openssl", *words], 10, cwd=identity)
-        assert status == 0, f"exit status of openssl {words[0]} ({error})"
-    shutil.copy(f"{folder}/ca.crt", identity)
-    with open(f"{identity}/other.crt", encoding="utf-8") as file:
-        authority = file.read()
-    for number in (1, 2, 3):
-        with open(f"{folder}/node-{number}/ca.crt", "a", encoding="utf-8") as file:
-            file.write(authority)
-    return identity
+@pytest.fixture(scope="module")
+def billing(module_stage, shared):
+    """The identity of a client of the company, whose certificate also calls it an administrator."""
+    company = signer(f"{module_stage.directory}/company")
+    return issue(module_stage, "billing", company, uris(b"spiffe://company/billing"), subject="admin\\/ana")
 
 
-def without_rules(worker, web):
-    """Without rules, every client can hold all leases, and only administrators administer."""
-    claim = web.value(None, "acquire", "services/a", "--ttl", "60s")["claim"]
-    assert worker.value(None, "get", "services/a")["holders"][0]["claim"] == claim, "claim that another client reads"
-    for words in (
-        ["rights", "show"],
-        ["rights", "block", "client/web"],
-        ["settings", "set", "ttl-minimum", "1s"],
-        ["revoke", "services/a"],
-        ["quota", "set", "services/", "1"],
-        ["transfer-leader"],
-        ["member", "remove", "1"],
-    ):
-        worker.failure(77, "denied", *words)
-    assert web.value(None, "release", "services/a", "--claim", claim)["released"] is True, "release"
-    say("without rules, clients can hold all leases, and cannot administer")
+@pytest.fixture
+def cluster(module_stage, shared):
+    """The shared nodes. All of them have RULES, whatever the previous test has set."""
+    set_rules(module_stage, shared.admin, RULES, "--force")
+    shared.agree()
+    return shared
 
 
-def first_rules(stage, admin, web):
-    """The first rules end the right of all clients to hold everything. They are refused while a holder needs it."""
-    claim = web.value(None, "acquire", "services/first", "--ttl", "60s")["claim"]
+@pytest.fixture
+def admin(cluster):
+    return cluster.admin
+
+
+@pytest.fixture
+def worker(cluster):
+    return line_of(cluster, "worker")
+
+
+@pytest.fixture
+def web(cluster):
+    return line_of(cluster, "web")
+
+
+# Without rules
+
+
+@pytest.fixture(scope="module")
+def unrestricted(module_stage, shared):
+    """A node that never had rules. It has the certificates of the shared nodes."""
+    cluster = SecureCluster(module_stage, "unrestricted", nodes=1)
+    cluster.start()
+    return cluster
+
+
+def test_without_rules_clients_hold_and_read_all_leases(unrestricted):
+    worker, web = (line_of(unrestricted, name) for name in ("worker", "web"))
+    claim = web.value(None, "acquire", "services/open", "--ttl", "1h")["claim"]
+    assert worker.value(None, "get", "services/open")["holders"][0]["claim"] == claim, "claim that another client reads"
+    assert web.value(None, "release", "services/open", "--claim", claim)["released"] is True, "release"
+
+
+@pytest.fixture(scope="module")
+def held_without_rules(unrestricted):
+    line_of(unrestricted, "web").value(None, "acquire", "services/a", "--ttl", "1h")
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "rights show",
+        "rights block client/web",
+        "settings set ttl-minimum 1s",
+        "revoke services/a",
+        "quota set services/ 1",
+        "transfer-leader",
+        "member remove 1",
+    ],
+)
+def test_without_rules_clients_cannot_administer(unrestricted, held_without_rules, command):
+    line_of(unrestricted, "worker").failure(77, "denied", *command.split())
+
+
+def test_without_rules_clients_of_another_ca_have_no_rights(unrestricted, billing):
+    unrestricted.line(billing).failure(77, "denied", "get", "billing/a")
+
+
+def test_first_rules_are_refused_while_a_holder_would_lose_its_right(stage):
+    cluster = SecureCluster(stage, nodes=1)
+    cluster.start()
+    admin, web = cluster.admin, line_of(cluster, "web")
+    claim = web.value(None, "acquire", "services/first", "--ttl", "1h")["claim"]
     error = admin.failure(69, "loses_holders", "rights", "set", write_rules(stage, RULES), keys=["holder_count", "holders"])
     assert error["holders"] == [{"name": "services/first", "claim": claim, "principal": "client/web"}], "listed holders"
     assert admin.value(None, "rights", "show")["rules"] == [], "rules after the refusal"
@@ -128,237 +125,317 @@ def first_rules(stage, admin, web):
     set_rules(stage, admin, RULES)
 
 
-def restricted(worker, foreign):
-    """A client that may hold jobs/ and shared/ can do nothing else."""
-    claim = worker.value(None, "acquire", "jobs/nightly", "--ttl", "60s")["claim"]
-    worker.value(None, "renew", "jobs/nightly", "--claim", claim)
-    assert [lease["name"] for lease in worker.value(None, "list", "jobs/")] == ["jobs/nightly"], "listed leases"
+# What rules allow
+
+
+def test_rights_show_lists_the_rules(admin):
+    assert len(check_documented(admin, "rights show")["rules"]) == RULE_COUNT, "number of rules"
+
+
+def test_rule_can_name_clients_of_another_ca(cluster, billing):
+    cluster.line(billing).value(None, "acquire", "billing/a")
+    cluster.line(billing).failure(77, "denied", "acquire", "jobs/a")
+
+
+def test_right_to_read_is_no_right_to_hold(web):
+    web.failure(77, "denied", "acquire", "jobs/public/a")
+
+
+@pytest.mark.parametrize("number", [1, 2, 3])
+def test_client_holds_and_reads_its_leases_through_each_node(cluster, number):
+    worker, name = line_of(cluster, "worker", cluster.nodes[number].client_address), f"jobs/through-{number}"
+    claim = worker.value(None, "acquire", name, "--ttl", "1h")["claim"]
+    worker.value(None, "renew", name, "--claim", claim)
+    listed = [lease["name"] for lease in worker.value(None, "list", "jobs/")]
+    assert [found for found in listed if not found.startswith("jobs/") or "through" in found] == [name], "listed leases"
     worker.value(None, "watch", "jobs/", "--from", "1", "--count", "1")
-    worker.value(None, "history", "jobs/nightly")
-    assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release"
-    for words in (
-        ["acquire", "services/a"],
-        ["acquire", "job"],
-        ["get", "services/a"],
-        ["get", "services/a", "--stale"],
-        ["list"],
-        ["list", "job"],
-        ["list", "services/"],
-        ["watch", "services/"],
-        ["watch"],
-        ["history", "services/a"],
-        ["check", "services/a", "--token", "1"],
-        ["lead", "observe", "services/a"],
-        ["service", "lookup", "services/a"],
-        ["revoke", "shared/web"],
-        ["break", "shared/web"],
-        ["quota", "set", "jobs/", "1"],
-    ):
-        error = worker.failure(77, "denied", *words)
+    worker.value(None, "history", name)
+    assert worker.value(None, "release", name, "--claim", claim)["released"] is True, "release"
+
+
+@pytest.fixture(scope="module")
+def foreign(shared):
+    """The claim of client/web for shared/web, which client/worker may hold too."""
+    set_rules(shared.stage, shared.admin, RULES, "--force")
+    return line_of(shared, "web").value(None, "acquire", "shared/web", "--ttl", "1h")["claim"]
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "acquire services/a",
+        "acquire job",
+        "get services/a",
+        "get services/a --stale",
+        "list",
+        "list job",
+        "list services/",
+        "watch services/",
+        "watch",
+        "history services/a",
+        "check services/a --token 1",
+        "lead observe services/a",
+        "service lookup services/a",
+        "revoke shared/web",
+        "break shared/web",
+        "quota set jobs/ 1",
+    ],
+)
+def test_every_node_denies_what_no_rule_allows(cluster, foreign, command):
+    words = command.split()
+    for address in cluster.addresses:
+        error = line_of(cluster, "worker", address).failure(77, "denied", *words)
         if words[0] in ("list", "watch", "get"):
             assert "but it may read jobs/" in error["message"], f"{words} does not name what is allowed: {error['message']}"
-    # A claim of another client does not exist for this one.
-    for words in (["renew"], ["release"], ["update", "--value", "mine"]):
-        worker.failure(79, "claim_unknown", words[0], "shared/web", "--claim", foreign, *words[1:])
 
 
-def checked(admin, worker):
-    """`rights check` answers like the cluster does."""
-    for allowed, words in (
-        (True, ["client/worker", "hold", "jobs/a"]),
-        (True, ["client/worker", "read", "jobs/"]),
-        (False, ["client/worker", "hold", "job"]),
-        (False, ["client/worker", "manage", "jobs/a"]),
-        (False, ["client/web", "hold", "jobs/public/a"]),
-        (True, ["client/web", "read", "jobs/public/a"]),
-        (True, ["admin/ana", "manage", "services/a"]),
-        (False, ["client/other", "read", "jobs/a"]),
-    ):
-        if allowed:
-            check_documented(admin, "rights check", *words)
-        else:
-            admin.failure(77, "denied", "rights", "check", *words)
+@pytest.mark.parametrize("command", ["renew", "release", "update --value mine"])
+def test_claim_of_another_client_is_unknown(cluster, web, foreign, command):
+    verb, *flags = command.split()
+    for address in cluster.addresses:
+        line_of(cluster, "worker", address).failure(79, "claim_unknown", verb, "shared/web", "--claim", foreign, *flags)
+    assert web.value(None, "renew", "shared/web", "--claim", foreign)["claim"] == foreign, "claim that was attacked"
+
+
+@pytest.mark.parametrize(
+    "question",
+    ["client/worker hold jobs/a", "client/worker read jobs/", "client/web read jobs/public/a", "admin/ana manage services/a"],
+)
+def test_rights_check_confirms_a_right(admin, question):
+    check_documented(admin, "rights check", *question.split())
+
+
+@pytest.mark.parametrize(
+    "question",
+    ["client/worker hold job", "client/worker manage jobs/a", "client/web hold jobs/public/a", "client/other read jobs/a"],
+)
+def test_rights_check_denies_a_missing_right(admin, question):
+    admin.failure(77, "denied", "rights", "check", *question.split())
+
+
+def test_rights_check_is_for_administrators(worker):
     worker.failure(77, "denied", "rights", "check", "client/worker", "hold", "jobs/a")
 
 
-def blocked(cluster, admin, worker, identity):
-    """A block ends the connections of a client on all nodes, and lasts until an administrator ends it."""
-    claim = worker.value(None, "acquire", "jobs/kept", "--ttl", "60s")["claim"]
-    watching = watch(worker, "jobs/kept", "--count", "2")
-    connections = [Connection(address, tls=identity) for address in cluster.addresses]
-    block = check_documented(admin, "rights block", "client/worker")
+def test_rules_survive_two_leaders(stage):
+    cluster = SecureCluster(stage)
+    cluster.start()
+    set_rules(stage, cluster.admin, RULES)
+    worker = line_of(cluster, "worker")
+    for _ in range(2):
+        leader = cluster.leader()
+        leader.kill()
+        worker.failure(77, "denied", "acquire", "services/a")
+        claim = worker.value(None, "acquire", "jobs/nightly", "--ttl", "1h")["claim"]
+        assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release"
+        leader.start()
+        cluster.ready()
+    assert len(cluster.admin.value(None, "rights", "show")["rules"]) == RULE_COUNT, "number of rules after two failovers"
+    cluster.agree()
+
+
+# Blocks
+
+
+def test_block_ends_all_connections_of_a_client_until_it_is_unblocked(cluster, admin):
+    identity = cluster.client_identity("wanted")
+    wanted = cluster.line(identity)
+    claim = wanted.value(None, "acquire", "shared/kept", "--ttl", "1h")["claim"]
+    watching = watch(wanted, "shared/kept", "--count", "2")
+    connections = [Connection(address, tls=identity, timeout=10) for address in cluster.addresses]
+    block = check_documented(admin, "rights block", "client/wanted")
     assert (block["applied"], block["missing"]) == ([1, 2, 3], []), "nodes that have ended the connections, and others"
     error = watching.communicate(timeout=20)[1]
-    processes.forget(watching)
     assert watching.returncode == 77 and "is blocked" in error, f"the end of a watch: {watching.returncode} {error!r}"
     for connection in connections:
-        try:
+        with pytest.raises(Closed):
             while True:
-                connection.receive(5)
-        except Closed:
-            connection.close()
+                connection.receive(10)
+        connection.close()
     for address in cluster.addresses:
-        try:
-            Connection(address, tls=identity).close()
-            assert False, f"{address} accepts a blocked client"
-        except ConnectionRefusedByNode as refusal:
-            assert refusal.code == "authentication", "code of the refusal of a blocked client"
-    error = worker.failure(77, "unauthenticated", "get", "jobs/kept")
+        assert refusal(address, tls=identity) == "authentication", "code of the refusal of a blocked client"
+    error = wanted.failure(77, "unauthenticated", "get", "shared/kept")
     assert "is blocked; " in error["message"], f"the message does not say that the client is blocked: {error['message']}"
-    assert check_documented(admin, "rights show")["blocked"] == ["client/worker"], "blocked principals"
-    for principal in ("node/1", "admin/ana"):
-        admin.failure(77, "denied", "rights", "block", principal)
-    check_documented(admin, "rights unblock", "client/worker")
-    wait_for(lambda: worker.run("get", "jobs/kept")[0] == 0, 5, "an answer to the client that is no longer blocked")
-    assert worker.value(None, "renew", "jobs/kept", "--claim", claim)["claim"] == claim, "claim after the block"
-    assert worker.value(None, "release", "jobs/kept", "--claim", claim)["released"] is True, "release"
-    say("a block ends all connections of a client, which can return afterwards")
+    assert check_documented(admin, "rights show")["blocked"] == ["client/wanted"], "blocked principals"
+
+    check_documented(admin, "rights unblock", "client/wanted")
+    cluster.agree()
+    wait_for(lambda: wanted.run("get", "shared/kept")[0] == 0, 20, "an answer to the client that is no longer blocked")
+    assert wanted.value(None, "renew", "shared/kept", "--claim", claim)["claim"] == claim, "claim after the block"
+    assert wanted.value(None, "release", "shared/kept", "--claim", claim)["released"] is True, "release"
 
 
-def lost_right(stage, admin, worker):
-    """A holder that loses its right keeps the lease until its deadline, but cannot extend it."""
-    claim = worker.value(None, "acquire", "jobs/lost", "--ttl", "60s")["claim"]
-    watching = watch(worker, "jobs/")
-    rules = "client/web read jobs/\n"
-    losses = admin.failure(69, "loses_holders", "rights", "set", write_rules(stage, rules), keys=["holder_count", "holders"])[
-        "holders"
-    ]
+@pytest.mark.parametrize("principal", ["node/1", "admin/ana"])
+def test_administrator_can_block_neither_a_node_nor_itself(admin, principal):
+    admin.failure(77, "denied", "rights", "block", principal)
+
+
+def test_owner_of_the_ca_key_can_always_make_another_administrator(cluster, admin):
+    first, second, third = (cluster.line(add(cluster.stage, cluster.certs, "admin", name)) for name in ("bea", "cid", "dan"))
+    second.value(None, "rights", "block", "admin/bea")
+    first.failure(77, "unauthenticated", "rights", "show")
+    third.value(None, "rights", "unblock", "admin/bea")
+    wait_for(lambda: first.run("rights", "show")[0] == 0, 20, "an answer to the administrator that was blocked")
+
+
+def test_node_is_no_client(unrestricted):
+    unrestricted.line(f"{unrestricted.certs}/node-1").failure(77, "denied", "acquire", "a")
+
+
+# Lost rights
+
+
+def test_holder_that_loses_its_right_keeps_the_lease_but_cannot_renew_it(stage, admin, worker):
+    claim = worker.value(None, "acquire", "jobs/lost", "--ttl", "1h")["claim"]
+    path = write_rules(stage, WITHOUT_WORKER)
+    losses = admin.failure(69, "loses_holders", "rights", "set", path, keys=["holder_count", "holders"])["holders"]
     assert {"name": "jobs/lost", "claim": claim, "principal": "client/worker"} in losses, f"no warning of a loss: {losses}"
-    set_rules(stage, admin, rules, "--force")
-    _, error = watching.communicate(timeout=10)
-    processes.forget(watching)
-    assert watching.returncode == 77, f"exit status of a watch whose client lost its right ({error.strip()})"
+    set_rules(stage, admin, WITHOUT_WORKER, "--force")
     worker.failure(79, "ended", "renew", "jobs/lost", "--claim", claim, keys=["reason", "remaining_ms"])
     assert admin.value(None, "get", "jobs/lost")["holders"][0]["claim"] == claim, "holder before its deadline"
     released = worker.value(None, "release", "jobs/lost", "--claim", claim)["released"]
     assert released is True, "release without a right"
-    set_rules(stage, admin, RULES)
-    say("a holder that loses its right keeps the lease until its deadline")
 
 
-def next_holder(stage, admin, worker):
-    """The tenure of a holder without the right expires at its deadline. Only then is the next holder granted."""
+def test_watch_ends_when_its_client_loses_its_right(stage, admin, worker):
+    admin.value(None, "acquire", "jobs/watched", "--ttl", "1h")
+    watching = watch(worker, "jobs/")
+    set_rules(stage, admin, WITHOUT_WORKER, "--force")
+    _, error = watching.communicate(timeout=30)
+    assert watching.returncode == 77, f"exit status of a watch whose client lost its right ({error.strip()})"
+
+
+def test_next_holder_waits_for_the_deadline_of_a_holder_that_lost_its_right(stage, admin, worker):
     sent = boot_time()
     claim = worker.value(None, "acquire", "jobs/short", "--ttl", "2s")["claim"]
-    set_rules(stage, admin, "client/web read jobs/\n", "--force")
+    set_rules(stage, admin, WITHOUT_WORKER, "--force")
     assert worker.run("renew", "jobs/short", "--claim", claim)[0] == 79, "exit status of a renewal without the right"
     admin.value(None, "acquire", "jobs/short", "--wait", "20s")
     took = boot_time() - sent
     assert took >= 2, f"a lease of 2 s had its next holder after {took:.3f} s"
-    set_rules(stage, admin, RULES)
 
 
-def lost_wait(stage, admin, worker):
-    """A client that loses its right leaves the queue."""
-    admin.value(None, "acquire", "jobs/taken", "--ttl", "60s")
-    waiting = processes.start(
-        [worker.binary, "acquire", "jobs/taken", "--ttl", "3s", "--wait", "60s"],
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-        text=True,
-        env=worker.environment,
-    )
-    wait_for(lambda: admin.value(None, "get", "jobs/taken")["waiter_count"] == 1, 10, "a waiter")
-    set_rules(stage, admin, "client/web read jobs/\n", "--force")
-    wait_for(lambda: waiting.poll() is not None, 10, "the end of the wait")
+def test_waiter_that_loses_its_right_leaves_the_queue(stage, admin, worker):
+    def waiters():
+        return admin.value(None, "get", "jobs/taken")["waiter_count"]
+
+    admin.value(None, "acquire", "jobs/taken", "--ttl", "1h")
+    command = [worker.binary, "acquire", "jobs/taken", "--ttl", "3s", "--wait", "5m"]
+    waiting = processes.start(command, stdout=subprocess.DEVNULL, env=worker.environment)
+    wait_for(lambda: waiters() == 1, 20, "a waiter")
+    set_rules(stage, admin, WITHOUT_WORKER, "--force")
+    wait_for(lambda: waiting.poll() is not None, 30, "the end of the wait")
     assert waiting.returncode != 0, "a client without the right has got the lease"
-    assert admin.value(None, "get", "jobs/taken")["waiter_count"] == 0, "number of waiters"
-    set_rules(stage, admin, RULES)
+    assert waiters() == 0, "number of waiters"
 
 
-def invalid_rules(stage, admin):
-    """Too many rules for one principal, and a star inside a pattern, are refused."""
-    for text in ("".join(f"client/w* hold {number}/\n" for number in range(65)), "client/*/a hold jobs/\n"):
-        admin.failure(64, "usage", "rights", "set", write_rules(stage, text), "--force")
+# Files of rules
 
 
-def removal_of_all_rules(stage, admin):
-    """A file from Windows keeps its rules, and only an explicit flag removes the last rule."""
+@pytest.mark.parametrize(
+    "text",
+    ["".join(f"client/w* hold {number}/\n" for number in range(65)), "client/*/a hold jobs/\n"],
+    ids=["too-many", "inner-star"],
+)
+def test_command_line_refuses_invalid_rules(stage, admin, text):
+    admin.failure(64, "usage", "rights", "set", write_rules(stage, text), "--force")
+
+
+MOST_RULES = [(b"client/w*", b"%d/" % number) for number in range(64)]
+
+
+@pytest.mark.parametrize(
+    "rules, code",
+    [(MOST_RULES + [(b"client/worker", b"jobs/")], "malformed"), ([(b"client/*/a", b"jobs/")], "malformed"), (MOST_RULES, None)],
+    ids=["too-many", "inner-star", "valid"],
+)
+def test_node_checks_rules_itself(cluster, admin, rules, code):
+    version = int(admin.value(None, "rights", "show")["version"])
+    client = cluster.client(principal=b"admin/ana")
+    answer = client.ask(
+        wire.COMMAND, lambda: wire.set_rules(client.instance, 1, client.newest_seen, version, rules, client.principal)
+    )
+    assert wire.code_of(answer) == code, f"code for {len(rules)} rules, the last for {rules[-1][0]}"
+    assert len(admin.value(None, "rights", "show")["rules"]) == (RULE_COUNT if code else len(rules)), "number of rules"
+
+
+def test_file_from_windows_keeps_its_rules(stage, admin):
     rules = admin.value(None, "rights", "show")["rules"]
     set_rules(stage, admin, "\ufeff" + admin.table("rights", "show").replace("\n", "\r\n"))
+    assert admin.value(None, "rights", "show")["rules"] == rules, "rules from the file"
+
+
+def test_only_an_explicit_flag_removes_the_last_rule(stage, admin):
+    rules = admin.value(None, "rights", "show")["rules"]
     admin.failure(64, "usage", "rights", "set", write_rules(stage, "# nothing\n"), "--force")
     assert admin.value(None, "rights", "show")["rules"] == rules, "rules after the refusal"
     set_rules(stage, admin, "", "--remove-all", "--force")
     assert admin.value(None, "rights", "show")["rules"] == [], "rules after the removal"
-    set_rules(stage, admin, RULES, "--force")
 
 
-def invalid_commands(stage, cluster, admin):
-    """A node refuses the same rules from a program that does not check them first."""
-    version = int(admin.value(None, "rights", "show")["version"])
-    client = cluster.client(principal=b"admin/ana")
-    many = [(b"client/w*", b"%d/" % number) for number in range(64)]
-    for sequence, (rules, code) in enumerate(
-        ((many + [(b"client/worker", b"jobs/")], "malformed"), ([(b"client/*/a", b"jobs/")], "malformed"), (many, None)), 1
-    ):
-        answer = client.ask(
-            wire.COMMAND, lambda: wire.set_rules(client.instance, sequence, client.newest_seen, version, rules, client.principal)
-        )
-        assert wire.code_of(answer) == code, f"code for {len(rules)} rules, the last for {rules[-1][0]}"
-    assert len(admin.value(None, "rights", "show")["rules"]) == len(many), "number of rules"
-    set_rules(stage, admin, RULES)
-
-
-def outdated_file(stage, admin):
-    """A file of rules that was made before the last change is refused."""
+def test_file_from_before_the_last_change_is_refused(stage, admin):
     path = write_rules(stage, admin.table("rights", "show"))
     admin.value(None, "rights", "set", path)
     error = admin.failure(75, "version_mismatch", "rights", "set", path, keys=["version"])
     assert "rights show" in error["message"], f"the message does not say what to do: {error['message']}"
 
 
-def restored(stage, cluster, admin, folder):
-    """A restored cluster has the rules, blocks and bearer tokens of the backup, unless the operator leaves them out."""
-    token = admin.value(None, "token", "create", "client/worker", "--note", "in the backup")
-    admin.value(None, "rights", "block", "client/stolen")
-    backup = f"{stage.directory}/rights.snapshot"
-    admin.value(None, "snapshot", "save", backup)
-    cluster.stop()
-    copy = Cluster(stage, "restored", nodes=1, identity=cluster.identity, tls=f"{folder}/node-{{id}}")
-    node = copy.nodes[1]
-    words = ["restore", backup, "--data", node.data, "--id", "1", "--cluster", copy.members, "--no-quarantine"]
-    plain = CommandLine(stage.binary, copy.endpoints, LEASE_TLS="")
-    error = plain.failure(78, "tls_required", "snapshot", *words)
+# Backups
+
+
+@pytest.fixture(scope="module")
+def backup(module_stage):
+    """A snapshot with RULES, a block and a bearer token."""
+    cluster = SecureCluster(module_stage, "saved", nodes=1)
+    cluster.start()
+    set_rules(module_stage, cluster.admin, RULES)
+    token = cluster.admin.value(None, "token", "create", "client/worker", "--note", "in the backup")
+    cluster.admin.value(None, "rights", "block", "client/stolen")
+    path = f"{module_stage.directory}/rights.snapshot"
+    cluster.admin.value(None, "snapshot", "save", path)
+    return types.SimpleNamespace(path=path, token=token)
+
+
+@pytest.fixture
+def copy(stage):
+    """A cluster that has not been started."""
+    return SecureCluster(stage, "restored", nodes=1)
+
+
+def restore(backup, copy, *flags, has_tls=True):
+    """The words of the command that restores the backup."""
+    words = ["snapshot", "restore", backup.path, "--data", copy.nodes[1].data, "--id", "1", "--cluster", copy.members]
+    return [*words, "--no-quarantine", *flags, *(["--tls", f"{copy.certs}/node-1"] if has_tls else [])]
+
+
+def test_restore_of_rules_without_tls_says_what_to_do(backup, copy):
+    error = copy.line("").failure(78, "tls_required", *restore(backup, copy, has_tls=False))
     assert "--drop-rights" in error["message"], f"the message does not say what to do: {error['message']}"
 
-    def elsewhere(name):
-        return [f"{node.data}-{name}" if word == node.data else word for word in words]
 
-    tls = ["--tls", f"{folder}/node-1"]
-    text = plain.table("snapshot", *elsewhere("listed"), *tls)
-    for part in ("spiffe://company/*", "client/stolen", f'{token["id"]} client/worker "in the backup"', "are lost"):
+def test_restore_lists_rules_blocks_and_tokens(backup, copy):
+    text = copy.line("").table(*restore(backup, copy))
+    for part in ("spiffe://company/*", "client/stolen", f'{backup.token["id"]} client/worker "in the backup"', "are lost"):
         assert part in text, f"the restore does not list {part!r}: {text}"
-    value = plain.value(None, "snapshot", *elsewhere("open"), "--drop-rights")
-    assert (value["rules"], value["tokens"]) == ([], [token["id"]]), "rules and tokens with --drop-rights"
-    value = plain.value(None, "snapshot", *elsewhere("dropped"), *tls, "--drop-tokens")
+
+
+def test_restore_can_drop_the_rules(backup, copy):
+    value = copy.line("").value(None, *restore(backup, copy, "--drop-rights", has_tls=False))
+    assert (value["rules"], value["tokens"]) == ([], [backup.token["id"]]), "rules and tokens with --drop-rights"
+
+
+def test_restore_can_drop_the_tokens(backup, copy):
+    value = copy.line("").value(None, *restore(backup, copy, "--drop-tokens"))
     assert (bool(value["rules"]), value["tokens"]) == (True, []), "rules and tokens with --drop-tokens"
-    value = plain.value(None, "snapshot", *words, *tls, "--block", "client/web", "--block", "admin/eve")
+    copy.start()
+    assert copy.admin.value(None, "token", "list") == [], "tokens of a cluster that was restored with --drop-tokens"
+
+
+def test_restored_cluster_has_rules_tokens_and_additional_blocks(backup, copy):
+    value = copy.line("").value(None, *restore(backup, copy, "--block", "client/web", "--block", "admin/eve"))
     assert value["blocked"] == ["admin/eve", "client/stolen", "client/web"], "blocks of the restored cluster"
-    node.start()
-    copy.ready()
-    line = CommandLine(stage.binary, copy.endpoints, LEASE_TLS=cluster.identity)
-    shown = line.value(None, "rights", "show")
+    node = copy.start()
+    shown = copy.admin.value(None, "rights", "show")
     assert (shown["rules"], shown["blocked"]) == (value["rules"], value["blocked"]), "rules and blocks after the restore"
-    assert len(shown["rules"]) == RULES.count("\n") - 2, "number of rules after the restore"
-    Connection(node.client_address, tls=cluster.identity, token=token["secret"].encode(), timeout=5).close()
-    copy.stop()
-    node.start(data=f"{node.data}-dropped")
-    copy.ready()
-    assert line.value(None, "token", "list") == [], "tokens of a cluster that was restored with --drop-tokens"
-    copy.stop()
-    say("a restore brings back rules and tokens, adds blocks, and asks what to do without TLS")
-
-
-def failover(stage, cluster, admin, worker):
-    """The rules survive the leader."""
-    for _ in range(2):
-        leader = cluster.leader()
-        leader.kill()
-        worker.failure(77, "denied", "acquire", "services/a")
-        claim = worker.value(None, "acquire", "jobs/nightly", "--ttl", "60s")["claim"]
-        assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release"
-        leader.start()
-        cluster.ready()
-    assert len(admin.value(None, "rights", "show")["rules"]) == RULES.count("\n") - 2, "number of rules after two failovers"
-    cluster.agree()
-    say("the rules survived two leaders")
+    assert len(shown["rules"]) == RULE_COUNT, "number of rules after the restore"
+    Connection(node.client_address, tls=copy.identity, token=backup.token["secret"].encode(), timeout=10).close()

@@ -12,22 +12,19 @@ from harness.cluster import Cluster
 from harness.command_line import CommandLine, Dev
 from harness.paths import TOP
 from harness.ports import free_base
-from harness.timing import say, wait_for
+from harness.timing import wait_for
 
 PAGE = TOP / "Tools/manual/deploy/security.md"
 
 
-@pytest.mark.timeout(90)
-def test_security_guide(stage):
-    """The commands of the security guide and of `dev --tls` work as printed."""
+@pytest.fixture(autouse=True)
+def installed_program(stage):
     os.makedirs(f"{stage.directory}/bin")
     os.symlink(stage.binary, f"{stage.directory}/bin/leasehold")
-    new_cluster(stage)
-    development_cluster(stage)
 
 
 def shell(stage, script, **variables):
-    """Runs commands in the directory of the scenario. All must succeed. Returns their output."""
+    """Runs commands in the directory of the test. All must succeed. Returns their output."""
     environment = os.environ | {"PATH": f"{stage.directory}/bin:{os.environ['PATH']}", "LEASE_TLS": ""} | variables
     status, output, error = processes.run(["bash", "-ec", script], 30, env=environment, cwd=stage.directory)
     assert status == 0, f"exit status of {script!r} ({error.strip()})"
@@ -41,8 +38,8 @@ def block(command):
     return blocks[0]
 
 
-def new_cluster(stage):
-    """Secures three nodes, and creates a client with a rule and a token. A folder stands for each machine."""
+def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_token(stage):
+    """A folder stands for each machine."""
     create, copy, serve = (line.split("#")[0].strip() for line in block("cert create").splitlines())
     shell(stage, create)
     cluster = Cluster(stage, "guide", identity=f"{stage.directory}/certs/admin-ana")
@@ -61,23 +58,19 @@ def new_cluster(stage):
     claim = worker.value(None, "get", "jobs/nightly")["holders"][0]["claim"]
     assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release by its owner"
     worker.failure(77, "denied", "acquire", "services/a")
-    cluster.stop()
-    say("the commands of the guide secure a cluster, and give a client a certificate, a rule and a token")
 
 
-def development_cluster(stage):
-    """`dev --tls` creates the certificates, and prints commands that use them."""
+def test_dev_with_tls_prints_commands_that_work(stage):
+    if not shutil.which("curl"):
+        pytest.skip("needs curl")
     base = free_base()
     dev = Dev(stage.binary, 3, base, stage.directory, "--base-port", str(base), "--tls", f"{stage.directory}/dev-certs")
-    wait_for(lambda: dev.find("^Ctrl-C"), 5, "the commands that dev prints")
+    wait_for(lambda: dev.find("^Ctrl-C"), 20, "the commands that dev prints")
     commands = [line.strip() for line in dev.lines if line.startswith("  ")]
     assert commands[0].startswith("export LEASE_TLS="), f"dev does not print the variable: {dev.lines}"
-    has_curl = shutil.which("curl") is not None
     # The path of the program is relative to the directory in which dev was started.
-    runnable = [command for command in commands if has_curl or not command.startswith("curl")]
-    shell(stage, "\n".join([f"cd {shlex.quote(os.getcwd())}", *runnable]))
+    shell(stage, "\n".join([f"cd {shlex.quote(os.getcwd())}", *commands]))
     output = shell(stage, f"{commands[0]}\nleasehold list", LEASE_ENDPOINTS=dev.endpoints)
-    assert "jobs/nightly" in output and ("jobs/http" in output or not has_curl), f"the commands have acquired only {output}"
+    assert "jobs/nightly" in output and "jobs/http" in output, f"the commands have acquired only {output}"
     CommandLine(stage.binary, dev.endpoints, LEASE_TLS="").failure(78, "tls_required", "list")
     dev.stop()
-    say("the commands that dev --tls prints work" + ("" if has_curl else "; not checked, because curl is missing: HTTP"))

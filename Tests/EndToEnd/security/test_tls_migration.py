@@ -1,0 +1,71 @@
+"""The migration of a running cluster from plaintext to TLS."""
+
+import signal
+
+from harness import history
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import wait_for
+from harness.tls import create
+from harness.workload import verify
+
+
+def test_migration_to_tls_loses_no_acknowledged_write(namespace, stage):
+    """Takes the four steps node by node and under load. From the first step on, the nodes listen beyond loopback."""
+    folder = create(stage, "certs")
+    identity = f"{folder}/admin-ana"
+    cluster = Cluster(stage, "migrated")
+    cluster.start()
+    plain, line = (CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=tls) for tls in ("", identity))
+
+    def start_writers(label, **options):
+        started = [history.Writer(cluster, f"{label}-{number}", **options) for number in range(2)]
+        for writer in started:
+            writer.start()
+        return started
+
+    def finish(writers):
+        for writer in writers:
+            writer.finish()
+            writer.client.close()
+
+    def restart(writers, **flags):
+        for node in cluster.nodes.values():
+            node.process.send_signal(signal.SIGTERM)
+            assert node.exit_within(20) == 0, f"exit status of node {node.id}"
+            node.start(listen_client=node.client_address.replace("127.0.0.1", "0.0.0.0"), **flags)
+            cluster.ready()
+            goals = [writer.operations + 20 for writer in writers]
+            wait_for(
+                lambda: all(writer.failure or writer.operations >= goal for writer, goal in zip(writers, goals)),
+                20,
+                f"writes after the restart of node {node.id}",
+            )
+
+    def column(command_line, key):
+        cluster.ready()
+        return [node[key] for node in command_line.value(None, "status")["nodes"]]
+
+    old = start_writers("plain")
+    restart(old, insecure=True)
+    assert column(plain, "protection") == ["unprotected"] * 3, "protection after step 1"
+    line.failure(78, "tls_not_spoken", "get", "secure")
+
+    own = {"tls": f"{folder}/node-{{id}}"}
+    restart(old, **own, plaintext="accept")
+    line.value(None, "acquire", "secure", "--ttl", "1h")
+    assert column(line, "protection") == ["migration"] * 3, "protection after step 2"
+    # A writer has no connection while it looks for the leader.
+    wait_for(lambda: any(column(line, "plaintext_connections")), 10, "a connection without TLS in the status")
+
+    finish(old)
+    cluster.identity = identity
+    new = start_writers("secure", principal=b"admin/ana")
+    wait_for(lambda: column(line, "plaintext_connections") == [0, 0, 0], 10, "the end of all connections without TLS")
+
+    restart(new, **own)
+    finish(new)
+    verify(cluster, old + new)
+    assert column(line, "protection") == ["tls"] * 3, "protection after step 4"
+    assert len(line.value(None, "get", "secure")["holders"]) == 1, "number of holders after the migration"
+    plain.failure(78, "tls_required", "get", "secure")

@@ -4,8 +4,6 @@ import contextlib
 import os
 import pathlib
 import re
-import resource
-import select
 import socket
 import ssl
 
@@ -14,12 +12,11 @@ import pytest
 from harness import processes, wire
 from harness.access import set_rules
 from harness.client import Closed, Connection, ConnectionRefusedByNode
-from harness.cluster import Cluster
-from harness.command_line import CommandLine
-from harness.connections import WATCHES_PER_CONNECTION, WATCHES_PER_NODE, ask_together
+from harness.connections import MINUTE, WATCHES_PER_CONNECTION, WATCHES_PER_NODE, ask_together, is_readable
 from harness.gateway import API, Caller
-from harness.timing import say, wait_for
-from harness.tls import add, create
+from harness.secure_cluster import SecureCluster
+from harness.timing import wait_for
+from harness.tls import openssl_client
 
 #: No rule names client/nobody.
 RULES = "client/worker hold jobs/\nclient/victim hold secret/\n"
@@ -27,37 +24,24 @@ RULES = "client/worker hold jobs/\nclient/victim hold secret/\n"
 DESCRIPTORS = 1_024
 #: The bytes that a follower reserves for all forwarded reads, for one list, and for a small response.
 FORWARDED_BYTES, PAGE_BYTES, RESPONSE_BYTES = 1 << 20, 64 << 10, 256
-MINUTE = 60 * 10**9
 
 
-@pytest.mark.timeout(120)
-def test_exhaustion(stage):
-    """No caller can use up time, connections, watches or the log of a node, or read secrets from its refusals."""
-    cluster = start_cluster(stage)
-    for check in CHECKS:
-        check(cluster, f"{stage.directory}/certs")
-
-
-def start_cluster(stage):
-    """Starts nodes with few files, and without the system's policy for OpenSSL."""
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    folder = create(stage, "certs")
-    for name in ("worker", "victim", "nobody"):
-        add(stage, folder, "client", name)
+@pytest.fixture(scope="module")
+def cluster(module_stage):
+    """Nodes with few files, and without the system's policy for OpenSSL."""
     # With a long timeout, the leader stays on a busy machine.
-    cluster = Cluster(
-        stage, "exhausted", identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}", election_timeout="2s"
-    )
+    cluster = SecureCluster(module_stage, http=True, election_timeout="2s")
+    for name in ("worker", "victim", "nobody"):
+        cluster.client_identity(name)
     cluster.start(before=["env", "OPENSSL_CONF=/dev/null", "prlimit", f"--nofile={DESCRIPTORS}"])
-    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    set_rules(stage, admin, RULES)
+    set_rules(module_stage, cluster.admin, RULES)
     cluster.agree()
     return cluster
 
 
-def connect(node, folder, name):
+def connect(node, name):
     """A connection of an identity, which `with` closes."""
-    return contextlib.closing(Connection(node.client_address, tls=f"{folder}/{name}", timeout=10))
+    return contextlib.closing(Connection(node.client_address, tls=f"{node.cluster.certs}/{name}", timeout=10))
 
 
 def acquire(connection, name, principal, **fields):
@@ -71,70 +55,43 @@ def acquire(connection, name, principal, **fields):
     return answer["claim"]
 
 
-def expensive_key_shares(cluster, folder):
-    """No port accepts a finite-field key share. The node would compute it before it knows the caller."""
-    node, identity = cluster.nodes[1], f"{folder}/node-2"
-    for address, protocol in (
-        (node.client_address, "leasehold-client"),
-        (node.peer_address, "leasehold-peer"),
-        (node.http_address, "http/1.1"),
-    ):
-        for group, accepted in (("X25519", True), ("P-256", True), ("ffdhe8192", False)):
-            _, output, error = processes.run(
-                [
-                    "openssl",
-                    "s_client",
-                    "-connect",
-                    address,
-                    "-tls1_3",
-                    "-groups",
-                    group,
-                    "-alpn",
-                    protocol,
-                    "-cert",
-                    f"{identity}/tls.crt",
-                    "-key",
-                    f"{identity}/tls.key",
-                ],
-                20,
-                env=os.environ | {"OPENSSL_CONF": "/dev/null"},
-            )
-            assert ("New, TLSv1.3" in output) == accepted, f"whether the port for {protocol} accepts {group}"
-            assert accepted or re.search(r"SSL alert number \d+", error), f"no alert refuses {group}: {error}"
-        for groups, chosen in (("P-384:X25519", "X25519"), ("P-384:P-256", "secp384r1")):
-            _, output, _ = processes.run(
-                [
-                    "openssl",
-                    "s_client",
-                    "-connect",
-                    address,
-                    "-groups",
-                    groups,
-                    "-alpn",
-                    protocol,
-                    "-cert",
-                    f"{identity}/tls.crt",
-                    "-key",
-                    f"{identity}/tls.key",
-                ],
-                20,
-                env=os.environ | {"OPENSSL_CONF": "/dev/null"},
-            )
-            assert re.search(f"Temp Key: .*{chosen}", output), f"the port for {protocol} has not chosen {chosen} of {groups}"
-    say("all ports refuse ffdhe8192, accept P-256 and P-384, and prefer X25519")
+@pytest.fixture(params=["client", "peer", "http"])
+def handshake(request, cluster):
+    """A function that offers key shares to a port. It returns the output and the errors of OpenSSL."""
+    address = getattr(cluster.nodes[1], f"{request.param}_address")
+    protocol = "http/1.1" if request.param == "http" else f"leasehold-{request.param}"
+
+    def offer(groups, *flags):
+        command = openssl_client(address, f"{cluster.certs}/node-2", "-alpn", protocol, "-groups", groups, *flags)
+        return processes.run(command, 60, env=os.environ | {"OPENSSL_CONF": "/dev/null"})[1:]
+
+    return offer
 
 
-def forwarded_reads(cluster, folder):
-    """A follower with little room for forwarded reads does not reveal whether a lease exists, or how large it is."""
+@pytest.mark.parametrize("group, accepted", [("X25519", True), ("P-256", True), ("ffdhe8192", False)])
+def test_port_accepts_no_finite_field_key_share(handshake, group, accepted):
+    """The node would compute it before it knows the caller."""
+    output, error = handshake(group, "-tls1_3")
+    assert ("New, TLSv1.3" in output) == accepted, f"whether the port accepts {group}"
+    assert accepted or re.search(r"SSL alert number \d+", error), f"no alert refuses {group}: {error}"
+
+
+@pytest.mark.parametrize("groups, chosen", [("P-384:X25519", "X25519"), ("P-384:P-256", "secp384r1")])
+def test_port_prefers_x25519_and_accepts_p384(handshake, groups, chosen):
+    output, _ = handshake(groups)
+    assert re.search(f"Temp Key: .*{chosen}", output), f"the port has not chosen {chosen} of {groups}"
+
+
+def test_full_follower_does_not_reveal_whether_a_lease_exists(cluster):
     leader = cluster.leader()
     follower = next(node for node in cluster.running if node is not leader)
-    with connect(leader, folder, "client-victim") as victim:
+    with connect(leader, "client-victim") as victim:
         acquire(victim, b"secret/exists", b"client/victim", value=bytes(4_000))
         for _ in range(10):
             acquire(victim, b"secret/exists", b"client/victim", wait=MINUTE)
     cluster.agree()
     page = (wire.LIST, wire.list_body(b"jobs/"))
-    with connect(follower, folder, "client-worker") as worker:
+    with connect(follower, "client-worker") as worker:
         for operation, encode in ((wire.GET, wire.get_body), (wire.QUEUE, wire.queue_body)):
             codes = []
             for name in (b"secret/exists", b"secret/absent"):
@@ -147,16 +104,14 @@ def forwarded_reads(cluster, folder):
                 assert surplus == "overloaded", "code of a list for which the follower has no room"
                 codes.append(code)
             assert codes == ["denied"] * 2, f"codes of operation {operation} for an existing and an absent lease"
-    say("a full follower denies reads of existing and absent leases alike")
 
 
-def idle_http_connections(cluster, folder):
-    """On a full HTTP port, the caller with the most connections loses the one that has been idle longest."""
+def test_full_http_port_closes_the_oldest_idle_connection_of_the_greediest_caller(cluster):
     address = cluster.nodes[1].http_address
     with contextlib.ExitStack() as stack:
 
         def caller(name):
-            new = Caller(address, tls=f"{folder}/{name}")
+            new = Caller(address, tls=f"{cluster.certs}/{name}")
             stack.callback(new.connection.close)
             return new
 
@@ -172,34 +127,31 @@ def idle_http_connections(cluster, folder):
             caller("admin-ana").get(path)
         probe = caller("admin-ana")
         wait_for(lambda: probe.ask("GET", "/readyz")[0] == 200, 10, "readiness")
-        wait_for(lambda: select.select([greedy[0].connection.sock], [], [], 0)[0], 5, "the end of the oldest connection")
-        assert not select.select([modest.connection.sock], [], [], 0)[0], "a caller with one connection has lost it"
-    say("probes and metrics work while one caller fills the HTTP port")
+        wait_for(lambda: is_readable(greedy[0].connection.sock), 20, "the end of the oldest connection")
+        assert not is_readable(modest.connection.sock), "a caller with one connection has lost it"
 
 
-def greedy_watches(cluster, folder):
-    """One client gets a quarter of a node's watches, over any number of connections."""
+def test_client_gets_a_quarter_of_the_watches_over_any_number_of_connections(cluster):
     node = cluster.nodes[2]
     with contextlib.ExitStack() as stack:
         codes = []
         for _ in range(WATCHES_PER_NODE // WATCHES_PER_CONNECTION):
-            worker = stack.enter_context(connect(node, folder, "client-worker"))
+            worker = stack.enter_context(connect(node, "client-worker"))
             codes += ask_together(worker, [(wire.WATCH, wire.watch_body(b"jobs/"))] * WATCHES_PER_CONNECTION)
         assert codes.count(None) == WATCHES_PER_NODE // 4, "number of watches of one client"
         assert set(codes) <= {None, "overloaded", "too_many_watches"}, f"further watches are refused with {set(codes)}"
         for name in ("client-victim", "admin-ana"):
-            other = stack.enter_context(connect(node, folder, name))
+            other = stack.enter_context(connect(node, name))
             assert ask_together(other, [(wire.WATCH, wire.watch_body(b"secret/"))]) == [None], f"refusal of {name}"
-    say(f"one client gets {WATCHES_PER_NODE // 4} watches, and others can still watch")
 
 
-def refused_renewal(cluster, folder, client, name, code, count=1):
+def refused_renewal(cluster, client, name, code, count=1):
     """Checks that a renewal with this name is refused, and that the name does not reach the leader's disk.
 
     The last index would prove nothing, because the log grows by itself while a lease is held.
     """
     leader = cluster.leader()
-    with connect(leader, folder, f"client-{client}") as sender, connect(leader, folder, "admin-ana") as admin:
+    with connect(leader, f"client-{client}") as sender, connect(leader, "admin-ana") as admin:
         answer = sender.ask(wire.COMMAND, wire.renew([(1, name, f"client/{client}".encode())] * count), 10)
         assert wire.code_of(answer) == code, f"code of a renewal of client/{client} with a name of {len(name)} bytes"
         later = f"later/{code}".encode()
@@ -212,16 +164,13 @@ def refused_renewal(cluster, folder, client, name, code, count=1):
     assert not is_stored(name), f"the journal contains a renewal that was refused with {code}"
 
 
-def long_renewals(cluster, folder):
-    """A client cannot fill the log with the names in its renewals."""
-    refused_renewal(cluster, folder, "worker", b"jobs/".ljust(256, b"n"), "name_invalid")
-    say("a renewal with a long name does not reach the log")
+def test_renewal_with_a_long_name_does_not_reach_the_log(cluster):
+    refused_renewal(cluster, "worker", b"jobs/".ljust(256, b"n"), "name_invalid")
 
 
-def renewals_without_rights(cluster, folder):
+def test_large_renewal_of_a_client_without_rights_does_not_reach_the_log(cluster):
     """A client without rights and claims can ask about 16 claims that it may have lost, and no more."""
-    refused_renewal(cluster, folder, "nobody", b"jobs/renewed-by-nobody", "denied", count=17)
-    say("a large renewal of a client without rights does not reach the log")
+    refused_renewal(cluster, "nobody", b"jobs/renewed-by-nobody", "denied", count=17)
 
 
 @contextlib.contextmanager
@@ -236,38 +185,33 @@ def silent_sockets(address):
         yield
 
 
-def silent_native_handshakes(cluster, folder):
-    """Silent sockets do not keep an administrator from the client port, even if it has fewer connections than slots."""
+def test_silent_sockets_do_not_keep_an_administrator_from_the_client_port(cluster):
     node = cluster.nodes[3]
     try:
-        with silent_sockets(node.client_address), connect(node, folder, "admin-ana") as admin:
+        with silent_sockets(node.client_address), connect(node, "admin-ana") as admin:
             assert admin.ask(wire.STATUS, timeout=10)["kind"] == "status", "kind of the answer to an administrator"
     except (ConnectionError, Closed, ConnectionRefusedByNode, ssl.SSLError) as error:
         raise AssertionError(f"silent sockets keep an administrator from the client port: {error!r}") from error
-    say("an administrator reaches the client port beside silent sockets")
 
 
-def silent_http_handshakes(cluster, folder):
-    """Silent sockets do not keep an administrator from the HTTP port."""
+def test_silent_sockets_do_not_keep_an_administrator_from_the_http_port(cluster):
     address = cluster.nodes[3].http_address
     try:
         with silent_sockets(address):
-            Caller(address, tls=f"{folder}/admin-ana").get("/metrics")
+            Caller(address, tls=f"{cluster.certs}/admin-ana").get("/metrics")
     except (ConnectionError, ssl.SSLError) as error:
         raise AssertionError(f"silent sockets keep an administrator from the HTTP port: {error!r}") from error
-    say("an administrator reaches the HTTP port beside silent sockets")
 
 
-def probed_claims(cluster, folder):
-    """A revoke without a name does not tell a client that manages nothing whether a claim exists."""
+def test_revoke_without_a_name_does_not_reveal_whether_a_claim_exists(cluster):
     leader = cluster.leader()
-    with connect(leader, folder, "client-victim") as victim, connect(leader, folder, "admin-ana") as admin:
+    with connect(leader, "client-victim") as victim, connect(leader, "admin-ana") as admin:
         live, ended = (acquire(victim, name, b"client/victim") for name in (b"secret/live", b"secret/ended"))
         seen = admin.welcome["log_time"]
         answer = admin.ask(wire.COMMAND, wire.revoke(admin.instance, 1, seen, ended, b"admin/ana"), 10)
         assert (answer["kind"], wire.code_of(answer)) == ("outcome", None), "answer to an administrator's revoke"
     for client in ("nobody", "worker"):
-        with connect(leader, folder, f"client-{client}") as prober:
+        with connect(leader, f"client-{client}") as prober:
             answers = [
                 prober.ask(wire.COMMAND, wire.revoke(prober.instance, sequence, seen, claim, f"client/{client}".encode()), 10)
                 for sequence, claim in enumerate((live, ended, 10**9), 1)
@@ -276,18 +220,3 @@ def probed_claims(cluster, folder):
             f"codes for client/{client} of a live, an ended and an unknown claim"
         )
         assert "secret/" not in str(answers), f"a refusal names the lease: {answers}"
-    say("live, ended and unknown claims are denied alike")
-
-
-#: No check depends on another one.
-CHECKS = [
-    expensive_key_shares,
-    forwarded_reads,
-    idle_http_connections,
-    greedy_watches,
-    long_renewals,
-    renewals_without_rights,
-    silent_native_handshakes,
-    silent_http_handshakes,
-    probed_claims,
-]

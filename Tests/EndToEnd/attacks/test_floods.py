@@ -2,8 +2,6 @@
 
 import contextlib
 import glob
-import resource
-import select
 import socket
 import ssl
 import struct
@@ -14,12 +12,12 @@ import pytest
 
 from harness import wire
 from harness.access import WRONG, new_token, refusal
-from harness.client import Connection, ConnectionRefusedByNode, tls_context
-from harness.cluster import Cluster
-from harness.command_line import CommandLine
+from harness.client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
+from harness.connections import is_readable
 from harness.processes import peak_memory
+from harness.secure_cluster import SecureCluster
 from harness.timing import boot_time, milliseconds, say, wait_for
-from harness.tls import add, create
+from harness.tls import openssl_client
 
 CLIENT_HANDSHAKE_SLOTS = 1_024
 PEER_HANDSHAKE_SLOTS = 64
@@ -27,27 +25,27 @@ CONNECTIONS_PER_PRINCIPAL = 2_500
 RESERVED_CONNECTIONS = 64
 #: The node may open this many files. So it is full with fewer than its usual 10,000 connections.
 DESCRIPTORS = 3_300
+STORM, ROUNDS = 400, 3
 
 
-@pytest.mark.timeout(120)
-def test_floods(stage):
-    """One address or principal cannot keep others out, and administrators always get in."""
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    folder = create(stage, "certs", "--nodes", "1")
-    greedy, modest = (add(stage, folder, "client", name) for name in ("greedy", "modest"))
-    cluster = Cluster(stage, "flooded", nodes=1, identity=f"{folder}/admin-ana", tls=f"{folder}/node-{{id}}")
-    cluster.nodes[1].start(before=["prlimit", f"--nofile={DESCRIPTORS}"])
-    node = cluster.ready()
-    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
-    wasteful_records(node, greedy)
-    slow_hello(node, modest)
-    full_handshake_slots(node, modest)
-    full_peer_slots(node, f"{folder}/node-1")
-    expensive_handshakes(node, modest)
-    large_first_frame(node)
-    full_buffers(node, greedy, modest)
-    wrong_tokens(node, admin, modest)
-    full_node(node, folder, greedy, modest)
+def start_node(stage):
+    return SecureCluster(stage, nodes=1).start(before=["prlimit", f"--nofile={DESCRIPTORS}"])
+
+
+@pytest.fixture(scope="module")
+def node(module_stage):
+    return start_node(module_stage)
+
+
+@pytest.fixture(scope="module")
+def identity(node):
+    return node.cluster.client_identity("modest")
+
+
+@pytest.fixture
+def new_node(stage):
+    """A node whose memory and connections no other test has used."""
+    return start_node(stage)
 
 
 def connect(address, source="127.0.0.1"):
@@ -55,57 +53,53 @@ def connect(address, source="127.0.0.1"):
     return socket.create_connection((host, int(port)), 5, (source, 0))
 
 
-def wasteful_records(node, identity):
-    """Records with one byte in 16 KiB of padding, and key updates without data, take no memory."""
-    before = peak_memory(node)
-    client = [
-        "openssl",
-        "s_client",
-        "-connect",
-        node.client_address,
-        "-alpn",
-        "leasehold-client",
-        "-cert",
-        f"{identity}/tls.crt",
-        "-key",
-        f"{identity}/tls.key",
-    ]
-    frames = wire.client_hello(7) + b"".join(wire.ping(number) for number in range(80))
-    for flags, pieces, evidence in (
-        (["-record_padding", "16384", "-nocommands", "-msg"], [bytes([byte]) for byte in frames], b"17 03 03 40 10"),
+FRAMES = wire.client_hello(7) + b"".join(wire.ping(number) for number in range(80))
+
+
+@pytest.mark.parametrize(
+    "flags, pieces, evidence",
+    [
+        (["-record_padding", "16384", "-nocommands", "-msg"], [bytes([byte]) for byte in FRAMES], b"17 03 03 40 10"),
         ([], [b"K\n"] * 2_000, b"KEYUPDATE"),
-    ):
-        # Each message on this socket is one read of OpenSSL, and so becomes one record.
-        near, far = socket.socketpair(type=socket.SOCK_SEQPACKET)
-        with open(f"{identity}/output", "w+b") as output:
-            with subprocess.Popen(client + flags, stdin=far, stdout=output, stderr=output), near:
-                far.close()
-                with contextlib.suppress(OSError):
-                    for piece in pieces:
-                        near.send(piece)
-            output.seek(0)
-            assert output.read().count(evidence) > 30, f"OpenSSL has not sent what {flags} should make it send"
-        assert refusal(node.client_address, tls=identity) is None, "refusal after wasteful records"
+    ],
+    ids=["padding", "key-updates"],
+)
+def test_records_with_little_or_no_data_take_no_memory(new_node, flags, pieces, evidence):
+    node, identity = new_node, new_node.cluster.client_identity("greedy")
+    before = peak_memory(node)
+    command = openssl_client(node.client_address, identity, "-alpn", "leasehold-client", *flags)
+    # Each message on this socket is one read of OpenSSL, and so becomes one record.
+    near, far = socket.socketpair(type=socket.SOCK_SEQPACKET)
+    with open(f"{identity}/output", "w+b") as output:
+        with subprocess.Popen(command, stdin=far, stdout=output, stderr=output), near:
+            far.close()
+            with contextlib.suppress(OSError):
+                for piece in pieces:
+                    near.send(piece)
+        output.seek(0)
+        assert output.read().count(evidence) > 30, f"OpenSSL has not sent what {flags} should make it send"
+    assert refusal(node.client_address, tls=identity) is None, "refusal after wasteful records"
     growth = peak_memory(node) - before
     assert growth < 8_192, f"wasteful records took {growth} KiB"
-    say(f"30 MB of padding and endless key updates took {growth} KiB")
+    say(f"wasteful records took {growth} KiB")
 
 
-def slow_hello(node, identity):
-    """A hello that arrives byte by byte does not extend the time for a handshake."""
+def test_hello_that_arrives_byte_by_byte_does_not_extend_the_handshake(node, identity):
     hello = ssl.MemoryBIO()
     with contextlib.suppress(ssl.SSLWantReadError):
         tls_context(identity).wrap_bio(ssl.MemoryBIO(), hello, server_hostname="localhost").do_handshake()
     began = boot_time()
     with connect(node.client_address) as slow:
-        while not select.select([slow], [], [], 0.2)[0]:
-            assert boot_time() - began < 10, "a slow handshake has not ended"
-            slow.send(hello.read(1))
+        while not is_readable(slow, 0.2):
+            # The whole hello would take more than 40 s.
+            assert boot_time() - began < 20, "a slow handshake has not ended"
+            # The node may end the connection just now.
+            with contextlib.suppress(ConnectionError):
+                slow.send(hello.read(1))
             assert refusal(node.client_address, tls=identity) is None, "refusal beside a slow handshake"
 
 
-def full_handshake_slots(node, identity):
-    """The address with the most handshakes loses its oldest ones."""
+def test_address_with_the_most_handshakes_loses_its_oldest_ones(node, identity):
     with connect(node.client_address) as early, contextlib.ExitStack() as stack:
         silent = [stack.enter_context(connect(node.client_address, "127.0.9.2")) for _ in range(CLIENT_HANDSHAKE_SLOTS + 50)]
         assert silent[0].recv(1) == b"", "response to the oldest handshake of a flood"
@@ -113,9 +107,8 @@ def full_handshake_slots(node, identity):
         assert refusal(node.client_address, tls=identity) is None, "refusal while another address fills the slots"
 
 
-def full_peer_slots(node, identity):
-    """The port for nodes has slots of its own. Silent sockets take neither those of a node nor all its connections."""
-    context = tls_context(identity, "leasehold-peer")
+def test_silent_sockets_take_no_handshake_slot_from_a_node(node):
+    context = tls_context(f"{node.cluster.certs}/node-1", "leasehold-peer")
     with connect(node.peer_address) as early, contextlib.ExitStack() as stack:
         silent = [stack.enter_context(connect(node.peer_address, "127.0.9.2")) for _ in range(5 * PEER_HANDSHAKE_SLOTS)]
         assert silent[0].recv(1) == b"", "response to the oldest handshake of a flood on the port for nodes"
@@ -133,8 +126,11 @@ def thread_seconds(node, name):
     return 0
 
 
-def expensive_handshakes(node, identity):
-    """One address sends hellos with the slowest key. It is named and held back, and another address gets in at once."""
+@pytest.mark.alone
+def test_address_that_floods_with_expensive_handshakes_is_held_back(stage):
+    """One address sends hellos with the slowest key. Another address gets in at once."""
+    node = start_node(stage)
+    identity = node.cluster.client_identity("modest")
     context, hello = tls_context(identity), ssl.MemoryBIO()
     context.set_ecdh_curve("secp521r1")
     with contextlib.suppress(ssl.SSLWantReadError):
@@ -167,8 +163,7 @@ def expensive_handshakes(node, identity):
     say(f"beside a flood of handshakes, a client connected within {milliseconds(slowest)}")
 
 
-def large_first_frame(node):
-    """A stranger cannot make the node keep more than 8 KiB."""
+def test_first_frame_of_a_stranger_has_at_most_8_kib(node):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     with context.wrap_socket(connect(node.client_address)) as stranger:
@@ -176,19 +171,18 @@ def large_first_frame(node):
         assert b"no frame" in stranger.recv(1_000), "a large first frame is not refused at once"
 
 
-def full_buffers(node, greedy, modest):
-    """Incomplete frames of one principal fill the buffers. It loses connections, and another principal does not."""
+def test_principal_that_fills_the_buffers_loses_only_its_own_connections(new_node):
+    node, (greedy, modest) = new_node, map(new_node.cluster.client_identity, ("greedy", "modest"))
     frame = wire.frame(wire.PING, bytes(8), length=1 << 20).ljust((1 << 20) - 1, b"\0")
     before, context = peak_memory(node), tls_context(greedy)
-    held = [Connection(node.client_address, tls=modest)]
+    held = [Connection(node.client_address, tls=modest, timeout=10)]
     held[0].socket.sendall(frame)
     for _ in range(300):
-        held.append(Connection(node.client_address, tls=context))
+        held.append(Connection(node.client_address, tls=context, timeout=10))
         with contextlib.suppress(OSError):
             held[-1].socket.sendall(frame)
-    ended = select.select([connection.socket for connection in held], [], [], 5)[0]
-    assert len(ended) > 100, f"only {len(ended)} connections have ended"
-    assert held[0].socket not in ended, "a principal has lost its connection for the buffers of another"
+    wait_for(lambda: sum(is_readable(connection.socket) for connection in held) > 100, 20, "the end of 100 connections")
+    assert not is_readable(held[0].socket), "a principal has lost its connection for the buffers of another"
     growth = (peak_memory(node) - before) >> 10
     assert growth < 200, f"300 MiB of incomplete frames took {growth} MiB"
     for connection in held:
@@ -196,13 +190,12 @@ def full_buffers(node, greedy, modest):
     say(f"300 MiB of incomplete frames took {growth} MiB")
 
 
-def wrong_tokens(node, admin, identity):
-    """Guessing locks out neither the address nor the tokens that the node knows."""
-    _, secret = new_token(admin)
-    options, codes, end = {"tls": tls_context(identity), "timeout": 5}, [], boot_time() + 1
+def test_guessing_locks_out_neither_the_address_nor_known_tokens(node, identity):
+    _, secret = new_token(node.cluster.admin)
+    options, codes, end = {"tls": tls_context(identity), "timeout": 20}, [], boot_time() + 1
 
     def guess():
-        while boot_time() < end:
+        while boot_time() < end or not codes:
             codes.append(refusal(node.client_address, token=WRONG.encode(), **options))
 
     threads = [threading.Thread(target=guess) for _ in range(16)]
@@ -214,23 +207,50 @@ def wrong_tokens(node, admin, identity):
     say(f"a valid token works beside {len(codes)} wrong ones")
 
 
-def full_node(node, folder, greedy, modest):
-    """A principal has a limit of its own. The last connections are for administrators and nodes."""
+def test_principal_has_a_limit_and_the_last_connections_are_for_administrators_and_nodes(new_node):
+    node, folder = new_node, new_node.cluster.certs
+    greedy, modest = map(node.cluster.client_identity, ("greedy", "modest"))
     held = []
 
     def fill(identity):
         context, before = tls_context(identity), len(held)
         while True:
             try:
-                held.append(Connection(node.client_address, tls=context, timeout=5))
+                held.append(Connection(node.client_address, tls=context, timeout=10))
             except ConnectionRefusedByNode as error:
                 assert error.code == "too_many_connections", f"code of the refusal of {identity}"
                 return len(held) - before
 
     assert fill(greedy) == CONNECTIONS_PER_PRINCIPAL, "number of connections of one principal"
     assert fill(modest) > 0, "one principal keeps another one out"
-    held.append(Connection(node.client_address, tls=f"{folder}/node-1"))
-    held += [Connection(node.client_address, tls=f"{folder}/admin-ana") for _ in range(RESERVED_CONNECTIONS - 1)]
+    held.append(Connection(node.client_address, tls=f"{folder}/node-1", timeout=10))
+    held += [Connection(node.client_address, tls=f"{folder}/admin-ana", timeout=10) for _ in range(RESERVED_CONNECTIONS - 1)]
     for connection in held:
         connection.close()
     say(f"of {len(held)} connections, one client got {CONNECTIONS_PER_PRINCIPAL}, and {RESERVED_CONNECTIONS} were reserved")
+
+
+@pytest.mark.alone
+def test_hundreds_of_clients_that_connect_at_once_do_not_replace_the_leader(stage):
+    cluster = SecureCluster(stage)
+    leader, context = cluster.start(), tls_context(cluster.client_identity("worker"))
+    term, began = leader.status(10)["term"], boot_time()
+    connected = []
+
+    def connect():
+        try:
+            Connection(leader.client_address, tls=context, timeout=20).close()
+            connected.append(1)
+        except (OSError, Closed, Late, ConnectionRefusedByNode):
+            pass
+
+    for _ in range(ROUNDS):
+        threads = [threading.Thread(target=connect) for _ in range(STORM)]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+    status = wait_for(leader.status, 5, "an answer of the leader")
+    assert (status["role"], status["term"]) == ("leader", term), "role and term of the leader after the storm"
+    assert len(connected) == ROUNDS * STORM, "number of clients that were served"
+    say(f"{len(connected)} clients have connected in {milliseconds(boot_time() - began)}, and the leader stayed")

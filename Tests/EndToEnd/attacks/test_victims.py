@@ -1,6 +1,7 @@
 """The victim test: holders keep their leases, and new clients get in, while others attack the cluster.
 
-VICTIMS_ATTACKS chooses attacks of `attackers.py`, separated by commas. VICTIMS_SECONDS says how long each one runs.
+VICTIMS_SECONDS says how long each attack runs. For the nightly test, VICTIMS_ATTACKS chooses attacks of `attackers.py`, separated
+by commas.
 """
 
 import contextlib
@@ -9,7 +10,6 @@ import itertools
 import json
 import os
 import pathlib
-import resource
 import signal
 import subprocess
 import sys
@@ -21,8 +21,6 @@ import pytest
 from harness import processes, wire
 from harness.access import set_rules
 from harness.client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
-from harness.cluster import Cluster
-from harness.command_line import CommandLine
 from harness.consul import Agent
 from harness.electors import SOURCES
 from harness.gateway import API
@@ -30,8 +28,9 @@ from harness.kubernetes import LeaseCaller, new_lease, renewed
 from harness.paths import TESTS
 from harness.processes import peak_memory
 from harness.python_client import environment
+from harness.secure_cluster import SecureCluster
 from harness.timing import Timeout, boot_time, milliseconds, say, wait_for
-from harness.tls import add, create
+from harness.tls import create
 from programs import attackers
 
 #: No rule names client/nobody.
@@ -58,19 +57,19 @@ def duration(default):
     return float(os.environ.get("VICTIMS_SECONDS", default))
 
 
-@pytest.mark.timeout(90 + 3 * duration(TTL + 1))
+@pytest.mark.timeout(90 + duration(TTL + 1))
 @pytest.mark.alone
-def test_victims(stage):
-    """Holders keep their leases while strangers, a client without rights and a tenant each run all their attacks at once."""
+@pytest.mark.parametrize("identity", attackers.ATTACKS, ids=lambda identity: identity or "strangers")
+def test_holders_keep_their_leases_during_all_attacks_of_one_caller(stage, identity):
     # Longer than the TTL, so that a lease without renewals would expire.
-    attack(stage, [(identity, chosen(attacks)) for identity, attacks in attackers.ATTACKS.items()], duration(TTL + 1))
+    attack(stage, [(identity, list(attackers.ATTACKS[identity]))], duration(TTL + 1))
 
 
 @pytest.mark.timeout(90 + sum(map(len, attackers.ATTACKS.values())) * (duration(60) + 30))
 @pytest.mark.alone
 @pytest.mark.nightly
-def test_victims_full(stage):
-    """Holders keep their leases while each attack runs for a minute."""
+def test_holders_keep_their_leases_during_a_minute_of_each_attack(stage):
+    """One cluster suffers all attacks, because the limit of memory applies to their sum."""
     rounds = [(identity, [name]) for identity, attacks in attackers.ATTACKS.items() for name in chosen(attacks)]
     attack(stage, rounds, duration(60))
 
@@ -84,12 +83,10 @@ def chosen(attacks):
 
 def attack(stage, rounds, seconds):
     """Runs rounds of attacks against one cluster. A round is the attacking client, and the names of its attacks."""
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    site = Site(stage, has_tenant=any(identity == "tenant" and names for identity, names in rounds))
+    site = Site(stage, has_tenant=any(identity == "tenant" for identity, _ in rounds))
     try:
         for identity, names in rounds:
-            if names:
-                site.suffer(identity, names, seconds)
+            site.suffer(identity, names, seconds)
     finally:
         for holder in site.holders:
             holder.stop()
@@ -201,19 +198,11 @@ class Site:
     """Three nodes with TLS, rules and audit logs, and the victims."""
 
     def __init__(self, stage, has_tenant):
-        certs = create(stage, "certs")
-        victim, newcomer, _, _ = (add(stage, certs, "client", name) for name in ("victim", "newcomer", "tenant", "nobody"))
-        self.cluster = Cluster(
-            stage,
-            "attacked",
-            identity=f"{certs}/admin-ana",
-            http=True,
-            tls=f"{certs}/node-{{id}}",
-            audit=f"{stage.directory}/{{id}}.audit",
-        )
+        self.cluster = SecureCluster(stage, http=True, audit=f"{stage.directory}/{{id}}.audit")
+        certs, self.admin = self.cluster.certs, self.cluster.admin
+        victim, newcomer, _, _ = map(self.cluster.client_identity, ("victim", "newcomer", "tenant", "nobody"))
         self.directory = stage.directory
         self.cluster.start()
-        self.admin = CommandLine(stage.binary, self.cluster.endpoints, LEASE_TLS=self.cluster.identity)
         set_rules(stage, self.admin, RULES)
         self.admin.table("settings", "set", "value-bytes", str(32 << 20))
         transfer, claims = prepare_tenant(self.cluster, certs) if has_tenant else ([], [])

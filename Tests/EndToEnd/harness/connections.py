@@ -1,6 +1,7 @@
 """Connections that speak the protocols by hand, to misbehave or to reach a limit."""
 
 import contextlib
+import select
 import socket
 import ssl
 import threading
@@ -24,6 +25,13 @@ def ask_together(connection, requests, kind=wire.REQUEST):
             answer = wire.read_answer(body)
             codes[answer["correlation"]] = wire.code_of(answer)
     return [codes[number] for number in numbers]
+
+
+def is_readable(plain, seconds=0):
+    """Whether a socket has data or has ended. Unlike `select`, this also works for descriptors above 1,023."""
+    poll = select.poll()
+    poll.register(plain, select.POLLIN)
+    return bool(poll.poll(seconds * 1000))
 
 
 class Impostor:

@@ -1,4 +1,4 @@
-"""The attacks of the scenario `victims`. They run in a process of their own, until SIGTERM.
+"""The attacks of attacks/test_victims.py. They run in a process of their own, until SIGTERM.
 
     attackers.py TARGET NAME…
 

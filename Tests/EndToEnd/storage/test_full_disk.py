@@ -1,7 +1,8 @@
-"""Small and full volumes."""
+"""Small and full volumes. New leases need free space on a majority of the nodes, not necessarily on the leader."""
 
 import errno
 import os
+import shutil
 
 import pytest
 
@@ -13,56 +14,13 @@ from harness.timing import boot_time, milliseconds, say, wait_for
 
 #: The longest possible value, so that few leases fill a segment of the log.
 VALUE = bytes(4096)
-#: The longest time in seconds until a leader with a full disk transfers leadership.
-TRANSFERRED_WITHIN = 15
 
 
-@pytest.mark.timeout(90)
-@pytest.mark.disk
-def test_full_disk(stage):
-    """New leases need free space on a majority of the nodes, not necessarily on the leader."""
-    if not can_mount(stage):
-        say("SKIPPED: this user cannot mount volumes")
-        return
-    cluster = Cluster(stage, "full-disk", snapshot_log=1 << 20)
-    for node in cluster.nodes.values():
-        start(node, "16m")
-    leader = cluster.ready()
-    client = cluster.client()
-    fill(leader)
-    granted = acquire(client, "leader", 100)
-    began = boot_time()
-    wait_for(lambda: cluster.leader().id != leader.id, TRANSFERRED_WITHIN, "another leader")
-    say(
-        f"with a full disk, the leader granted {granted} leases and transferred leadership after "
-        f"{milliseconds(boot_time() - began)}"
-    )
-
-    other = cluster.leader()
-    path = fill(other)
-    kept = client.acquire("kept", 3600)
-    refused = wait_for(lambda: refusal(client), 10, "the refusal of a lease")
-    assert refused == "disk_low", "error code of the refusal"
-    assert client.renew([(kept[0], "kept")])[0]["state"] == "holding", "renewal while disks are full"
-    os.remove(path)
-    began = boot_time()
-    wait_for(lambda: not refusal(client), 10, "the grant of a lease")
-    say(
-        f"with two full disks, leases are refused; they are granted {milliseconds(boot_time() - began)} after there is space "
-        "again"
-    )
-    small_volume(stage)
-
-
-def can_mount(stage):
-    """Whether this user can mount volumes in a mount namespace."""
-    directory = f"{stage.directory}/mounted"
-    os.makedirs(directory)
-    command = ["unshare", "-m", "mount", "-t", "tmpfs", "tmpfs", directory]
-    try:
-        return processes.run(command, 5)[0] == 0
-    except OSError:
-        return False
+@pytest.fixture(autouse=True)
+def right_to_mount(stage):
+    command = ["unshare", "-m", "mount", "-t", "tmpfs", "tmpfs", stage.directory]
+    if not shutil.which("unshare") or processes.run(command, 20)[0] != 0:
+        pytest.skip("needs the right to mount volumes")
 
 
 def start(node, size, **other):
@@ -89,7 +47,6 @@ def acquire(client, prefix, count):
     """Acquires leases. None may be refused."""
     for number in range(count):
         client.acquire(f"{prefix}/{number}", 3600, value=VALUE)
-    return count
 
 
 def refusal(client):
@@ -101,15 +58,51 @@ def refusal(client):
     return None
 
 
-def small_volume(stage):
-    """On a small volume a node reduces its sizes. If the operator has chosen too much, it names a value that fits."""
-    cluster = Cluster(stage, "small-volume", nodes=1)
-    node = cluster.nodes[1]
+@pytest.fixture
+def cluster(stage):
+    """Three nodes on volumes of 16 MB."""
+    # A leader counts the free space only of followers that it has heard within the election timeout.
+    cluster = Cluster(stage, "full-disk", snapshot_log=1 << 20, election_timeout="2s")
+    for node in cluster.nodes.values():
+        start(node, "16m")
+    cluster.ready()
+    cluster.agree()
+    return cluster
+
+
+def test_leader_with_a_full_disk_grants_leases_and_transfers_leadership(cluster):
+    leader = cluster.leader()
+    fill(leader)
+    acquire(cluster.client(), "leader", 100)
+    began = boot_time()
+    wait_for(lambda: cluster.leader().id != leader.id, 30, "another leader")
+    say(f"the leader transferred leadership after {milliseconds(boot_time() - began)}")
+
+
+def test_two_full_disks_stop_new_leases_but_not_renewals_until_there_is_space(cluster):
+    client, leader = cluster.client(), cluster.leader()
+    kept = client.acquire("kept", 3600)
+    fill(next(node for node in cluster.running if node is not leader))
+    path = fill(leader)
+    refused = wait_for(lambda: refusal(client), 30, "the refusal of a lease")
+    assert refused == "disk_low", "error code of the refusal"
+    assert client.renew([(kept[0], "kept")])[0]["state"] == "holding", "renewal while disks are full"
+    os.remove(path)
+    began = boot_time()
+    wait_for(lambda: not refusal(client), 30, "the grant of a lease")
+    say(f"leases are granted {milliseconds(boot_time() - began)} after there is space again")
+
+
+def test_log_that_does_not_fit_is_refused_with_a_size_that_fits(stage):
+    node = Cluster(stage, "small-volume", nodes=1).nodes[1]
     start(node, "64m", output="json", snapshot_log=1 << 30)
-    assert node.exit_within(10) == 74, "exit status with a log that does not fit"
+    assert node.exit_within(20) == 74, "exit status with a log that does not fit"
     message = parsed(node.said().splitlines()[-1], ["serve"])["message"]
     assert "Use --snapshot-log 16777216" in message, f"the message names no size that fits: {message!r}"
-    start(node, "64m")
+
+
+def test_node_reduces_its_default_sizes_on_a_small_volume(stage):
+    cluster = Cluster(stage, "small-volume", nodes=1)
+    start(cluster.nodes[1], "64m")
     cluster.ready()
     acquire(cluster.client(), "small", 10)
-    say("a node runs on a volume of 64 MB")

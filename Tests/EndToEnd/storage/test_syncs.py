@@ -4,6 +4,7 @@ import os
 import re
 import struct
 import subprocess
+import types
 
 import pytest
 
@@ -18,57 +19,62 @@ COUNTED_SECONDS = 2.0
 GOAL = 2.5
 
 
-@pytest.mark.timeout(90)
-@pytest.mark.disk
-def test_syncs(stage):
-    """A sync covers many log entries, and nothing is acknowledged before it is synced."""
+pytestmark = pytest.mark.disk
+
+
+@pytest.fixture(scope="module")
+def traces(module_stage):
+    """The traces of three nodes under load."""
     need_strace()
-    # Tracing slows nodes down, so the leader may be replaced. The trace then shows two leaders and is useless.
-    for attempt in range(1, 4):
-        if traced(stage, attempt):
-            break
-        say("the leader was replaced during the trace; retrying")
-    else:
-        assert False, "the leader was replaced in all three attempts"
-    counted(stage)
-
-
-def traced(stage, attempt):
-    """Traces all nodes under load and checks the traces. Returns false if the leader was replaced."""
-    cluster = Cluster(stage, f"syncs-{attempt}")
-    traces = {node.id: f"{cluster.directory}/{node.id}.strace" for node in cluster.nodes.values()}
+    # The load needs one leader. Tracing and a shared disk delay the nodes, and half of this timeout is the limit for a sync.
+    cluster = Cluster(module_stage, "traced", election_timeout="4s")
+    paths = {node.id: f"{cluster.directory}/{node.id}.strace" for node in cluster.nodes.values()}
     for node in cluster.nodes.values():
-        node.start(before=system_calls.strace(traces[node.id]))
-    leader = cluster.ready()
-    first, term = leader.status()["last"], leader.status()["term"]
-    answers, took = load.run(leader.client_address, CONNECTIONS, SECONDS)
-    last = leader.status()["last"]
-    cluster.ready()
+        node.start(before=system_calls.strace(paths[node.id]))
+    leader = cluster.ready(40)
+    before = leader.status(10)
+    answers, took = load.run(leader.client_address, CONNECTIONS, SECONDS, at_least=30 * CONNECTIONS)
+    after = leader.status(10)
+    assert after["term"] == before["term"], "term after the load"
     cluster.agree()
-    is_same = leader.status()["term"] == term
     for node in cluster.nodes.values():
         stop_traced(node)
-    if not is_same:
-        return False
-    say(f"traced {answers} requests on {CONNECTIONS} connections in {took:.1f} s, log entries {first + 1} to {last}")
-    examined = {number: Examination(path) for number, path in traces.items()}
-    for number, examination in examined.items():
-        examination.check_votes()
-        examination.check_acknowledgements()
-        count = examination.syncs_between(first, last)
-        assert 0 < count < last - first, f"node {number} synced {count} times for {last - first} entries"
-    replies = examined[leader.id].check_replies([examined[number].journal.history for number in examined if number != leader.id])
-    assert replies >= answers * 0.9, f"only {replies} of {answers} replies are in the trace"
-    say(
-        f"{last - first} entries in "
-        + ", ".join(f"{examined[number].syncs_between(first, last)} syncs of node {number}" for number in examined)
-        + f" ({(last - first) / examined[leader.id].syncs_between(first, last):.1f} entries per sync on the leader)"
-    )
-    say(
-        f"{replies} replies, {sum(e.acknowledgements for e in examined.values())} acknowledgements and "
-        f"{sum(e.votes for e in examined.values())} votes, all sent after the sync that they depend on"
-    )
-    return True
+    say(f"traced {answers} requests on {CONNECTIONS} connections in {took:.1f} s")
+    nodes = {number: Examination(path) for number, path in paths.items()}
+    return types.SimpleNamespace(nodes=nodes, leader=leader.id, answers=answers, first=before["last"], last=after["last"])
+
+
+def test_vote_is_on_disk_before_it_is_sent(traces):
+    votes = [vote for node in traces.nodes.values() for vote in node.voted]
+    assert votes, "the traces contain no vote"
+    for term, synced in votes:
+        assert term <= synced, f"a vote in term {term} was sent when term {synced} was synced"
+
+
+def test_follower_acknowledges_only_entries_that_are_on_its_disk(traces):
+    acknowledgements = [acknowledgement for node in traces.nodes.values() for acknowledgement in node.acknowledged]
+    assert acknowledgements, "the traces contain no acknowledgement"
+    for match, synced in acknowledgements:
+        assert match <= synced, f"entries up to {match} were acknowledged when {synced} was synced"
+
+
+def test_acquire_is_answered_only_when_it_is_on_two_of_three_disks(traces):
+    """All nodes share one clock. The time of a reply is the start of the call that sent it."""
+    replied = traces.nodes[traces.leader].replied
+    others = [node.journal.history for number, node in traces.nodes.items() if number != traces.leader]
+    assert len(replied) >= traces.answers * 0.9, f"only {len(replied)} of {traces.answers} replies are in the trace"
+    for began_at, index, synced in replied:
+        durable = sum(1 for history in others if durable_at(history, began_at) >= index)
+        durable += 1 if synced >= index else 0
+        assert durable >= 2, f"the acquire at index {index} was answered when it was on {durable} of three disks"
+
+
+def test_one_sync_covers_many_entries(traces):
+    entries = traces.last - traces.first
+    for number, node in traces.nodes.items():
+        count = sum(1 for _, index in node.journal.history if index > traces.first)
+        assert 0 < count < entries, f"node {number} synced {count} times for {entries} entries"
+        say(f"node {number} synced {entries / count:.1f} entries at a time")
 
 
 def stop_traced(node):
@@ -76,16 +82,15 @@ def stop_traced(node):
     children = processes.children_of(node.pid)
     assert len(children) == 1, f"strace of node {node.id} has {len(children)} children"
     os.kill(children[0], 15)
-    status = node.exit_within(10)
+    status = node.exit_within(20)
     assert status == 0, f"node {node.id} exited with {status} under strace"
 
 
 class Examination:
-    """Checks the trace of one node."""
+    """What the trace of one node shows."""
 
     def __init__(self, path):
         self.journal = system_calls.Journal()
-        self.acknowledgements = self.votes = 0
         #: What the node has sent and what was synced at that time: for replies (time, index, synced index), for acknowledgements
         #: (index, synced index), and for votes (term, synced term).
         self.replied, self.acknowledged, self.voted = [], [], []
@@ -123,35 +128,6 @@ class Examination:
             elif kind == wire.RAFT and body[40] == 4 and body[41] == 1:
                 self.voted.append((struct.unpack_from("<Q", body, 32)[0], self.journal.synced_term))
 
-    def check_acknowledgements(self):
-        """A follower acknowledges only entries that are on its own disk."""
-        for match, synced in self.acknowledged:
-            assert match <= synced, f"entries up to {match} were acknowledged when {synced} was synced"
-        self.acknowledgements = len(self.acknowledged)
-
-    def check_votes(self):
-        """A vote is on disk before it is sent."""
-        for term, synced in self.voted:
-            assert term <= synced, f"a vote in term {term} was sent when term {synced} was synced"
-        self.votes = len(self.voted)
-
-    def check_replies(self, others):
-        """An acquire is answered only when its entry is on two of three disks. Returns the number of replies.
-
-        All nodes share one clock. The time of a reply is the start of the call that sent it.
-        """
-        for began_at, index, synced in self.replied:
-            if index == 0:
-                continue
-            durable = sum(1 for history in others if durable_at(history, began_at) >= index)
-            durable += 1 if synced >= index else 0
-            assert durable >= 2, f"the acquire at index {index} was answered when it was on {durable} of three disks"
-        return len(self.replied)
-
-    def syncs_between(self, first, last):
-        """How often the journal was synced while these entries were written."""
-        return sum(1 for _, index in self.journal.history if first < index <= last)
-
 
 def durable_at(history, time):
     """The last index that was synced at a time. Uses a binary search."""
@@ -165,26 +141,27 @@ def durable_at(history, time):
     return history[low - 1][1] if low else 0
 
 
-def counted(stage):
+@pytest.mark.nightly
+def test_system_calls_per_request_are_reported(stage):
     """Counts the leader's system calls per request. The result is printed, not checked.
 
     Counting slows the node down, so each turn handles more requests. The real number is higher.
     """
-    cluster = Cluster(stage, "syncs-counted")
+    need_strace()
+    cluster = Cluster(stage, "counted", election_timeout="2s")
     leader = cluster.start()
     counter = Counter(leader.pid, cluster.directory)
     answers, took = load.run(leader.client_address, CONNECTIONS, COUNTED_SECONDS)
     count, names = counter.finish()
+    assert count > 0, "strace has counted no call"
     say(
-        f"{count / answers:.2f} system calls per request on {CONNECTIONS} connections (goal {GOAL}; {counter.how}, "
+        f"{count / answers:.2f} system calls per request on {CONNECTIONS} connections (goal {GOAL}; "
         f"{answers / took:.0f} requests/s): {names}"
     )
 
 
 class Counter:
     """`strace -c`, attached to a running process."""
-
-    how = "strace -c"
 
     def __init__(self, pid, directory):
         self.path = f"{directory}/counts"

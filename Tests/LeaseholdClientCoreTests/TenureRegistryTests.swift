@@ -199,6 +199,10 @@ struct TenureRegistryTests {
         #expect(client.tenures.lastDeadline == held.validity.heldUntil && client.takeFailures().isEmpty)
     }
 
+    @Test func answerOfAnotherRequestLeavesTheOutcomeOfAReleaseUnknown() {
+        #expect(ReleaseFailure(.done(.outcome(.renewed))) == .unexpectedAnswer)
+    }
+
     @Test func refusedReleaseFailsUnlessTheClaimHasEnded() throws {
         let client = Client()
         for (claim, error) in [(UInt64(10), LeaseError.claimUnknown), (11, .ended(.revoked)), (12, .ended(.expired))] {

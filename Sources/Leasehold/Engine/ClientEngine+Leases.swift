@@ -127,6 +127,7 @@ extension ClientEngine {
                 case .refused(let error): LeaseholdError(error)
                 case .unknown where failed.wasAwaited: LeaseholdError.unknown(.cancelled)
                 case .unknown: LeaseholdError.unknown(stopDeadline == nil ? .timedOut : .stopped)
+                case .unexpectedAnswer: LeaseholdError.unknown(.unexpectedAnswer)
                 case .neverSent: LeaseholdError.notDone(reason)
                 }
             thread.callbackQueue.notify(

@@ -11,6 +11,8 @@ package enum ReleaseFailure: Hashable, Sendable {
     case refused(LeaseError)
     /// The release may have taken effect, or may still do so.
     case unknown
+    /// The node sent an answer that does not belong to a release. The outcome is unknown.
+    case unexpectedAnswer
     /// The client ended before it had room for the release.
     case neverSent
 
@@ -21,7 +23,7 @@ package enum ReleaseFailure: Hashable, Sendable {
         case .unknown: self = .unknown
         case .done(.outcome(.released)), .done(.outcome(.refused(.ended))): return nil
         case .done(.outcome(.refused(let error))): self = .refused(error)
-        case .done: self = .refused(.malformed)
+        case .done: self = .unexpectedAnswer
         }
     }
 }

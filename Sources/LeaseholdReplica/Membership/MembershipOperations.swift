@@ -22,6 +22,11 @@ struct PendingMembershipChange: Sendable {
 
     /// When the outcome is reported as unknown.
     var expiresAt: MonotonicTime { requestedAt + Self.timeout }
+
+    /// When the present wait ends: for the new voters, or for the commit.
+    func deadline(electionTimeout: Nanoseconds) -> MonotonicTime {
+        isProposed ? expiresAt : requestedAt + electionTimeout
+    }
 }
 
 /// A leadership transfer that an operator waits for.
@@ -85,15 +90,6 @@ struct MembershipOperations: Sendable {
     }
 
     mutating func finishTransfer() { transfer = nil }
-
-    /// When ``Replica/checkPendingTransfer(now:)`` or ``Replica/checkPendingChange(now:)`` is due.
-    func deadline(electionTimeout: Nanoseconds) -> MonotonicTime {
-        var deadline = transfer?.expiresAt ?? .never
-        if let change {
-            deadline = min(deadline, change.isProposed ? change.expiresAt : change.requestedAt + electionTimeout)
-        }
-        return deadline
-    }
 
     // MARK: Periodic checks
 

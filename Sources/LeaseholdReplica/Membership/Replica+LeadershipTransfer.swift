@@ -35,6 +35,8 @@ extension Replica {
         raft.step(.transferLeadership(to: target), now: now, into: &turn.raftEffects)
     }
 
+    var pendingTransferDeadline: MonotonicTime { operations.transfer?.expiresAt ?? .never }
+
     /// Answers the operator whose transfer has succeeded, failed or expired.
     mutating func checkPendingTransfer(now: TimeReading) {
         guard let pending = operations.transfer else { return }

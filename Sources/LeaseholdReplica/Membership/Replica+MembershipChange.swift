@@ -80,6 +80,10 @@ extension Replica {
         }
     }
 
+    var pendingChangeDeadline: MonotonicTime {
+        operations.change?.deadline(electionTimeout: configuration.electionTimeout) ?? .never
+    }
+
     /// Answers the operators whose membership change is complete or has expired.
     mutating func checkPendingChange(now: TimeReading) {
         proposePendingChange(now: now)

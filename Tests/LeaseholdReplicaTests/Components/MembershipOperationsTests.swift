@@ -28,13 +28,12 @@ struct MembershipOperationsTests {
     @Test func votersGetAnElectionTimeoutBeforeTheProposal() {
         var operations = MembershipOperations()
         let timeout = Nanoseconds.seconds(1)
-        #expect(operations.deadline(electionTimeout: timeout) == .never)
         operations.begin(.remove(NodeID(3)), isForced: false, requester(0), as: .anonymous, now: .zero)
-        #expect(operations.deadline(electionTimeout: timeout) == MonotonicTime.zero + timeout)
+        #expect(operations.change?.deadline(electionTimeout: timeout) == MonotonicTime.zero + timeout)
         operations.changeProposed()
-        #expect(operations.deadline(electionTimeout: timeout) == MonotonicTime.zero + PendingMembershipChange.timeout)
-        operations.beginTransfer(requester(1), expiresAt: MonotonicTime(5))
-        #expect(operations.deadline(electionTimeout: timeout) == MonotonicTime(5))
+        #expect(
+            operations.change?.deadline(electionTimeout: timeout) == MonotonicTime.zero
+                + PendingMembershipChange.timeout)
     }
 
     @Test func removalIsLoggedOnceEachTime() {

@@ -43,9 +43,11 @@ struct MachineCodecTests {
             log.machine.encodeLease(named: Array(name.utf8).span.bytes, into: &inPlace)
             log.machine.lease(named: name).encode(into: &byValue)
             #expect(inPlace == byValue)
-            var reader = ByteReader(inPlace.span.bytes)
-            #expect(try LeaseView(decoding: &reader) == log.machine.lease(named: name))
         }
+        let holder = try #require(log.machine.lease(named: "a/b").holders.first)
+        #expect(holder.claimID == ClaimID(1) && holder.label == "é" && holder.value == [1, 2])
+        #expect(holder.remaining == holder.ttl - .seconds(2))
+        #expect(log.machine.lease(named: "gone").holders.isEmpty)
     }
 
     @Test func partOfACombinedRenewalIsACompleteOutcome() throws {

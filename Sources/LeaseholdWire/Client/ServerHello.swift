@@ -6,6 +6,7 @@ package import LeaseholdBase
     package var nameBytes: UInt16
     /// The maximum length of a holder label, in bytes.
     package var holderBytes: UInt16
+    /// The maximum size of a value, in bytes.
     package var valueBytes: UInt32
     /// The maximum number of claims in one renewal.
     package var renewalClaims: UInt16

@@ -41,13 +41,13 @@ extension [UInt8] {
     }
 
     /// Appends the two-byte lengths of texts, then the texts.
-    mutating func append(shortTexts texts: String...) {
+    mutating func append(prefixedTexts texts: String...) {
         for text in texts { append(uint16: UInt16(clamping: text.utf8.count)) }
         for text in texts { append(contentsOf: text.utf8.prefix(Int(UInt16.max))) }
     }
 
     /// Appends a text with a two-byte length prefix.
-    package mutating func append(shortText text: String) {
+    package mutating func append(prefixedText text: String) {
         let utf8 = text.utf8.prefix(Int(UInt16.max))
         append(uint16: UInt16(utf8.count))
         append(contentsOf: utf8)

@@ -67,6 +67,6 @@ extension RequestHeader {
         bytes.append(request)
         bytes.append(uint64: lowestUnanswered.rawValue)
         bytes.append(uint64: newestSeen.rawValue)
-        bytes.append(shortText: principal)
+        bytes.append(prefixedText: principal)
     }
 }

@@ -76,7 +76,7 @@ extension ByteReader {
     }
 
     /// Reads a text with a two-byte length prefix. Throws if it is not valid UTF-8.
-    mutating func shortText() throws(ByteDecodingError) -> String {
+    mutating func prefixedText() throws(ByteDecodingError) -> String {
         let bytes = try slice(Int(try uint16()))
         guard let text = unsafe bytes.withUnsafeBytes({ unsafe String(validating: $0, as: UTF8.self) }) else {
             throw .invalid

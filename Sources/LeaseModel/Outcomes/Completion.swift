@@ -28,7 +28,7 @@ package struct Completion: Hashable, Sendable {
         bytes.append(uint64: token.rawValue)
         bytes.append(uint64: startedAt.rawValue)
         bytes.append(uint64: endedAt.rawValue)
-        bytes.append(shortText: holder)
+        bytes.append(prefixedText: holder)
     }
 
     /// Decodes a success.
@@ -37,7 +37,7 @@ package struct Completion: Hashable, Sendable {
         token = FencingToken(try reader.uint64())
         startedAt = WallTime(try reader.uint64())
         endedAt = WallTime(try reader.uint64())
-        holder = try reader.shortText()
+        holder = try reader.prefixedText()
     }
 }
 

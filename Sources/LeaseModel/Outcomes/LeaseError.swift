@@ -147,28 +147,28 @@ extension LeaseError {
         case .held(let held):
             bytes.append(uint64: held.token.rawValue)
             bytes.append(uint64: UInt64(bitPattern: held.remaining.rawValue))
-            bytes.append(shortText: held.name)
-            bytes.append(shortText: held.holder)
+            bytes.append(prefixedText: held.name)
+            bytes.append(prefixedText: held.holder)
         case .ended(let reason):
             bytes.append(reason.rawValue)
             bytes.append(uint16: 0)
         case .quarantined(let remaining): bytes.append(uint64: UInt64(bitPattern: remaining.rawValue))
         case .quotaExceeded(let prefix, let limit):
             bytes.append(uint64: limit)
-            bytes.append(shortText: prefix)
+            bytes.append(prefixedText: prefix)
         case .budgetExceeded(let service, let available, let expected):
             bytes.append(uint32: available)
             bytes.append(uint32: expected)
-            bytes.append(shortText: service)
+            bytes.append(prefixedText: service)
         case .alreadyDone(let completion): completion.encode(into: &bytes)
         case .versionMismatch(let version): bytes.append(uint64: version)
-        case .recordQuotaExceeded(let prefix): bytes.append(shortText: prefix)
+        case .recordQuotaExceeded(let prefix): bytes.append(prefixedText: prefix)
         case .denied(let principal, let right, let name, let readable):
             bytes.append(right.rawValue)
-            bytes.append(shortText: principal)
-            bytes.append(shortText: name)
+            bytes.append(prefixedText: principal)
+            bytes.append(prefixedText: name)
             bytes.append(UInt8(clamping: readable.count))
-            for prefix in readable.prefix(Int(UInt8.max)) { bytes.append(shortText: prefix) }
+            for prefix in readable.prefix(Int(UInt8.max)) { bytes.append(prefixedText: prefix) }
         default: break
         }
     }
@@ -186,8 +186,9 @@ extension LeaseError {
         case 7:
             let token = FencingToken(try reader.uint64())
             let remaining = try reader.nanoseconds()
-            let name = try reader.shortText()
-            self = .held(CurrentHolder(name: name, holder: try reader.shortText(), token: token, remaining: remaining))
+            let name = try reader.prefixedText()
+            self = .held(
+                CurrentHolder(name: name, holder: try reader.prefixedText(), token: token, remaining: remaining))
         case 8: self = .claimUnknown
         case 9:
             let reason = try EndReason(decoding: &reader)
@@ -202,24 +203,24 @@ extension LeaseError {
         case 16: self = .notWaiting
         case 17:
             let limit = try reader.uint64()
-            self = .quotaExceeded(prefix: try reader.shortText(), limit: limit)
+            self = .quotaExceeded(prefix: try reader.prefixedText(), limit: limit)
         case 18:
             let available = try reader.uint32()
             let expected = try reader.uint32()
-            self = .budgetExceeded(service: try reader.shortText(), available: available, expected: expected)
+            self = .budgetExceeded(service: try reader.prefixedText(), available: available, expected: expected)
         case 19: self = .budgetInvalid
         case 20: self = .alreadyDone(try Completion(decoding: &reader))
         case 21:
             guard let right = Right(rawValue: try reader.byte()) else { throw .unsupported }
-            let principal = try reader.shortText()
-            let name = try reader.shortText()
+            let principal = try reader.prefixedText()
+            let name = try reader.prefixedText()
             var readable: [String] = []
-            for _ in 0..<(try reader.byte()) { readable.append(try reader.shortText()) }
+            for _ in 0..<(try reader.byte()) { readable.append(try reader.prefixedText()) }
             self = .denied(principal: principal, right, name: name, readable: readable)
         case 22: self = .recordTooLong
         case 23: self = .versionMismatch(current: try reader.uint64())
         case 24: self = .versionRequired
-        case 25: self = .recordQuotaExceeded(prefix: try reader.shortText())
+        case 25: self = .recordQuotaExceeded(prefix: try reader.prefixedText())
         case 26: self = .nameReserved
         default: throw .unsupported
         }

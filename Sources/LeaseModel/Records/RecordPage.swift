@@ -30,7 +30,7 @@ package struct RecordPage: Hashable, Sendable {
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(hasMore ? 1 : 0)
         bytes.append(uint64: holder?.claimID.rawValue ?? 0)
-        bytes.append(shortText: holder?.label ?? "")
+        bytes.append(prefixedText: holder?.label ?? "")
         bytes.append(uint32: UInt32(clamping: records.count))
         for record in records { record.encode(into: &bytes) }
     }
@@ -38,7 +38,7 @@ package struct RecordPage: Hashable, Sendable {
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         hasMore = try reader.byte() != 0
         let claimID = ClaimID(try reader.uint64())
-        let label = try reader.shortText()
+        let label = try reader.prefixedText()
         holder = claimID.rawValue > 0 ? Holder(claimID: claimID, label: label) : nil
         records = []
         for _ in 0..<(try reader.uint32()) { records.append(try StoredRecord(decoding: &reader)) }

@@ -43,8 +43,8 @@ extension StoredRecord {
         bytes.append(uint64: token.rawValue)
         bytes.append(uint64: UInt64(bitPattern: holderTTL.rawValue))
         bytes.append(uint16: UInt16(clamping: byteCount))
-        bytes.append(shortText: name)
-        bytes.append(shortText: holder)
+        bytes.append(prefixedText: name)
+        bytes.append(prefixedText: holder)
         unsafe bytes.append(shortBytes: hasContent ? content.span.bytes : RawSpan())
     }
 
@@ -56,8 +56,8 @@ extension StoredRecord {
         token = FencingToken(try reader.uint64())
         holderTTL = try reader.nanoseconds()
         byteCount = Int(try reader.uint16())
-        name = try reader.shortText()
-        holder = try reader.shortText()
+        name = try reader.prefixedText()
+        holder = try reader.prefixedText()
         content = try reader.slice(Int(try reader.uint16())).array
     }
 }

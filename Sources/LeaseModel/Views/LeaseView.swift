@@ -61,7 +61,7 @@ extension LeaseView {
     private static let minHolderBytes = 36
 
     package func encode(into bytes: inout [UInt8]) {
-        bytes.append(shortText: name)
+        bytes.append(prefixedText: name)
         bytes.append(uint32: capacity)
         bytes.append(uint32: waiterCount)
         bytes.append(uint32: holderCount)
@@ -72,14 +72,14 @@ extension LeaseView {
             bytes.append(uint64: holder.token.rawValue)
             bytes.append(uint64: UInt64(bitPattern: holder.ttl.rawValue))
             bytes.append(uint64: UInt64(bitPattern: holder.remaining.rawValue))
-            bytes.append(shortText: holder.label)
+            bytes.append(prefixedText: holder.label)
             bytes.append(uint16: UInt16(clamping: holder.value.count))
             bytes.append(contentsOf: holder.value.prefix(Int(UInt16.max)))
         }
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
-        name = try reader.shortText()
+        name = try reader.prefixedText()
         capacity = try reader.uint32()
         waiterCount = try reader.uint32()
         holderCount = try reader.uint32()
@@ -92,7 +92,7 @@ extension LeaseView {
             let token = FencingToken(try reader.uint64())
             let ttl = try reader.nanoseconds()
             let remaining = try reader.nanoseconds()
-            let holder = try reader.shortText()
+            let holder = try reader.prefixedText()
             let value = try reader.slice(Int(try reader.uint16())).array
             holders.append(
                 Holder(claimID: claim, token: token, label: holder, value: value, ttl: ttl, remaining: remaining))

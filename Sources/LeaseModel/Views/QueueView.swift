@@ -27,7 +27,7 @@ package struct QueueView: Hashable, Sendable {
         for waiter in waiters {
             bytes.append(uint64: waiter.claimID.rawValue)
             bytes.append(uint64: UInt64(bitPattern: waiter.remaining.rawValue))
-            bytes.append(shortText: waiter.label)
+            bytes.append(prefixedText: waiter.label)
         }
     }
 
@@ -36,7 +36,7 @@ package struct QueueView: Hashable, Sendable {
         for _ in 0..<(try reader.uint32()) {
             let claim = ClaimID(try reader.uint64())
             let remaining = try reader.nanoseconds()
-            waiters.append(Waiter(claimID: claim, label: try reader.shortText(), remaining: remaining))
+            waiters.append(Waiter(claimID: claim, label: try reader.prefixedText(), remaining: remaining))
         }
     }
 }

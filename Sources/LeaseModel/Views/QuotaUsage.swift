@@ -16,13 +16,13 @@ package struct QuotaUsage: Hashable, Sendable {
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint32: quota.maxClaims ?? .max)
         bytes.append(uint64: claimCount ?? .max)
-        bytes.append(shortText: quota.prefix)
+        bytes.append(prefixedText: quota.prefix)
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         let limit = try reader.uint32()
         let claims = try reader.uint64()
-        quota = Quota(prefix: try reader.shortText(), maxClaims: limit)
+        quota = Quota(prefix: try reader.prefixedText(), maxClaims: limit)
         self.claimCount = claims == .max ? nil : claims
     }
 }

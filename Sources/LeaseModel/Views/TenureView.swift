@@ -47,8 +47,8 @@ package struct TenureView: Hashable, Sendable {
         bytes.append(uint64: endedAt.rawValue)
         bytes.append(reason.rawValue)
         note.encode(into: &bytes)
-        bytes.append(shortText: holder)
-        bytes.append(shortText: principal)
+        bytes.append(prefixedText: holder)
+        bytes.append(prefixedText: principal)
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
@@ -61,7 +61,7 @@ package struct TenureView: Hashable, Sendable {
         endedAt = WallTime(try reader.uint64())
         reason = try EndReason(decoding: &reader)
         note = try EndNote?(decoding: &reader)
-        holder = try reader.shortText()
-        principal = try reader.shortText()
+        holder = try reader.prefixedText()
+        principal = try reader.prefixedText()
     }
 }

@@ -161,7 +161,7 @@ extension Acquire {
         bytes.append(contentsOf: value)
         if let terms, let budget {
             terms.encodeAmountAndMember(into: &bytes)
-            bytes.append(shortText: budget.service)
+            bytes.append(prefixedText: budget.service)
         }
         if let oncePer { bytes.append(duration: oncePer) }
     }

@@ -52,7 +52,7 @@ extension BearerTokenChange {
         case .create(let hash, let principal, let note):
             bytes.append(1)
             hash.encode(into: &bytes)
-            bytes.append(shortTexts: principal, note)
+            bytes.append(prefixedTexts: principal, note)
         case .revoke(let id):
             bytes.append(2)
             bytes.append(uint64: id.rawValue)

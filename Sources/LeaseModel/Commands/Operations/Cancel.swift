@@ -38,6 +38,6 @@ extension Cancel {
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(target)
-        bytes.append(shortText: name)
+        bytes.append(prefixedText: name)
     }
 }

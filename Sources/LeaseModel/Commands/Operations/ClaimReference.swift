@@ -37,6 +37,6 @@ extension ClaimReference {
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: id.rawValue)
-        bytes.append(shortText: name)
+        bytes.append(prefixedText: name)
     }
 }

@@ -81,6 +81,6 @@ extension ForcedEnd {
         bytes.append(uint64: claim.id.rawValue)
         bytes.append(number)
         bytes.append(duration: grace)
-        bytes.append(shortTexts: claim.name, by, note)
+        bytes.append(prefixedTexts: claim.name, by, note)
     }
 }

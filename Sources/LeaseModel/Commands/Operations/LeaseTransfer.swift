@@ -35,6 +35,6 @@ extension LeaseTransfer {
     func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claim.id.rawValue)
         bytes.append(uint64: successor.rawValue)
-        bytes.append(shortText: claim.name)
+        bytes.append(prefixedText: claim.name)
     }
 }

@@ -34,6 +34,6 @@ extension Quota {
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: maxClaims.map(UInt64.init) ?? .max)
-        bytes.append(shortText: prefix)
+        bytes.append(prefixedText: prefix)
     }
 }

@@ -211,8 +211,8 @@ extension RecordWrite {
         bytes.append(uint64: flags)
         bytes.append(uint64: claimID.rawValue)
         for duration in [ttl ?? .zero, claimTTL, lockDelay] { bytes.append(duration: duration) }
-        bytes.append(shortText: name)
-        bytes.append(shortText: holder)
+        bytes.append(prefixedText: name)
+        bytes.append(prefixedText: holder)
         let content = content ?? []
         unsafe bytes.append(shortBytes: content.span.bytes)
     }

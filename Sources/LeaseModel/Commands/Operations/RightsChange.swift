@@ -79,10 +79,10 @@ extension RightsChange {
             for rule in rules.prefix(Int(UInt16.max)) { rule.encode(into: &bytes) }
         case .block(let principal):
             bytes.append(2)
-            bytes.append(shortText: principal)
+            bytes.append(prefixedText: principal)
         case .unblock(let principal):
             bytes.append(3)
-            bytes.append(shortText: principal)
+            bytes.append(prefixedText: principal)
         }
     }
 }

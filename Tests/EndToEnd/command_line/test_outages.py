@@ -114,21 +114,8 @@ def test_run_stops_long_before_docker_would_kill_it_although_no_node_answers(sta
     """`docker stop` kills after ten seconds."""
     node = Cluster(stage, "silent", nodes=1).start()
     started = pathlib.Path(stage.directory, "started")
-    job = processes.start(
-        [
-            stage.binary,
-            "run",
-            "job",
-            "--ttl",
-            "60s",
-            "--endpoints",
-            node.client_address,
-            "--",
-            "sh",
-            "-c",
-            f": >{started}; exec sleep 60",
-        ]
-    )
+    words = f"run job --ttl 60s --endpoints {node.client_address} -- sh -c".split()
+    job = processes.start([stage.binary, *words, f": >{started}; exec sleep 60"])
     wait_for(started.exists, 30, "the lease of the command")
     node.process.send_signal(signal.SIGSTOP)
     job.send_signal(signal.SIGTERM)

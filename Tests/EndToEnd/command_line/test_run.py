@@ -56,20 +56,8 @@ class Handover:
     def _start(self, mode, ttl):
         # By default, a stubborn daemon would get 10 s after the end of its command.
         grace = ["--grace", "500ms"] if ttl == LONG else []
-        words = [
-            "run",
-            self.name,
-            "--ttl",
-            f"{ttl}s",
-            *grace,
-            "--wait",
-            "forever",
-            "--",
-            sys.executable,
-            WORKER,
-            self.directory,
-            mode,
-        ]
+        command = [sys.executable, WORKER, self.directory, mode]
+        words = ["run", self.name, "--ttl", f"{ttl}s", *grace, "--wait", "forever", "--", *command]
         with open(self.directory / "run.log", "ab") as log:
             return processes.start([self.line.binary, *words], stdout=log, stderr=log, env=self.line.environment)
 

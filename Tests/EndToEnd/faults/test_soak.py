@@ -33,23 +33,9 @@ class SDKClient:
     def __init__(self, cluster, line, workload, *words):
         self.words = ["bench", "--through-sdk", "--workload", workload, *words]
         self.log = f"{cluster.directory}/{workload}.bench"
+        flags = f"--connections 1 --depth {TASKS} --ttl {TTL}s --prefix {workload}/ -o json".split()
         self.process = processes.start(
-            [
-                line.binary,
-                *self.words,
-                "--connections",
-                "1",
-                "--depth",
-                str(TASKS),
-                "--ttl",
-                f"{TTL}s",
-                "--prefix",
-                f"{workload}/",
-                "--log",
-                self.log,
-                "-o",
-                "json",
-            ],
+            [line.binary, *self.words, *flags, "--log", self.log],
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
@@ -87,19 +73,9 @@ class Hold:
 
     def __init__(self, client):
         pid = client.process.pid
+        calls = "nanosleep,clock_nanosleep"
         self.process = processes.start(
-            [
-                "strace",
-                "-qq",
-                "-o",
-                "/dev/null",
-                "-e",
-                "trace=nanosleep,clock_nanosleep",
-                "-e",
-                "inject=nanosleep,clock_nanosleep:delay_exit=3600s",
-                "-p",
-                str(pid),
-            ]
+            f"strace -qq -o /dev/null -e trace={calls} -e inject={calls}:delay_exit=3600s -p {pid}".split()
         )
         wait_for(lambda: is_traced(pid), 5, "strace to attach", interval=0.005)
 

@@ -53,23 +53,10 @@ def issue(stage, name, issuer, *extensions, subject=None):
     identity = pathlib.Path(stage.directory, name)
     identity.mkdir()
     (identity / "extensions").write_text("\n".join(["subjectKeyIdentifier=hash", *extensions, ""]))
+    name_flag = ["-subj", f"/CN={subject or name}"]
     signature = ["-CA", issuer[0], "-CAkey", issuer[1]] if issuer else ["-signkey", "tls.key"]
     for words in (
-        [
-            "req",
-            "-new",
-            "-newkey",
-            "ec",
-            "-pkeyopt",
-            "ec_paramgen_curve:P-256",
-            "-nodes",
-            "-keyout",
-            "tls.key",
-            "-out",
-            "request",
-            "-subj",
-            f"/CN={subject or name}",
-        ],
+        [*"req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out request".split(), *name_flag],
         ["x509", "-req", "-in", "request", *signature, "-days", "90", "-extfile", "extensions", "-out", "tls.crt"],
     ):
         status, _, error = processes.run(["openssl", *words], 10, cwd=identity)

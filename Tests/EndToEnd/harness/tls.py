@@ -34,26 +34,8 @@ def sign(folder, identity, uri, begin, end, usage="clientAuth"):
     open(f"{identity}/index", "w", encoding="utf-8").close()
     for command in (
         ["openssl", "req", "-new", "-key", f"{identity}/tls.key", "-subj", "/CN=admin\\/eve", "-out", f"{identity}/r"],
-        [
-            "openssl",
-            "ca",
-            "-batch",
-            "-notext",
-            "-config",
-            configuration,
-            "-cert",
-            f"{folder}/ca.crt",
-            "-keyfile",
-            f"{folder}/ca.key",
-            "-startdate",
-            begin,
-            "-enddate",
-            end,
-            "-in",
-            f"{identity}/r",
-            "-out",
-            f"{identity}/tls.crt",
-        ],
+        f"openssl ca -batch -notext -config {configuration} -cert {folder}/ca.crt -keyfile {folder}/ca.key "
+        f"-startdate {begin} -enddate {end} -in {identity}/r -out {identity}/tls.crt".split(),
     ):
         status, _, error = processes.run(command, 10)
         assert status == 0, f"exit status of {' '.join(command[:2])} ({error})"

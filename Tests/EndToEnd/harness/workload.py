@@ -23,24 +23,9 @@ class Bench(threading.Thread):
             while not self._over.is_set():
                 log = f"{self.directory}/{self.workload}-{len(self.logs)}.log"
                 self.logs.append(log)
-                self.results.append(
-                    self.line.value(
-                        BENCH,
-                        "bench",
-                        "--workload",
-                        self.workload,
-                        "--connections",
-                        "2",
-                        "--seconds",
-                        "3",
-                        "--ttl",
-                        "1h",
-                        "--prefix",
-                        f"bench/{self.workload}/{len(self.logs)}/",
-                        "--log",
-                        log,
-                    )
-                )
+                words = f"bench --workload {self.workload} --connections 2 --seconds 3 --ttl 1h".split()
+                prefix = f"bench/{self.workload}/{len(self.logs)}/"
+                self.results.append(self.line.value(BENCH, *words, "--prefix", prefix, "--log", log))
         except Exception as failure:  # Raised again by finish().
             self.failure = failure
 

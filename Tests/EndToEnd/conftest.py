@@ -19,6 +19,7 @@ from harness.stage import Stage  # noqa: E402
 #: Parallel workers inherit it.
 SEED = os.environ.setdefault("END_TO_END_SEED", str(random.getrandbits(32)))
 _open_stages = []
+_lock = os.open(__file__, os.O_RDONLY)
 
 
 def pytest_report_header():
@@ -35,23 +36,33 @@ def pytest_sessionstart(session):
     os.environ["LEASEHOLD"] = str(BUILD / "release/leasehold")
 
 
+def is_alone(item):
+    return item.get_closest_marker("alone") is not None
+
+
 def pytest_collection_modifyitems(items):
-    # A test that runs alone stops the other workers. At the end of the run, they have nothing left to do.
-    items.sort(key=lambda item: item.get_closest_marker("alone") is not None)
+    # A test that runs alone waits until the other workers are idle, so it comes last. Workers take whole files.
+    last_files = {item.path for item in items if is_alone(item)}
+    items.sort(key=lambda item: (item.path in last_files, item.path, is_alone(item)))
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
-def pytest_runtest_protocol(item):
+def pytest_runtest_protocol(item, nextitem):
     """Seeds the random choices of a test, and lets no other test run beside one that is marked `alone`."""
     random.seed(f"{SEED} {item.nodeid}")
     # The wait for the lock does not count towards the test's timeout.
-    with open(__file__, "rb") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX if item.get_closest_marker("alone") else fcntl.LOCK_SH)
-        try:
-            return (yield)
-        finally:
-            # Closing the file would not release the lock while a forked process still has the descriptor.
-            fcntl.flock(lock, fcntl.LOCK_UN)
+    fcntl.flock(_lock, fcntl.LOCK_EX if is_alone(item) else fcntl.LOCK_SH)
+    try:
+        return (yield)
+    finally:
+        # The shared clusters and threads of a file keep running between its tests, so the worker keeps the lock.
+        if nextitem is None or (nextitem.path, is_alone(nextitem)) != (item.path, is_alone(item)):
+            fcntl.flock(_lock, fcntl.LOCK_UN)
+
+
+def pytest_sessionfinish():
+    # With -x, a worker stops within a file, and its process waits for the other workers.
+    fcntl.flock(_lock, fcntl.LOCK_UN)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -110,6 +110,7 @@ def test_probes_report_within_a_second_that_a_node_without_a_quorum_is_alive_but
     line.failure(69, "not_ready", "health", node.client_address, "--ready")
 
 
+@pytest.mark.alone
 def test_run_stops_long_before_docker_would_kill_it_although_no_node_answers(stage):
     """`docker stop` kills after ten seconds."""
     node = Cluster(stage, "silent", nodes=1).start()

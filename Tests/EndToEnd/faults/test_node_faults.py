@@ -37,7 +37,7 @@ class Contender:
 
     def __init__(self, path, command, environment, side):
         self.path, self.side = path, side
-        #: When the scenario ended the tenure, and with which signal.
+        #: When the test ended the tenure, and with which signal.
         self.signalled_at = self.signal = None
         with open(path, "wb") as output, open(f"{path}.errors", "wb") as errors:
             self.process = processes.start(command, stdout=output, stderr=errors, env=os.environ | environment)

@@ -9,7 +9,8 @@ import pytest
 from harness import processes
 from harness.cluster import Cluster
 from harness.command_line import BENCH, CommandLine, check_keys, parsed
-from harness.system_calls import is_traced, need_strace
+from harness.packages import system_program
+from harness.system_calls import is_traced
 from harness.timing import boot_time, milliseconds, say, wait_for
 from harness.workload import caught_up
 
@@ -91,7 +92,7 @@ class Hold:
 @pytest.mark.nightly
 def test_sdk_keeps_its_leases_through_minutes_of_failovers(stage):
     """Clients keep 10,000 leases, and acquire and release others, while the leader is killed every 30 seconds."""
-    need_strace()
+    system_program("strace", "strace")
     cluster = Cluster(stage, "soak", snapshot_log=SNAPSHOT_LOG)
     cluster.start()
     line = CommandLine(stage.binary, cluster.endpoints)

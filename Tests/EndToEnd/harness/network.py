@@ -1,4 +1,4 @@
-"""A network namespace for scenarios that need addresses beyond loopback, or packet loss. No packet leaves it."""
+"""A network namespace for tests that need addresses beyond loopback, or packet loss. No packet leaves it."""
 
 import contextlib
 import ctypes

@@ -7,12 +7,9 @@ A ended before B started.
 """
 
 import re
-import shutil
 import struct
-import subprocess
 
 from harness import wire
-from harness.timing import say
 
 #: All calls that write, sync or send. strace shows enough of each buffer for the headers.
 CALLS = "pwrite64,pwritev,pwritev2,write,writev,fdatasync,fsync,sync_file_range,sendto,sendmsg,recvfrom,openat"
@@ -21,7 +18,6 @@ SHOWN_BYTES = 1024
 _LINE = re.compile(r"^(\d+) +(\d+\.\d+) (?:<\.\.\. (\w+) resumed>|(\w+)\()(.*)$")
 _BUFFER = re.compile(r'"((?:\\x[0-9a-f]{2})*)"(\.\.\.)?')
 _RESULT = re.compile(r"\) += (-?\d+)")
-_OFFSET = re.compile(r", (\d+)\) += ")
 
 
 def strace(path):
@@ -135,16 +131,6 @@ def hard_state_term(data):
     if len(payload) >= 24 and struct.unpack_from("<II", payload) == (1, 16):
         return struct.unpack_from("<Q", payload, 8)[0]
     return 0
-
-
-def need_strace():
-    """Installs strace if it is missing."""
-    if shutil.which("strace"):
-        return
-    say("strace is missing; installing it with apt-get")
-    for command in (["apt-get", "update", "-qq"], ["apt-get", "install", "-y", "-qq", "strace"]):
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, f"{' '.join(command)} failed: {done.stderr[-300:]}"
 
 
 def is_traced(pid):

@@ -1,6 +1,6 @@
-"""Encodes and decodes the client protocol, and the parts of the peer protocol that the scenarios need.
+"""Encodes and decodes the client protocol, and the parts of the peer protocol that the tests need.
 
-Shares no code with the product. So a mistake on either side makes a scenario fail.
+Shares no code with the product. So a mistake on either side makes a test fail.
 """
 
 import struct

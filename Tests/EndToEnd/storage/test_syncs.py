@@ -10,7 +10,8 @@ import pytest
 
 from harness import load, processes, system_calls, wire
 from harness.cluster import Cluster
-from harness.system_calls import is_traced, need_strace
+from harness.packages import system_program
+from harness.system_calls import is_traced
 from harness.timing import say, wait_for
 
 CONNECTIONS = 64
@@ -25,7 +26,7 @@ pytestmark = pytest.mark.disk
 @pytest.fixture(scope="module")
 def traces(module_stage):
     """The traces of three nodes under load."""
-    need_strace()
+    system_program("strace", "strace")
     # The load needs one leader. Tracing and a shared disk delay the nodes, and half of this timeout is the limit for a sync.
     cluster = Cluster(module_stage, "traced", election_timeout="4s")
     paths = {node.id: f"{cluster.directory}/{node.id}.strace" for node in cluster.nodes.values()}
@@ -147,7 +148,7 @@ def test_system_calls_per_request_are_reported(stage):
 
     Counting slows the node down, so each turn handles more requests. The real number is higher.
     """
-    need_strace()
+    system_program("strace", "strace")
     cluster = Cluster(stage, "counted", election_timeout="2s")
     leader = cluster.start()
     counter = Counter(leader.pid, cluster.directory)

@@ -28,12 +28,21 @@ def pytest_report_header():
 
 def pytest_sessionstart(session):
     """Builds the programs, unless LEASEHOLD names a binary. This happens before the workers start, and they inherit the name."""
-    if "LEASEHOLD" in os.environ or session.config.option.collectonly:
+    if session.config.option.collectonly:
+        return
+    if named := os.environ.get("LEASEHOLD"):
+        if not shutil.which(os.path.abspath(named)):
+            raise pytest.UsageError(f"LEASEHOLD names {named}, which is not a program")
         return
     for product in ("leasehold", "leasehold-examples", "leasehold-worker"):
         if subprocess.run(["swift", "build", "-c", "release", "--product", product], cwd=TOP).returncode != 0:
             pytest.exit("the build failed")
     os.environ["LEASEHOLD"] = str(BUILD / "release/leasehold")
+
+
+def pytest_terminal_summary(terminalreporter, exitstatus):
+    if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        terminalreporter.write_line("No test matches. Nightly tests run only with -m nightly.")
 
 
 def is_alone(item):

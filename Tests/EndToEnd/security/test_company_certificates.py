@@ -204,7 +204,7 @@ def test_renewal_that_others_would_refuse_is_rejected_until_a_good_one_follows(c
     install(renewed, folder)
     reload_files(node, "certificate_loaded", loaded)
     assert line.value(None, "status")["nodes"][0]["certificate_rejected"] is None, "rejection after a good renewal"
-    wait_for(lambda: shows(node.http_address, renewed), 20, "the new certificate at the HTTP port", 0.1)
+    wait_for(lambda: shows(node.http_address, renewed), 5, "the new certificate at the HTTP port", 0.1)
 
 
 # A public CA for HTTP

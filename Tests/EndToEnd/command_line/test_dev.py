@@ -101,3 +101,10 @@ def test_journal_inspect_finds_no_damage_after_a_clean_stop(stage, dev):
     value = line.value(None, "journal", "inspect", directory)
     assert value["first_damage"] is None, "first damage of a valid journal"
     assert value["entry_count"] > 10, f"the journal has only {value['entry_count']} entries"
+
+
+def test_nodes_do_not_inherit_the_settings_of_a_real_node(stage, monkeypatch):
+    monkeypatch.setenv("LEASE_CONFIG", "/nowhere")
+    monkeypatch.setenv("LEASE_JOIN", "127.0.0.1:1")
+    base = free_base()
+    Dev(stage.binary, 1, base, stage.directory, "--nodes", "1", "--base-port", str(base)).stop()

@@ -25,19 +25,32 @@ package struct Dispatcher: Sendable {
             case .show(let text):
                 try output.write(text)
                 return 0
-            case .run(let command, let arguments):
-                // The command dev creates the certificates that its flag names.
-                if command.name != Subcommand.dev.name, command.flags.contains(where: { $0.name == "tls" }) {
-                    try Self.useCertificate(arguments)
-                }
-                let takesToken = command.flags.contains { $0.name == Flag.bearerTokenFile.name }
-                try Self.useBearerToken(arguments, isAllowed: takesToken)
-                return try Self.perform(command, arguments)
+            case .run(let command, let given):
+                let configured = try ConfiguredFlags(of: command, given: given)
+                let arguments = try arguments(of: line, adding: configured.words) ?? given
+                do throws(CommandError) {
+                    try Self.useCredentials(of: command, arguments)
+                    return try Self.perform(command, arguments)
+                } catch { throw configured.addingOrigins(to: error) }
             }
         } catch {
             output.write(error)
             return error.exitStatus
         }
+    }
+
+    /// The arguments of a command line with further flags. Nil if there are none.
+    private func arguments(of line: [String], adding flags: [String]) throws(CommandError) -> Arguments? {
+        guard !flags.isEmpty, case .run(_, let arguments) = try program.parse(flags + line) else { return nil }
+        return arguments
+    }
+
+    private static func useCredentials(of command: Subcommand, _ arguments: Arguments) throws(CommandError) {
+        // The command dev creates the certificates that its flag names.
+        if command.name != Subcommand.dev.name, command.flags.contains(where: { $0.name == "tls" }) {
+            try useCertificate(arguments)
+        }
+        try useBearerToken(arguments, isAllowed: command.flags.contains { $0.name == Flag.bearerTokenFile.name })
     }
 
     /// Runs a command. If no node answers at the default addresses, the error says how to name others.

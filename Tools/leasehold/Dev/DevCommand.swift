@@ -38,8 +38,8 @@ extension Subcommand {
         var plan = try DevClusterLayout.choose(
             nodes: arguments.integer("nodes", in: 1...DevClusterLayout.nodesMax),
             basePort: arguments.integer("base-port", in: 1...DevClusterLayout.basePortMax), directory: directory)
-        // The identity of the person who runs this command is not that of a node.
-        CurrentProcess.setEnvironment(DialCredentials.variable, "")
+        // The nodes must inherit neither the identity of the person who runs this, nor the settings of a real node.
+        for flag in Subcommand.serve.flags { CurrentProcess.setEnvironment(flag.variable, "") }
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         plan.hasAuditLogs = arguments.has("audited")
         try plan.checkPorts()

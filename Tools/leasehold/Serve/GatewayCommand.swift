@@ -9,7 +9,8 @@ extension Subcommand {
     static let gateway = Subcommand(
         name: "gateway",
         flags: [
-            .value("listen-http", "ADDRESS", "the address for HTTP clients"), .httpHost, .httpCORS, .httpDirect,
+            .config, .value("listen-http", "ADDRESS", "the address for HTTP clients"), .httpHost, .httpCORS,
+            .httpDirect,
             .httpTLS,
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
         ] + Flag.client.filter { $0.name != Flag.bearerTokenFile.name },
@@ -17,6 +18,8 @@ extension Subcommand {
         details: """
             Run it next to an application that cannot connect to the nodes, or to keep HTTP load away from them. SIGTERM
             cancels the acquires of waiting callers, and exits with 0. Probe it with GET /livez and GET /readyz.
+
+            Every flag can also come from the file in --config, or from the environment: --listen-http is LEASE_LISTEN_HTTP.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold gateway --endpoints 127.0.0.1:7401,7402,7403 --listen-http 127.0.0.1:7700"

@@ -8,7 +8,7 @@ extension Subcommand {
     static let serve = Subcommand(
         name: "serve",
         flags: [
-            .value("id", "N", "the node's ID, at least 1"),
+            .config, .value("id", "N", "the node's ID, at least 1"),
             .value("data", "DIR", "the data directory; created if it does not exist"),
             .value("listen-client", "ADDRESS", "the address for clients"),
             .value("listen-peer", "ADDRESS", "the address for other nodes"),
@@ -36,6 +36,9 @@ extension Subcommand {
             then on the data directory knows the members, and --cluster only helps to find nodes that have moved. To add
             a node, append it to the list with a higher ID and start it with an empty directory: it joins as a learner.
             SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.
+
+            Every flag can also come from the file in --config, or from the environment: --listen-peer is LEASE_LISTEN_PEER.
+            The command line takes precedence over the environment, and the environment over the file.
 
             The first token of a new cluster comes from the wall clock of the node with the lowest ID, so that it is above
             the tokens of earlier clusters. That node waits while its clock is before 2020 or after 2106. Once the cluster

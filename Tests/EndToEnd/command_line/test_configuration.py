@@ -1,0 +1,65 @@
+"""Flags of `serve` and `gateway` from the environment and from a configuration file."""
+
+import os
+import pathlib
+
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import API, Caller, reachable
+from harness.ports import free_base
+from harness.timing import wait_for
+
+
+def write_file(stage, **settings):
+    path = pathlib.Path(stage.directory, "leasehold.conf")
+    path.write_text("".join(f"{name.replace('_', '-')} = {value}\n" for name, value in settings.items()))
+    return str(path)
+
+
+def test_nodes_share_a_file_and_get_the_rest_from_variables_and_flags(stage):
+    cluster = Cluster(stage, "configured")
+    path = write_file(stage, cluster=cluster.members, id=9, heartbeat="70ms", election_timeout="900ms", small_tokens="true")
+    for node in cluster.nodes.values():
+        variables = {"LEASE_CONFIG": path, "LEASE_ID": str(node.id), "LEASE_DATA": node.data, "LEASE_HEARTBEAT": "80ms"}
+        flags = ["--listen-client", node.client_address, "--listen-peer", node.peer_address, "--heartbeat", "90ms"]
+        with open(node.log, "wb") as log:
+            node.process = processes.start([stage.binary, "serve", *flags], env=os.environ | variables, stderr=log)
+    cluster.ready()
+    line = CommandLine(stage.binary, cluster.endpoints)
+    shown = [(node["id"], node["heartbeat_ms"], node["election_timeout_ms"]) for node in line.value(None, "status")["nodes"]]
+    assert shown == [(number, 90, 900) for number in (1, 2, 3)]
+    assert int(line.value(None, "acquire", "a")["token"]) < 1000, "a token with small-tokens"
+
+
+def test_gateway_reads_its_file(stage):
+    cluster = Cluster(stage, "behind", nodes=1)
+    cluster.start()
+    address = f"127.0.0.1:{free_base() + 1}"
+    path = write_file(stage, endpoints=cluster.endpoints, listen_http=address)
+    processes.start([stage.binary, "gateway", "--config", path])
+    wait_for(lambda: reachable(address), 30, "the gateway")
+    assert Caller(address).get(API + "leases/a")["holders"] == []
+
+
+def test_tls_in_the_file_is_never_ignored(stage):
+    path = write_file(stage, tls=f"{stage.directory}/missing")
+    error = CommandLine(stage.binary, "").failure(78, "certificate_invalid", "serve", "--config", path)
+    assert "missing/ca.crt" in error["message"]
+
+
+def test_invalid_value_is_reported_with_its_line(stage):
+    path = write_file(stage, heartbeat="50ms", id="one")
+    error = CommandLine(stage.binary, "").failure(64, "usage", "serve", "--config", path)
+    assert error["message"].endswith(f"not 'one'; --id is set in {path}, line 2")
+
+
+@pytest.mark.parametrize("path", ["/nowhere/leasehold.conf", "/", "/dev/zero"])
+def test_unusable_file_is_refused(binary, path):
+    assert f"configuration file {path}" in CommandLine(binary, "").failure(64, "usage", "serve", "--config", path)["message"]
+
+
+def test_other_commands_ignore_the_variables_of_servers(binary):
+    assert CommandLine(binary, "", LEASE_CONFIG="/nowhere", LEASE_INSECURE="maybe").run("version")[0] == 0

@@ -16,6 +16,14 @@ package struct StandardStream: Sendable {
 
     package var isTerminal: Bool { leasehold_is_terminal(descriptor) == 1 }
 
+    /// Waits for input, and returns up to `count` bytes. Returns none at the end of the input.
+    package func read(atMost count: Int) throws(SystemError) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: count)
+        let length = try syscall(.read) { unsafe leasehold_read(descriptor, &bytes, count) }
+        bytes.removeLast(count - length)
+        return bytes
+    }
+
     /// Writes all of the text. Returns false if that fails.
     @discardableResult
     package func write(_ text: String) -> Bool {

@@ -110,4 +110,36 @@ struct BackupDownloadTests {
         }
         #expect(seen.count == 1 && seen[0].hasPrefix("f.") && scratch.names == [])
     }
+
+    /// Streams a download to a file. Returns the output, and the code of the error if there is one.
+    private func stream(_ events: [SnapshotDownload.Event]) throws -> (output: [UInt8], error: CommandErrorCode?) {
+        let scratch = try ScratchDirectory()
+        let file = try File(scratch("output"), .create)
+        var stream = BackupStream(to: StandardStream(descriptor: file.number))
+        var code: CommandErrorCode?
+        do throws(CommandError) { _ = try stream.handleEvents(events) } catch { code = error.code }
+        var output: [UInt8] = []
+        try file.read(at: 0, count: try file.size(), appendingTo: &output)
+        return (output, code)
+    }
+
+    @Test func streamWritesItsLastPieceOnlyAfterAllChecks() throws {
+        let first = Array(bytes.prefix(500))
+        let pieces: [SnapshotDownload.Event] = [.bytes(first), .bytes(Array(bytes.dropFirst(500)))]
+        #expect(try stream([began(1)] + pieces + [.complete]) == (bytes, nil))
+        #expect(try stream([began(1)] + pieces) == (first, nil))
+        let other = SnapshotReference(
+            position: LogPosition(index: reference.index, term: Term(1)), byteCount: reference.byteCount,
+            checksum: ~reference.checksum)
+        #expect(try stream([.began(other, from: NodeID(1))] + pieces + [.complete]) == (first, .snapshotCorrupt))
+        var damaged = Array(bytes.dropFirst(500))
+        damaged[0] ^= 1
+        #expect(try stream([began(1), .bytes(first), .bytes(damaged), .complete]) == (first, .snapshotCorrupt))
+    }
+
+    @Test func streamStartsAgainOnlyBeforeItsFirstOutput() throws {
+        let (first, again) = (Array(bytes.prefix(500)), [began(2), .bytes(bytes), .complete])
+        #expect(try stream([began(1)] + again) == (bytes, nil))
+        #expect(try stream([began(1), .bytes(first)] + again) == (first, .snapshotGone))
+    }
 }

@@ -9,7 +9,8 @@ internal import LeaseholdSystem
 package struct AtomicFile: ~Copyable {
     /// The final path.
     package let path: String
-    private let temporaryPath: String
+    /// The path until ``commit()``.
+    let temporaryPath: String
     private let file: File
     private var isCommitted = false
 
@@ -33,6 +34,11 @@ package struct AtomicFile: ~Copyable {
     /// Writes bytes at an offset.
     package func write(_ bytes: RawSpan, at offset: Int) throws(CommandError) {
         try convertingErrors { () throws(SystemError) in try file.write(bytes, at: offset) }
+    }
+
+    /// Makes the content durable.
+    func synchronize() throws(CommandError) {
+        try convertingErrors { () throws(SystemError) in try file.synchronize() }
     }
 
     /// Deletes the content.

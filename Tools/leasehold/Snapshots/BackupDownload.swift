@@ -13,9 +13,20 @@ package struct DownloadCorruption {
     package var error: JournalError
 }
 
+/// Where a download puts its bytes.
+protocol BackupDestination: ~Copyable {
+    /// The last damage, if any.
+    var corruption: DownloadCorruption? { get }
+    /// Whether the current download is damaged.
+    var isDamaged: Bool { get set }
+
+    /// Handles events of the snapshot download. Returns true when the backup is complete and valid.
+    mutating func handleEvents(_ events: [SnapshotDownload.Event]) throws(CommandError) -> Bool
+}
+
 /// A backup file that is being downloaded. It is checked as it arrives, and appears under its name only when it is
 /// complete.
-package struct BackupDownload: ~Copyable {
+package struct BackupDownload: ~Copyable, BackupDestination {
     private let path: String
     private var file: AtomicFile
     private var reader: BackupReader?
@@ -92,7 +103,9 @@ package struct BackupDownload: ~Copyable {
         try file.commit()
         return (report, sender)
     }
+}
 
+extension BackupDestination where Self: ~Copyable {
     /// The error for a failed download.
     func failure(_ failure: SnapshotDownloadError, of session: borrowing ClientSession) -> CommandError {
         switch failure {

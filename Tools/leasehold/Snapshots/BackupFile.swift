@@ -9,20 +9,44 @@ package enum BackupFile {
     /// The size of a read, in bytes.
     private static var chunkBytes: Int { 1 << 20 }
 
-    /// Reads and checks a whole file.
+    /// The name that stands for standard input or output.
+    static var standardStream: String { "-" }
+
+    /// Reads and checks a whole file, or standard input.
     package static func read(_ path: String) throws(CommandError) -> (backup: Backup, id: SnapshotID) {
+        guard path != standardStream else {
+            guard !StandardStream.input.isTerminal else {
+                throw CommandError(.usage, "standard input is a terminal; redirect it from a backup, or name a file")
+            }
+            // A pipe holds 64 KiB.
+            return try read("standard input", size: nil) { (_) throws(SystemError) in
+                try StandardStream.input.read(atMost: 64 << 10)
+            }
+        }
         try checkIsFile(path)
         let file = try open(path)
+        return try read(path, size: try? file.size()) { (offset) throws(SystemError) in
+            var chunk: [UInt8] = []
+            try file.read(at: offset, count: chunkBytes, appendingTo: &chunk)
+            return chunk
+        }
+    }
+
+    /// - Parameter source: Returns the bytes that follow an offset, and none at the end.
+    private static func read(
+        _ path: String, size: Int?, from source: (Int) throws(SystemError) -> [UInt8]
+    ) throws(CommandError) -> (backup: Backup, id: SnapshotID) {
         var reader = BackupReader(name: path, hashSeed: try CommandError.randomBits())
-        var progress = ProgressLine("reading \(path)", total: try? file.size())
+        var progress = ProgressLine("reading \(path)", total: size)
         defer { progress.end() }
-        var chunk: [UInt8] = []
         var offset = 0
-        while !reader.isComplete {
-            chunk.removeAll(keepingCapacity: true)
-            do throws(SystemError) { try file.read(at: offset, count: chunkBytes, appendingTo: &chunk) } catch {
+        func nextChunk() throws(CommandError) -> [UInt8] {
+            do throws(SystemError) { return try source(offset) } catch {
                 throw CommandError(.ioError, "\(path) at offset \(offset): \(error)")
             }
+        }
+        while !reader.isComplete {
+            let chunk = try nextChunk()
             offset += chunk.count
             if chunk.isEmpty, !reader.hasHeader {
                 throw CommandError(
@@ -38,11 +62,7 @@ package enum BackupFile {
         do throws(JournalError) { (backup, id) = try reader.finish() } catch {
             throw CommandError(error, inBackup: path)
         }
-        do throws(SystemError) {
-            chunk.removeAll(keepingCapacity: true)
-            try file.read(at: id.byteCount, count: 1, appendingTo: &chunk)
-        } catch { throw CommandError(.ioError, "\(path) at offset \(id.byteCount): \(error)") }
-        guard chunk.isEmpty else {
+        guard offset == id.byteCount, try nextChunk().isEmpty else {
             throw CommandError(
                 .snapshotCorrupt(file: path, offset: id.byteCount, reason: "unexpected bytes after the end"),
                 inBackup: path)
@@ -72,22 +92,30 @@ package enum BackupFile {
     ) throws(CommandError) -> SnapshotID {
         try requireAbsent(path)
         var file = try AtomicFile(for: path)
-        var writer = BackupWriter(backup)
         var progress = ProgressLine("writing \(path)")
         defer { progress.end() }
+        let id = try encode(backup) { (bytes, offset) throws(CommandError) in
+            try check()
+            unsafe try file.write(bytes.span.bytes, at: offset)
+            progress.advance(bytes.count)
+        }
+        try file.commit()
+        return id
+    }
+
+    /// Passes the parts of a backup's file to a function, each with its offset.
+    static func encode(
+        _ backup: consuming Backup, to write: ([UInt8], Int) throws(CommandError) -> Void
+    ) throws(CommandError) -> SnapshotID {
+        var writer = BackupWriter(backup)
         var bytes: [UInt8] = []
         var offset = 0
         while true {
-            try check()
             bytes.removeAll(keepingCapacity: true)
             let id = writer.write(into: &bytes)
-            unsafe try file.write(bytes.span.bytes, at: offset)
+            try write(bytes, offset)
             offset += bytes.count
-            progress.advance(bytes.count)
-            if let id {
-                try file.commit()
-                return id
-            }
+            if let id { return id }
         }
     }
 

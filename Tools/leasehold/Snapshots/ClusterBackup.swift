@@ -3,6 +3,8 @@ internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdSystem
+internal import LeaseholdWire
+internal import Raft
 
 /// A backup of a running cluster.
 struct ClusterBackup {
@@ -12,14 +14,26 @@ struct ClusterBackup {
 
     /// Saves the backup.
     init(_ arguments: Arguments, to path: String) throws(CommandError) {
-        let node = try arguments.text("node").map(parseNodeID)
-        let plan = SnapshotDownloadOptions(node: node, timeout: try arguments.timeout())
+        let plan = try Self.options(arguments)
         let signals = try TerminationSignals()
         var session = try ClientSession(arguments)
         var download = try BackupDownload(to: path)
         try session.pull(plan, into: &download, until: signals)
         (report, self.node) = try download.commit()
         corruption = download.corruption
+    }
+
+    /// Saves the backup to standard output. Signals end the process at once, because there is no file to delete.
+    static func stream(_ arguments: Arguments, reportingTo output: Output) throws(CommandError) {
+        let plan = try options(arguments)
+        var session = try ClientSession(arguments)
+        var stream = BackupStream()
+        try session.pull(plan, into: &stream, until: nil)
+        try stream.report(to: output)
+    }
+
+    private static func options(_ arguments: Arguments) throws(CommandError) -> SnapshotDownloadOptions {
+        SnapshotDownloadOptions(node: try arguments.text("node").map(parseNodeID), timeout: try arguments.timeout())
     }
 
     /// The JSON form. It has the same keys as a backup of a stopped node.
@@ -30,9 +44,11 @@ struct ClusterBackup {
         ]
     }
 
-    var table: String {
-        var text =
-            report.table + "\nSaved from node \(node). Includes everything acknowledged before the command started."
+    var table: String { report.table + Self.summary(from: node, after: corruption) }
+
+    /// The sentences after the table.
+    static func summary(from node: NodeID, after corruption: DownloadCorruption?) -> String {
+        var text = "\nSaved from node \(node). Includes everything acknowledged before the command started."
         if let corruption {
             text += " Node \(corruption.node) sent damaged data before (\(corruption.error)): check its disk."
         }
@@ -45,9 +61,9 @@ extension ClientSession {
     private static var pollInterval: Nanoseconds { .milliseconds(100) }
 
     /// Downloads a snapshot, and throws if a signal arrives. There is no total time limit.
-    mutating func pull(
-        _ plan: SnapshotDownloadOptions, into download: inout BackupDownload,
-        until signals: TerminationSignals
+    mutating func pull<Destination: BackupDestination & ~Copyable>(
+        _ plan: SnapshotDownloadOptions, into download: inout Destination,
+        until signals: TerminationSignals?
     ) throws(CommandError) {
         var pull = SnapshotDownload(plan, now: SystemClocks.monotonic)
         var waiting = StatusLine()
@@ -59,11 +75,14 @@ extension ClientSession {
             do throws(SystemError) { try loop.runTurn(until: min(pull.deadline, pollTime)) } catch {
                 throw CommandError(error)
             }
-            try signals.check()
+            try signals?.check()
             waiting.update { pull.server.map { "waiting for node \($0)" } ?? "waiting for the leader" }
-            let now = SystemClocks.monotonic
             for item in loop.coreEvents {
-                guard case .completed(let request, let result) = item.effect else { continue }
+                guard case .completed(let request, var result) = item.effect else { continue }
+                if case .done(.members(let list)) = result {
+                    result = .done(.members(try withNamedEndpoints(list, within: plan.timeout, until: signals)))
+                }
+                let now = SystemClocks.monotonic
                 var events = pull.handleCompletion(of: request, result, loop.cores[coreIndex], now: now)
                 if !events.isEmpty {
                     waiting.clear()
@@ -78,5 +97,26 @@ extension ClientSession {
                 if case .failed(let failure) = events.last { throw download.failure(failure, of: self) }
             }
         }
+    }
+
+    /// Replaces the advertised address of each member that answers at another endpoint of this command. Nodes do not
+    /// forward downloads, and behind a tunnel or NAT only that endpoint leads to the node.
+    private mutating func withNamedEndpoints(
+        _ list: MemberList, within timeout: Nanoseconds, until signals: TerminationSignals?
+    ) throws(CommandError) -> MemberList {
+        var list = list
+        let advertised = list.members.map(\.clientAddress)
+        let others = endpoints.map(\.description).filter { !advertised.contains($0) }
+        for address in others {
+            try signals?.check()
+            let result = try submitAndWait { (core, now) throws(SubmissionError) in
+                try core.getStatus(of: address, timeout: timeout / Int64(others.count), now: now)
+            }
+            guard case .done(.status(let status)) = result, status.cluster == list.cluster,
+                let index = list.members.firstIndex(where: { $0.node == status.identity.node })
+            else { continue }
+            list.members[index].member.clientAddress = address
+        }
+        return list
     }
 }

@@ -9,7 +9,7 @@ extension Subcommand {
         details: """
             Reads the whole file and loads it as a restore would. A damaged file is refused with the position of the
             first damage (snapshot_corrupt, exit 65), a file from a newer version with not_supported. The command also
-            reads the snapshots in a node's data directory.
+            reads the snapshots in a node's data directory. If FILE is -, it reads standard input.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

@@ -28,7 +28,7 @@ extension Subcommand {
         details: """
             Creates the data directory of one node, without starting it. Start the node, then let the others join with
             empty directories and higher IDs (leasehold serve --join). Restore only once: each restore creates a
-            separate cluster.
+            separate cluster. If FILE is -, the command reads standard input.
 
             New tokens are higher than all tokens of the old cluster and of earlier restores, whichever backup is used.
             Stop all nodes of the old cluster first. Its clients learn that their leases have ended (restored). The

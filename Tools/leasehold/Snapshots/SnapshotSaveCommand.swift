@@ -21,6 +21,10 @@ extension Subcommand {
             if it has no recent one, and sends it slowly enough not to disturb clients. If the connection breaks, the
             download continues, if necessary from another node. --timeout applies to each request, not to the whole
             download. FILE is checked during the download, appears only when it is complete, and is never overwritten.
+            One reachable node is enough, also a follower behind a tunnel, if the cluster has a leader.
+
+            If FILE is -, the backup goes to standard output and the report to standard error. Check the exit status: after
+            a failure the output is incomplete, and inspect and restore refuse it.
 
             With --data, the node must be stopped. Its directory is not changed: keep it until a restore has worked, or
             for the return of the node. If several nodes are left, save a backup from each, and restore the one whose
@@ -34,6 +38,14 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let (path, arguments) = (arguments.positionals[0], arguments)
         guard !path.isEmpty else { throw CommandError(.usage, "FILE is empty: name the backup file") }
+        let isStream = path == BackupFile.standardStream
+        guard !isStream || !StandardStream.output.isTerminal else {
+            throw CommandError(
+                .usage,
+                "standard output is a terminal, and a backup is binary; redirect it to a file or a pipe, and run "
+                    + "kubectl exec or docker exec without -t")
+        }
+        let output = Output(format: arguments.output.format, to: isStream ? .error : .output)
         if let data = arguments.text("data") {
             for other in ["endpoints", "timeout", "node"] where arguments.text(other) != nil {
                 throw CommandError(
@@ -41,13 +53,17 @@ extension Subcommand {
                     "--\(other) is for a running cluster and --data for a stopped node: give one of them")
             }
             let saved = try StoppedNodeBackup(data, to: path, takesUncommitted: arguments.has("uncommitted"))
-            try arguments.output.write(.object(saved.jsonFields), done: "\(path) is saved") { saved.table }
+            try output.write(.object(saved.jsonFields), done: "\(path) is saved") { saved.table }
         } else {
             if arguments.has("uncommitted") {
                 throw CommandError(.usage, "--uncommitted needs --data DIR, the data directory of a stopped node")
             }
-            let saved = try ClusterBackup(arguments, to: path)
-            try arguments.output.write(.object(saved.jsonFields), done: "\(path) is saved") { saved.table }
+            if isStream {
+                try ClusterBackup.stream(arguments, reportingTo: output)
+            } else {
+                let saved = try ClusterBackup(arguments, to: path)
+                try output.write(.object(saved.jsonFields), done: "\(path) is saved") { saved.table }
+            }
         }
         return 0
     }
@@ -63,11 +79,19 @@ package struct StoppedNodeBackup {
 
     /// Saves the backup.
     package init(_ data: String, to path: String, takesUncommitted: Bool) throws(CommandError) {
-        try BackupFile.requireAbsent(path)
+        let isStream = path == BackupFile.standardStream
+        if !isStream { try BackupFile.requireAbsent(path) }
         let found = try Self.recover(data, takesUncommitted)
         self.takesUncommitted = takesUncommitted
-        let signals = try TerminationSignals()
-        let id = try BackupFile.write(found.backup, to: path) { () throws(CommandError) in try signals.check() }
+        let id: SnapshotID
+        if isStream {
+            id = try BackupFile.encode(found.backup) { (bytes, _) throws(CommandError) in
+                try StandardStream.output.writeBackup(bytes)
+            }
+        } else {
+            let signals = try TerminationSignals()
+            id = try BackupFile.write(found.backup, to: path) { () throws(CommandError) in try signals.check() }
+        }
         report = BackupReport(path, id, found.backup)
         (node, uncommittedCount, warning) = (found.owner.node, found.uncommittedCount, found.warning)
     }

@@ -10,13 +10,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #ifdef __linux__
 #include <sys/prctl.h>
-#else
-#include <sys/resource.h>
 #endif
 
 extern char **environ;
@@ -162,6 +161,8 @@ void leasehold_set_process_name(const char *name) {
     prctl(PR_SET_NAME, name);
 #endif
 }
+
+int32_t leasehold_lower_priority(void) { return (int32_t)checked(setpriority(PRIO_PROCESS, 0, 10)); }
 
 void leasehold_disable_core_files(void) {
 #ifdef __linux__

@@ -8,6 +8,7 @@ enum Main {
         let raw = Array(CurrentProcess.arguments.dropFirst())
         if let status = Guardian.runIfGuardian(raw) { CurrentProcess.exit(status) }
         let line = raw.map { String(decoding: $0, as: UTF8.self) }
+        if let status = BackupProcess.runIfRequested(line) { CurrentProcess.exit(status) }
         CurrentProcess.exit(Dispatcher().run(line, raw: raw))
     }
 }

@@ -92,3 +92,28 @@ tests:
       - expr: count(ALERTS{alertname="LeaseholdCertificateRejected", alertstate="firing"})
         eval_time: 35m
         exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      # Node 1 saves a backup every ten minutes. Node 2 stops after its first one, and node 3 never saves one.
+      - {series: 'leasehold_backup_last_success_timestamp_seconds{instance="1"}', values: 60x10 660x9 1260x9 1860x9}
+      - {series: 'leasehold_backup_last_success_timestamp_seconds{instance="2"}', values: 60x40}
+      - {series: 'leasehold_backup_interval_seconds{instance="1"}', values: 600x40}
+      - {series: 'leasehold_backup_interval_seconds{instance="2"}', values: 600x40}
+      - {series: 'leasehold_backup_last_success_timestamp_seconds{instance="3"}', values: 0x40}
+      - {series: 'leasehold_backup_interval_seconds{instance="3"}', values: 600x40}
+      - {series: 'process_start_time_seconds{instance="3"}', values: 120x40}
+    alert_rule_test: [{eval_time: 36m, alertname: LeaseholdBackupOld, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="LeaseholdBackupOld", alertstate="firing"})
+        eval_time: 39m
+        exp_samples: [{labels: '{instance="2"}', value: 1}, {labels: '{instance="3"}', value: 1}]
+  - interval: 1m
+    input_series:
+      # Node 1 fails once, and node 2 at every retry.
+      - {series: 'leasehold_backup_failures_total{instance="1"}', values: 0 1x44}
+      - {series: 'leasehold_backup_failures_total{instance="2"}', values: 0 1x14 2x14 3x14}
+    alert_rule_test: [{eval_time: 30m, alertname: LeaseholdBackupFails, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="LeaseholdBackupFails", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: '{instance="2"}', value: 1}]

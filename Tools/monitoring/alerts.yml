@@ -74,3 +74,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not use the new files in --{{ $labels.folder }}."
           description: "Do not restart it. leasehold status and the log event certificate_invalid show the reason."
+      - alert: LeaseholdBackupOld
+        expr: >-
+          time() - (leasehold_backup_last_success_timestamp_seconds > 0 or process_start_time_seconds)
+          > 2 * leasehold_backup_interval_seconds
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has saved no backup for two intervals."
+          description: "Look for backup_failed in its log, and check that the volume of --backup-dir responds."
+      - alert: LeaseholdBackupFails
+        expr: increase(leasehold_backup_failures_total[20m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Backups at {{ $labels.instance }} fail again and again."
+          description: "The log event backup_failed shows the reason."

@@ -229,6 +229,8 @@ void leasehold_exit_immediately(int32_t code) __attribute__((noreturn));
 // Writes up to 4 KiB if that is possible without blocking.
 long leasehold_write_nonblocking(int32_t descriptor, const void *bytes, size_t count);
 void leasehold_set_process_name(const char *name);
+// Sets the nice value of the calling thread to 10.
+int32_t leasehold_lower_priority(void);
 // The kernel writes no core file of this process.
 void leasehold_disable_core_files(void);
 // Returns the resident memory of a process in bytes.

@@ -79,7 +79,7 @@ def cause_decisions(node):
 @pytest.fixture(scope="module")
 def metrics(module_stage):
     """The text of a node's metrics."""
-    cluster = start_cluster(module_stage, 3)
+    cluster = start_cluster(module_stage, 3, backup_dir=f"{module_stage.directory}/backups")
     cause_decisions(cluster.leader())
     text = Caller(cluster.leader().http_address, tls=cluster.identity).get("/metrics")
     cluster.stop()

@@ -26,6 +26,9 @@ extension Subcommand {
                 "plaintext", "accept", "with --tls: also accept connections without TLS, during a migration",
                 choices: ["accept"]),
             .value("audit", "FILE", "append who got, lost or changed what to this file"),
+            .value("backup-dir", "DIR", "save backups to this directory on a schedule (default: no backups)"),
+            .value("backup-every", "TIME", "the time between backups: 1s to 30d (default 6h)"),
+            .value("backup-keep", "N", "how many of its backups the node keeps (default 12)"),
             .value("election-timeout", "TIME", "500ms to 30s; six round trips, if these exceed 250 ms (default 500ms)"),
             .value("heartbeat", "TIME", "the leader's heartbeat interval: 10ms to 100ms (default 50ms)"),
             .value("snapshot-log", "BYTES", "log size between snapshots (default 268435456, less on a small volume)"),
@@ -61,6 +64,9 @@ extension Subcommand {
             With --audit, the node appends JSON lines to a file. All nodes write the same lines. After renaming the file, send
             SIGHUP, and the node begins a new one.
 
+            With --backup-dir, the node saves backups from its own data directory. After each success it deletes its oldest
+            ones, but never those of another node or of an earlier cluster.
+
             With --listen-http, the node also serves HTTP clients such as curl, and probes at /livez and /readyz.
 
             The default timing suits round trips of up to 250 ms between nodes. For 500 ms, start every node with
@@ -75,6 +81,7 @@ extension Subcommand {
             + "--listen-peer 127.0.0.1:7901 --cluster 1=127.0.0.1:7901/127.0.0.1:7801"
     ) { (arguments) throws(CommandError) -> Int32 in
         var configuration = try configuration(arguments)
+        let backups = try BackupThread(arguments, for: configuration)
         if let text = arguments.text("join") {
             guard let cluster = parseEndpoints(text) else {
                 throw CommandError(.usage, "--join takes client addresses of the cluster, not '\(text)'")
@@ -95,6 +102,7 @@ extension Subcommand {
             httpThread = try HTTPThread(http, for: &configuration)
         }
         defer { httpThread?.stop() }
+        try backups?.start(for: &configuration)
         do throws(ServerError) { try Server.run(configuration) } catch {
             throw CommandError(CommandErrorCode(rawValue: error.code) ?? .internal, error.description)
         }

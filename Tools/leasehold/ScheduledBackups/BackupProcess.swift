@@ -1,0 +1,144 @@
+internal import CommandLineToolkit
+internal import LeaseholdBase
+internal import LeaseholdJournal
+internal import LeaseholdReplica
+internal import LeaseholdServer
+internal import LeaseholdSystem
+
+/// A child process of a node that writes one backup from the node's data directory.
+///
+/// It needs no connection and no certificate. As a process, it can run with a lower priority, returns its copy of the
+/// state to the system, and can crash without the node.
+enum BackupProcess {
+    /// The exit statuses.
+    enum Result: Int32 {
+        case saved = 0
+        /// The process has logged the reason.
+        case failed = 74
+        /// The journal records no commit before the first change of a new cluster.
+        case nothingToSave = 75
+    }
+
+    /// The first argument, which is not a command for users.
+    private static var subcommand: String { "scheduled-backup" }
+    private static var timeout: Nanoseconds { .seconds(3_600) }
+    private static var maxReads: Int { 5 }
+    /// Small syncs with pauses leave the disk to the journal. The rate is that of a node's own snapshots.
+    private static var bytesPerSync: Int { 1 << 20 }
+    private static var pauseAfterSync: Nanoseconds { .milliseconds(60) }
+
+    /// Starts the process and waits for it.
+    static func run(from data: String, to path: String) throws(CommandError) -> Result {
+        // At its limit, the kernel may kill all processes of a container.
+        if let limit = CurrentProcess.containerMemoryLimit, let used = CurrentProcess.residentBytes(), used > limit / 2
+        {
+            throw CommandError(
+                .ioError,
+                "a backup needs a copy of the state, but the node uses \(used >> 20) of its container's "
+                    + "\(limit >> 20) MiB; raise the memory limit")
+        }
+        var options = ChildProcess.Options(arguments: ["leasehold", subcommand, data, path])
+        options.diesWithParent = true
+        let status: ExitStatus
+        let deadline = SystemClocks.monotonic + timeout
+        do throws(SystemError) {
+            let child = try ChildProcess.spawn(executable: try CurrentProcess.respawnPath(), options)
+            status = try wait(for: child, until: deadline)
+        } catch { throw CommandError(.ioError, "its process cannot be started: \(error)") }
+        if case .exited(let code) = status, let result = Result(rawValue: code) { return result }
+        let reason = SystemClocks.monotonic >= deadline ? "took more than an hour" : "has ended (\(status))"
+        throw CommandError(.ioError, "its process \(reason); check the disk and the free memory")
+    }
+
+    private static func wait(for child: ChildProcess, until deadline: MonotonicTime) throws(SystemError) -> ExitStatus {
+        while SystemClocks.monotonic < deadline {
+            if let status = try child.poll() { return status }
+            SystemClocks.sleep(.milliseconds(50))
+        }
+        try child.send(.kill)
+        return try child.wait()
+    }
+
+    /// Writes a backup if the arguments say so. Returns the exit status, or nil for any other process.
+    static func runIfRequested(_ words: [String]) -> Int32? {
+        guard words.count == 3, words[0] == subcommand else { return nil }
+        CurrentProcess.setName("lease-backup")
+        CurrentProcess.lowerPriority()
+        do throws(CommandError) {
+            var file = try AtomicFile(for: words[2])
+            guard let backup = try recover(words[1]) else { return Result.nothingToSave.rawValue }
+            // The state is released before the check loads it again.
+            let id = try write(consume backup, to: file)
+            guard try BackupFile.read(file.temporaryPath).id == id else {
+                throw CommandError(.snapshotCorrupt, "\(file.temporaryPath) differs from what was written")
+            }
+            try file.commit()
+            return Result.saved.rawValue
+        } catch {
+            logFailure(error)
+            return Result.failed.rawValue
+        }
+    }
+
+    static func logFailure(_ error: CommandError) {
+        EventLogWriter().write(LogLine(.warning, "backup_failed", "no backup was saved: \(error.message)"))
+    }
+
+    /// Reads the directory while its node writes to it. Returns nil if the journal records no commit.
+    ///
+    /// Batches are numbered and have checksums, so a read that succeeds has seen a prefix of the journal. A read fails
+    /// if the node overtakes it or deletes a file, and is then repeated.
+    private static func recover(_ data: String) throws(CommandError) -> Backup? {
+        let seed = try CommandError.randomBits()
+        var readCount = 0
+        while true {
+            readCount += 1
+            var disk = DataDirectory(data)
+            do throws(BackupError) {
+                // The journal records a commit only with a later entry. In an idle cluster, the last acknowledged change
+                // would otherwise be in no backup.
+                return try StoppedNode(recoveredFrom: &disk, seed: seed, includesUncommitted: true).backup
+            } catch {
+                if case .contradiction = error, recordsNoCommit(&disk, seed: seed) { return nil }
+                guard readCount == maxReads else { continue }
+                throw CommandError(.ioError, "\(maxReads) attempts to read \(data) have failed: \(error)")
+            }
+        }
+    }
+
+    private static func recordsNoCommit(_ disk: inout DataDirectory, seed: UInt64) -> Bool {
+        do throws(BackupError) { _ = try StoppedNode(recoveredFrom: &disk, seed: seed) } catch {
+            return error == .nothingCommitted
+        }
+        return false
+    }
+
+    private static func write(_ backup: consuming Backup, to file: borrowing AtomicFile) throws(CommandError)
+        -> SnapshotID
+    {
+        let directory = BackupFile.directory(of: file.path)
+        var syncedCount = 0
+        return try BackupFile.encode(backup) { (bytes, offset) throws(CommandError) in
+            try requireSpace(for: bytes.count, in: directory)
+            unsafe try file.write(bytes.span.bytes, at: offset)
+            guard offset - syncedCount >= bytesPerSync else { return }
+            try file.synchronize()
+            syncedCount = offset
+            SystemClocks.sleep(pauseAfterSync)
+        }
+    }
+
+    /// The volume may be that of the journal. A quarter of it stays free, at most 1 GiB.
+    private static func requireSpace(for byteCount: Int, in directory: String) throws(CommandError) {
+        let (free, reserve): (Int, Int)
+        do throws(SystemError) {
+            free = try FileSystem.freeBytes(at: directory)
+            reserve = min(try FileSystem.size(ofVolumeAt: directory) / 4, 1 << 30)
+        } catch { throw CommandError(.ioError, "\(directory): \(error)") }
+        guard free - byteCount >= reserve else {
+            throw CommandError(
+                .ioError,
+                "it would leave less than \(reserve >> 20) MiB free on the volume of \(directory); free some space")
+        }
+    }
+}

@@ -14,6 +14,6 @@ const size_t leasehold_page_size = sizeof page;
 // Tools/live-page/policy updates the hashes.
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-    "script-src 'sha256-t0JLHOfbjwryLN4d4DLoZF1zEGLecAA6sLNadtcxpQU='; "
-    "style-src 'sha256-T8Dw4Cc9wKoY7bs9fZOa2RMdRkDKDRh6ARYQpti8nIo='; "
+    "script-src 'sha256-GzPdElc2HmD29SH95p4eAbRFcZj9ra8MgfRn2DTccjE='; "
+    "style-src 'sha256-NIxQEo+lznkloC38T/jeg+f88ZW/q2x7sDbvPZpB3u4='; "
     "require-trusted-types-for 'script'; trusted-types 'none'";

@@ -1,11 +1,12 @@
 """The live page in a real browser. It needs Chromium, and packages from PyPI, so `Tools/nightly` runs it."""
 
+import subprocess
 import time
 
 import pytest
 
-from harness.access import new_token
-from harness.gateway import API, Caller, SecureCluster, followers
+from harness.access import new_token, set_rules
+from harness.gateway import API, Caller, SecureCluster, followers, start_http
 from harness.ports import free_base
 from harness.proxy import PREFIX, Proxy
 from harness.timing import Timeout, wait_for
@@ -87,13 +88,79 @@ def test_new_lease_appears_without_a_reload(page, client):
 def test_lease_can_be_found_with_the_keyboard_and_revoked_with_a_reason(page, client):
     page.keyboard.press("/")
     page.keyboard.type("jobs/n")
-    wait_for(lambda: page.locator(".row:visible").count() == 2, 20, "the leases with the prefix")
+    wait_for(lambda: page.locator(".row:visible").count() == 2, 20, "the leases that match")
     page.locator("#leases").focus()
     page.keyboard.press("End")
     page.keyboard.press("Enter")
     shows(page, "#detail-name", "jobs/nightly")
     revoke_now(page, "a <b>reason</b>")
     assert client.get("jobs/nightly")["holders"] == [], "holders after revoke"
+
+
+def test_nodes_show_their_addresses_and_levels_and_the_server_its_version(cluster, page):
+    for node in cluster.running:
+        shows(page, f"#nodes li:nth-child({node.id})", node.client_address)
+        shows(page, f"#nodes li:nth-child({node.id})", "feature level 1")
+    version = wait_for(lambda: text(page, "#version"), 20, "the version")
+    assert version in subprocess.check_output([cluster.binary, "--version"], text=True)
+
+
+def test_search_finds_any_part_of_a_name_or_holder(page, client):
+    client.acquire("partitions/7", 3600.0, holder="Host-A (eu)")
+    for words, count, name in (("IGHT", 1, "nightly"), ("a (eu", 1, "partitions"), ("s/", 6, "web")):
+        page.fill("#search", words)
+        wait_for(
+            lambda words=words: page.evaluate("new URLSearchParams(location.hash.slice(1)).get('search')") == words, 20, words
+        )
+        shows(page, "#shown", f"{count} of 6")
+        shows(page, "#rows", name)
+    page.fill("#search", "host-b")
+    shows(page, "#leases", "No name or holder contains")
+    client.acquire("partitions/8", 3600.0, holder="host-b")
+    shows(page, "#rows", "host-b")
+    page.reload()
+    shows(page, "#shown", "1 of 7")
+
+
+@pytest.mark.timeout(240)
+def test_search_in_many_leases_reads_only_its_rows_again_and_can_load_the_rest(stage, browser):
+    cluster = start_http(stage)
+    load = ["--workload", "acquire", "--count", "51000", "--ttl", "1h", "--prefix", "many/"]
+    subprocess.run([cluster.binary, "bench", "--endpoints", cluster.endpoints, *load], check=True, timeout=150)
+    page, client = new_page(browser), cluster.client()
+    for number in range(150):
+        client.acquire(f"between/{number}", 3600.0)
+    for name in ("a/first", "c/second", "z/last"):
+        client.acquire(name, 3600.0, holder="needle")
+    page.goto(url(cluster.nodes[1]))
+    page.fill("#search", "needle")
+    shows(page, "#shown", "2 of the first 50,000", seconds=60)
+    requests = []
+    page.on("request", lambda request: "/leases?" in request.url and requests.append(request.url))
+    # Playwright reports requests only during one of its calls.
+    wait_for(lambda: text(page, "#rows") and sum("limit=1&" in url for url in requests) >= 4, 20, "two refreshes of both rows")
+    assert any("after=between" in url for url in requests) and not any("limit=1000" in url for url in requests)
+    page.fill("#search", "z/")
+    page.get_by_text("Load names that begin with z/").click()
+    shows(page, "#rows", "last")
+
+
+def test_restricted_client_sees_its_own_prefixes(stage, browser):
+    cluster = SecureCluster(stage)
+    set_rules(stage, cluster.admin, "client/worker hold jobs/\nclient/worker read services/\n")
+    for name in ("jobs/nightly", "services/web", "secret/plan"):
+        cluster.admin.value(None, "acquire", name, "--ttl", "10m")
+    page = new_page(browser, ignore_https_errors=True)
+    page.goto(f"https://{cluster.nodes[1].http_address}/")
+    page.fill("#secret", new_token(cluster.admin)[1])
+    page.press("#secret", "Enter")
+    shows(page, "#rows", "nightly")
+    assert [name.strip() for name in page.locator("#folders button").all_inner_texts()] == ["jobs/", "services/"]
+    page.locator("#folders button", has_text="services/").click()
+    shows(page, "#rows", "web")
+    cluster.admin.value(None, "acquire", "services/api", "--ttl", "10m")
+    shows(page, "#events", "services/api")
+    assert "secret/" not in text(page, "body")
 
 
 def test_page_shows_a_lost_leader_a_lost_majority_and_their_return(cluster, node, page):
@@ -103,19 +170,33 @@ def test_page_shows_a_lost_leader_a_lost_majority_and_their_return(cluster, node
     first.kill()
     shows(page, "#nodes", "does not answer")
     shows(page, "#health", "2 of 3 nodes")
+    shows(page, "#events", f"Node {first.id} does not answer")
+    shows(page, "#events", f"Node {cluster.leader().id} leads")
     second.kill()
     shows(page, "#health", "No leader")
     shows(page, "#rows", "worker")
+    shows(page, "#events", "The cluster has no leader")
+    shows(page, "#nodes", first.client_address)
     first.start()
     second.start()
     shows(page, "#health", "Healthy")
+    shows(page, "#events", f"Node {first.id} answers again")
+    assert "removed" not in text(page, "#events"), "a node that is down is still a member"
+    client = cluster.client()
+    for number in range(400):
+        client.acquire(f"busy/{number}", 60.0)
+    shows(page, "#events", "busy/399")
+    assert f"Node {first.id} does not answer" in text(page, "#events"), "busy leases have displaced the failure"
+    assert page.locator("#events li").count() <= 180, "events on the page"
 
 
 def test_page_links_to_other_nodes_while_its_own_is_down_and_then_continues(cluster, node, page):
     node.kill()
     shows(page, "#health", "Disconnected")
     assert page.locator("#notice a").count() == 2, "links to the other nodes"
+    shows(page, "#events", "lost its connection")
     node.start()
+    shows(page, "#events", "connected again")
     shows(page, "#health", "Healthy")
     cluster.client().acquire("jobs/north", 3600.0, holder="after the outage")
     shows(page, "#rows", "after the outage")

@@ -8,8 +8,10 @@ struct PageTests {
         #expect(text.split(whereSeparator: \.isWhitespace).count <= 900)
     }
 
-    @Test func singletonWorkerPageShowsTheWholeProgram() throws {
-        let page = try Repository.text("Sources/Leasehold/Leasehold.docc/SingletonWorker.md")
+    /// `Tests/EndToEnd/clients/test_examples.py` runs this program.
+    @Test(arguments: ["README.md", "Sources/Leasehold/Leasehold.docc/SingletonWorker.md"])
+    func pageShowsTheWholeWorker(file: String) throws {
+        let page = try Repository.text(file)
         let program = try Repository.text("Tools/examples/worker/main.swift")
         #expect(page.contains("```swift\n\(program)```\n"))
     }

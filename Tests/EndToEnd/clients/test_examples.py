@@ -2,12 +2,14 @@
 
 import os
 import signal
+import subprocess
 import time
 
 import pytest
 
 from harness import processes
 from harness.cluster import Cluster
+from harness.command_line import CommandLine
 from harness.timing import boot_time, say, wait_for
 
 
@@ -21,11 +23,11 @@ def cluster(module_stage):
 class Program:
     """A running example and its output."""
 
-    def __init__(self, cluster, *words, product="leasehold-examples"):
+    def __init__(self, cluster, *words, product="leasehold-examples", before=()):
         self.path = f"{cluster.directory}/{'-'.join(words[:1])}-{time.monotonic_ns()}"
         binary = f"{os.path.dirname(cluster.binary)}/{product}"
         self.process = processes.start(
-            [binary, *words],
+            [*before, binary, *words],
             stdout=open(self.path, "wb"),
             stderr=open(f"{self.path}.log", "wb"),
             env=dict(os.environ, LEASE_ENDPOINTS=cluster.endpoints),
@@ -152,3 +154,29 @@ def test_worker_releases_its_lease_at_sigterm(stage, cluster, line):
         program.end()
     assert holder() is None, "the holder after both workers have stopped"
     say(f"worker: another one continued {took:.1f} s after a SIGTERM (TTL 15 s)")
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(240)
+def test_worker_survives_an_outage_that_outlasts_its_ttl(stage):
+    """The worker also starts before its cluster."""
+    cluster = Cluster(stage, "outage", nodes=1)
+    worker = Program(cluster, product="leasehold-worker", before=["stdbuf", "--output=L"])
+    line = CommandLine(cluster.binary, cluster.endpoints)
+
+    def token():
+        assert worker.process.poll() is None, "the worker has exited"
+        return next((int(holder["token"]) for holder in line.value(None, "get", "workers/invoices")["holders"]), 0)
+
+    cluster.start()
+    first = wait_for(token, 30, "the worker holds the lease")
+    cluster.nodes[1].kill()
+    # Longer than the TTL of 15 s and one request timeout of 10 s.
+    with pytest.raises(subprocess.TimeoutExpired):
+        worker.process.wait(timeout=28)
+    cluster.start()
+    wait_for(lambda: token() > first, 60, "the worker holds the lease again")
+    second = token()
+    wait_for(lambda: worker.said(f"under token {second}"), 30, "work under the new token")
+    worker.end()
+    assert line.value(None, "history", "workers/invoices")[0]["reason"] == "released"

@@ -1,0 +1,92 @@
+"""The shell examples of the README and of the page on HTTP, as printed. They need the default ports of `dev`."""
+
+import json
+import os
+import pathlib
+import re
+
+import pytest
+
+from harness import processes
+from harness.command_line import Dev
+from harness.paths import TOP
+from harness.timing import wait_for
+
+README, HTTP_PAGE = TOP / "README.md", TOP / "Tools/manual/clients/http.md"
+#: A person reads and types between two commands.
+MINIMUM_TTL_MS = 600_000
+#: All that Debian's cron sets, apart from HOME and the variables of the crontab.
+CRON_ENVIRONMENT = {"LOGNAME": "ana", "PATH": "/usr/bin:/bin", "SHELL": "/bin/sh"}
+
+
+@pytest.fixture
+def home(namespace, stage):
+    """The home of a user who runs `dev`. Its folder `leasehold` stands for the repository after the build."""
+    home = pathlib.Path(stage.directory)
+    (home / "leasehold/.build/release").mkdir(parents=True)
+    (home / "leasehold/.build/release/leasehold").symlink_to(stage.binary)
+    Dev(stage.binary, 3, 7400, str(home))
+    for port in (7601, 7602):
+        probe = ["curl", "--fail", "--noproxy", "*", f"127.0.0.1:{port}/readyz"]
+        wait_for(lambda probe=probe: processes.run(probe, 10)[0] == 0, 30, "a node that is ready", interval=0.1)
+    return home
+
+
+def block(page, words):
+    """The only block of code on the page that contains the words."""
+    [found] = [text for text in re.findall(r"```\w+\n(.*?)```", page.read_text(encoding="utf-8"), re.DOTALL) if words in text]
+    return found
+
+
+def terminal(home, script):
+    """Runs commands in a new shell in the repository. The last one must succeed. Returns all that they print."""
+    environment = {"HOME": str(home), "PATH": os.defpath}
+    status, output, _ = processes.run(["bash", "-c", f"exec 2>&1\n{script}"], 60, env=environment, cwd=home / "leasehold")
+    assert status == 0, output
+    return output
+
+
+def without_numbers(text):
+    """Replaces IDs and durations."""
+    return re.sub(r"(?<= )\d[\dhms.]*", "N", text)
+
+
+def test_first_session_prints_what_the_readme_shows(home):
+    lines = block(README, "$ leasehold").splitlines(keepends=True)
+    script = "".join(line.removeprefix("$ ") for line in lines if line.startswith("$ "))
+    shown = "".join(line for line in lines if not line.startswith("$ "))
+    # The second session has another claim ID.
+    for _ in range(2):
+        output = terminal(home, script)
+        assert without_numbers(output) == without_numbers(shown)
+        assert re.search(r"for another (\d+)m", output), "the lease must leave minutes for typing"
+
+
+@pytest.mark.parametrize("page", [README, HTTP_PAGE], ids=["readme", "http"])
+def test_curl_lines_acquire_renew_and_release(home, page):
+    for _ in range(2):
+        renewed, released = responses(terminal(home, block(page, "$api/acquire")))
+        assert renewed["ttl_ms"] >= MINIMUM_TTL_MS
+        assert (released["claim"], released["released"]) == (renewed["claim"], True)
+
+
+def responses(output):
+    """The JSON objects between the progress meters, which curl prints if its output is no terminal."""
+    return [json.loads(text) for text in re.findall(r"\{.*\}", output)]
+
+
+def test_curl_lines_renew_the_claim_of_an_acquire_that_does_not_block(home):
+    [renewed] = responses(terminal(home, block(HTTP_PAGE, '"block": false')))
+    assert renewed["token"] and renewed["ttl_ms"] >= MINIMUM_TTL_MS
+
+
+def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
+    terminal(home, block(README, "install -D"))
+    *settings, entry = block(README, "* * *").splitlines()
+    environment = CRON_ENVIRONMENT | {"HOME": str(home)} | dict(setting.split("=", 1) for setting in settings)
+    command = entry.split(maxsplit=5)[5]
+    assert "%" not in command, "cron ends a command at a percent sign"
+    for _ in range(2):
+        # cron would send any output as mail.
+        assert processes.run(["/bin/sh", "-c", command], 60, env=environment, cwd=home) == (0, "", "")
+    assert len((home / "report.log").read_text().splitlines()) == 1, "runs of the command"

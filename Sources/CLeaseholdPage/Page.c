@@ -15,5 +15,5 @@ const size_t leasehold_page_size = sizeof page;
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
     "script-src 'sha256-GzPdElc2HmD29SH95p4eAbRFcZj9ra8MgfRn2DTccjE='; "
-    "style-src 'sha256-NIxQEo+lznkloC38T/jeg+f88ZW/q2x7sDbvPZpB3u4='; "
+    "style-src 'sha256-2BQ6jEj6RrKge/kORljQ/k55gpUcUidY9R2fEOG4IRw='; "
     "require-trusted-types-for 'script'; trusted-types 'none'";

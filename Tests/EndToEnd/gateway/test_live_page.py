@@ -79,6 +79,13 @@ def test_names_are_shown_as_text(page):
     assert "\u202e" not in text(page, "#rows"), "a character that reverses text is replaced"
 
 
+def test_tokens_of_16_digits_are_shown_in_full(page):
+    cells = page.locator("#rows .token").evaluate_all(
+        "all => all.map(one => [one.textContent, one.scrollWidth <= one.clientWidth])"
+    )
+    assert {(len(token), fits) for token, fits in cells if token} == {(16, True)}
+
+
 def test_new_lease_appears_without_a_reload(page, client):
     client.acquire("jobs/later", 3600.0, holder="somebody")
     shows(page, "#events", "jobs/later")

@@ -69,6 +69,8 @@ int32_t leasehold_spawn(const leasehold_spawn_options *options) {
     fcntl(report[0], F_SETFD, FD_CLOEXEC);
     fcntl(report[1], F_SETFD, FD_CLOEXEC);
 #endif
+    // If this process was started with the signal ignored, the exit status of the child would be lost.
+    if (leasehold_is_ignored(SIGCHLD)) signal(SIGCHLD, SIG_DFL);
     pid_t parent = getpid();
     pid_t child = fork();
     if (child == 0) exec_child(options, parent, report[1]);

@@ -61,5 +61,10 @@ def test_unusable_file_is_refused(binary, path):
     assert f"configuration file {path}" in CommandLine(binary, "").failure(64, "usage", "serve", "--config", path)["message"]
 
 
+def test_variable_with_invalid_bytes_is_refused(binary):
+    error = CommandLine(binary, "", LEASE_DATA=os.fsdecode(b"/srv/\xff")).failure(64, "usage", "serve")
+    assert error["message"].startswith("LEASE_DATA: ") and "not valid UTF-8" in error["message"]
+
+
 def test_other_commands_ignore_the_variables_of_servers(binary):
     assert CommandLine(binary, "", LEASE_CONFIG="/nowhere", LEASE_INSECURE="maybe").run("version")[0] == 0

@@ -43,12 +43,17 @@ def backups(stage):
 def test_follower_with_tls_saves_a_backup_that_restores_the_last_change(stage, backups):
     old = SecureCluster(stage, backup_dir=backups, backup_every="1s", backup_keep=1000)
     leader = old.start()
-    # No lease is held, so no later entry follows this change.
-    old.admin.value(None, "settings", "set", "tenures-per-lease", "7")
-    old.agree()
+    # The second change records the commit of the first. No lease is held, so no later entry follows it.
+    for value in ("6", "7"):
+        old.admin.value(None, "settings", "set", "tenures-per-lease", value)
+    index, _ = old.agree()
     follower = next(node for node in old.running if node is not leader)
-    # The next backup may have begun already.
-    file = saved(follower, len(log_lines(follower, "backup_saved")) + 2)[-1]
+
+    def current():
+        file = saved(follower)[-1]
+        return old.admin.value(None, "snapshot", "inspect", str(file))["last"] >= index and file
+
+    file = wait_for(current, 60, "a backup with the last entry", 0.3)
     old.destroy()
     assert file.stat().st_mode & 0o777 == 0o600, "mode of a backup"
     new = Cluster(stage, "new", nodes=1)
@@ -81,6 +86,12 @@ def test_retention_spares_the_backups_of_an_earlier_cluster(stage, backups):
     first, _ = saved(node, 2)[:2]
     assert not first.exists(), "the obsolete backup was not deleted"
     assert earlier and earlier <= set(backups.iterdir()), "backups of the earlier cluster"
+
+
+def test_node_that_inherits_an_ignored_sigchld_sees_its_backups_succeed(stage, backups):
+    node = Cluster(stage, "ignoring", nodes=1, backup_dir=backups, backup_every="1s").nodes[1]
+    node.start(before=["env", "--ignore-signal=CHLD"])
+    saved(node)
 
 
 def test_restart_continues_the_schedule_and_the_metric(stage, backups):

@@ -38,6 +38,10 @@ package struct ConfiguredFlags: Sendable {
         for flag in flags where given.text(flag.name) == nil && !given.has(flag.name) {
             settings += setting(of: flag).map { [$0] } ?? inFile.filter { $0.flag.name == flag.name }
         }
+        // Decoding replaces invalid bytes. A node would begin with an empty directory of a similar name.
+        for setting in settings where setting.value.unicodeScalars.contains("\u{FFFD}") {
+            throw CommandError(.usage, "\(setting.origin): '\(setting.value)' is not valid UTF-8")
+        }
         for setting in settings where setting.flag.placeholder == nil && !["true", "false"].contains(setting.value) {
             throw CommandError(
                 .usage, "\(setting.origin): \(setting.flag.name) takes true or false, not '\(setting.value)'")

@@ -91,7 +91,9 @@ struct BackupThread: Sendable {
     /// Saves a backup, and then deletes obsolete ones.
     private mutating func attempt() throws(CommandError) {
         try waitUntilReady()
-        let (series, now) = (try findSeries(), SystemClocks.now)
+        // The name must have a time at which the node was ready, even if the volume takes hours to list the series.
+        let now = SystemClocks.now
+        let series = try findSeries()
         guard schedule.isDue(at: now) else { return }
         remove(series.leftovers)
         let path = "\(directory)/\(series.nextName(at: now.wall))"

@@ -258,6 +258,13 @@ int32_t leasehold_stop_group(void);
 // Opens closed standard streams, so that no later descriptor gets their numbers.
 void leasehold_reserve_standard_streams(void);
 
+// Sends a datagram to a Unix socket: a path, or @ and an abstract name. Waits for at most a second.
+int32_t leasehold_notify(const char *path, const char *state);
+// Returns 1 if the descriptor is the stream that JOURNAL_STREAM names.
+int32_t leasehold_is_journal(int32_t descriptor);
+// Copies the commit of a packaged build, at most 64 bytes. Other builds have zeros.
+void leasehold_build_commit(char *buffer, size_t capacity);
+
 // The controlling terminal and its foreground process group.
 int32_t leasehold_terminal_open(void);
 int32_t leasehold_terminal_group(int32_t terminal);

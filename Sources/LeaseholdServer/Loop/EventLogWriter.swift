@@ -10,8 +10,15 @@ package struct EventLogWriter: Sendable {
     /// does not keep up, the line is dropped, because a terminal must not block a node.
     package func write(_ line: LogLine) {
         let time = Self.timestamp(SystemClocks.wall.rawValue)
+        let priority: StandardStream.Priority =
+            switch line.level {
+            case .info: .info
+            case .warning: .warning
+            case .error: .error
+            }
+        let prefix = StandardStream.error.journalPrefix(priority)
         StandardStream.error.writeNonblocking(
-            "\(time) \(line.level.rawValue) \(line.event) \(printable(line.message))\n")
+            "\(prefix)\(time) \(line.level.rawValue) \(line.event) \(printable(line.message))\n")
     }
 
     /// Formats a wall-clock time in nanoseconds as RFC 3339, in UTC with milliseconds.

@@ -58,6 +58,7 @@ package struct Server: ~Copyable {
     /// Runs a node. Returns after it was asked to stop.
     package static func run(_ configuration: ServerConfiguration) throws(ServerError) {
         var server = try open(configuration)
+        ServiceNotification.ready.send()
         try server.runLoop()
     }
 
@@ -79,7 +80,7 @@ package struct Server: ~Copyable {
         metricsReceiver = configuration.publishMetrics
         takeRefusedCallers = configuration.takeRefusedCallers
         signalPolicy = SignalPolicy(
-            hasTerminal: ControllingTerminal() != nil, canReload: certificates != nil || audit != nil)
+            hasTerminal: SignalPolicy.dependsOnTerminal, canReload: certificates != nil || audit != nil)
     }
 
     private static func open(_ configuration: ServerConfiguration) throws(ServerError) -> Server {

@@ -38,6 +38,14 @@ package struct SignalPolicy: Hashable, Sendable {
         [.terminate, .interrupt, .user1, .user2] + (SignalQueue.isIgnored(.hangUp) ? [] : [.hangUp])
     }
 
+    /// Whether SIGHUP means that the terminal is closing. Under systemd, it always asks for a reload.
+    static var dependsOnTerminal: Bool { ServiceNotification.socket == nil && ControllingTerminal() != nil }
+
+    /// Keeps a request for a reload from ending the process. The signal stays pending until a queue takes it.
+    package static func blockReloadSignal() {
+        if !dependsOnTerminal { _ = try? SignalQueue([.hangUp]) }
+    }
+
     package func response(to signal: Signal) -> Response {
         switch signal {
         case .hangUp where !hasTerminal && canReload: .reload

@@ -24,6 +24,19 @@ package struct StandardStream: Sendable {
         return bytes
     }
 
+    /// The priorities of syslog(3) that Leasehold uses.
+    package enum Priority: Int {
+        case error = 3
+        case warning = 4
+        case info = 6
+    }
+
+    /// The prefix that gives a line its priority in the journal of systemd. Empty if the stream leads elsewhere: child
+    /// processes inherit `JOURNAL_STREAM` even if their output is redirected.
+    package func journalPrefix(_ priority: Priority) -> String {
+        leasehold_is_journal(descriptor) == 1 ? "<\(priority.rawValue)>" : ""
+    }
+
     /// Writes all of the text. Returns false if that fails.
     @discardableResult
     package func write(_ text: String) -> Bool {

@@ -59,6 +59,19 @@ package enum CurrentProcess {
         _ = unsafe leasehold_set_environment(name, value)
     }
 
+    /// The commit that a packaged program was built from. Nil in other builds.
+    package static var buildCommit: String? {
+        var commit = [CChar](repeating: 0, count: 65)
+        unsafe leasehold_build_commit(&commit, commit.count - 1)
+        return commit[0] == 0 ? nil : decodeCString(commit)
+    }
+
+    /// Sends a state to the socket of systemd, within a second. Returns the error if that fails.
+    package static func notify(_ state: String, socket: String) -> Errno? {
+        let result = unsafe leasehold_notify(socket, state)
+        return result < 0 ? Errno(rawValue: -result) : nil
+    }
+
     /// Opens closed standard streams, so that no later descriptor is mistaken for one of them. Child processes find
     /// them closed, as this process did.
     package static func reserveStandardStreams() { leasehold_reserve_standard_streams() }

@@ -55,7 +55,9 @@ package struct Output: Sendable {
     }
 
     /// Writes an error to standard error: a line for people and, unless the format is `table`, one of JSON.
-    package func write(_ failure: CommandError) { StandardStream.error.write(render(failure)) }
+    package func write(_ failure: CommandError) {
+        StandardStream.error.write(StandardStream.error.journalPrefix(.error) + render(failure))
+    }
 
     /// Formats an error as ``write(_:)`` writes it.
     package func render(_ failure: CommandError) -> String {

@@ -24,6 +24,8 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: "leasehold gateway --endpoints 127.0.0.1:7401,7402,7403 --listen-http 127.0.0.1:7700"
     ) { (arguments) throws(CommandError) -> Int32 in
+        // A gateway finds new certificates by itself.
+        SignalPolicy.blockReloadSignal()
         guard let endpoint = try arguments.endpoint("listen-http") else {
             throw CommandError(.usage, "--listen-http is missing")
         }
@@ -59,7 +61,12 @@ extension Subcommand {
         do throws(SystemError) {
             let signals = try SignalQueue([.interrupt, .terminate])
             try gateway.watch(signals)
-            try gateway.run { () throws(SystemError) in try signals.next() == nil }
+            ServiceNotification.ready.send()
+            try gateway.run { () throws(SystemError) in
+                guard try signals.next() != nil else { return true }
+                ServiceNotification.stopping.send()
+                return false
+            }
         } catch { throw CommandError(error) }
         return 0
     }

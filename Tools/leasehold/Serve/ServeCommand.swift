@@ -80,6 +80,7 @@ extension Subcommand {
         example: "leasehold serve --id 1 --data /tmp/leasehold-one --listen-client 127.0.0.1:7801 "
             + "--listen-peer 127.0.0.1:7901 --cluster 1=127.0.0.1:7901/127.0.0.1:7801"
     ) { (arguments) throws(CommandError) -> Int32 in
+        SignalPolicy.blockReloadSignal()
         var configuration = try configuration(arguments)
         let backups = try BackupThread(arguments, for: configuration)
         if let text = arguments.text("join") {

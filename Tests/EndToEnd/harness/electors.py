@@ -7,8 +7,14 @@ from harness import paths
 from harness.packages import BUILD, install
 
 SOURCES = paths.PROGRAMS / "electors"
-#: Debian 13 has client-go 0.32, the first version that sends protobuf.
-DEBIAN = "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian trixie main\n"
+
+
+def package_source():
+    """Debian 13 at this machine's mirror. It has client-go 0.32, the first version that sends protobuf."""
+    words = ["apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"]
+    mirrors = subprocess.run(words, capture_output=True, text=True, check=True).stdout.split()
+    assert mirrors, "apt knows no mirror of Debian: run apt-get update"
+    return f"deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] {mirrors[0]} trixie main\n"
 
 
 def unpack_client_go():
@@ -17,7 +23,7 @@ def unpack_client_go():
     if not (folder / "ready").exists():
         for name in ("lists/partial", "archives/partial"):
             (folder / name).mkdir(parents=True, exist_ok=True)
-        (folder / "sources.list").write_text(DEBIAN)
+        (folder / "sources.list").write_text(package_source())
         (folder / "status").touch()
         apt = ["apt-get", "-qq"] + [
             f"-oDir::{setting}"

@@ -43,7 +43,7 @@ extension Subcommand {
             machine runs it. A success counts for three quarters of PERIOD, starting with the request for the lease. If
             a success cannot be recorded, the command runs again, so it must tolerate a second run:
 
-              0 3 * * *  /usr/local/bin/leasehold run cron/report --once-per 24h -- /usr/local/bin/report
+              0 3 * * *  /usr/bin/leasehold run cron/report --once-per 24h -- /usr/local/bin/report
 
             With --record, LEASE_RECORD is the path of a file with the record of the lease, for example how far the
             last run got. If the command exits with 0, a changed file is saved in the same step as the release, and a

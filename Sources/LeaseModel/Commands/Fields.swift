@@ -43,14 +43,19 @@ extension [UInt8] {
     /// Appends the two-byte lengths of texts, then the texts.
     mutating func append(prefixedTexts texts: String...) {
         for text in texts { append(uint16: UInt16(clamping: text.utf8.count)) }
-        for text in texts { append(contentsOf: text.utf8.prefix(Int(UInt16.max))) }
+        for text in texts { append(startOf: text) }
     }
 
     /// Appends a text with a two-byte length prefix.
     package mutating func append(prefixedText text: String) {
-        let utf8 = text.utf8.prefix(Int(UInt16.max))
-        append(uint16: UInt16(utf8.count))
-        append(contentsOf: utf8)
+        append(uint16: UInt16(clamping: text.utf8.count))
+        append(startOf: text)
+    }
+
+    /// Appends at most 65,535 bytes of a text. A slice of `utf8` would be copied byte by byte.
+    mutating func append(startOf text: String) {
+        var text = text
+        text.withUTF8 { unsafe append(bytes: $0.span.bytes.extracting(first: Int(UInt16.max))) }
     }
 
     /// Appends bytes with a two-byte length prefix.

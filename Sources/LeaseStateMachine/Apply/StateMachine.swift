@@ -204,7 +204,10 @@ package struct StateMachine: Sendable {
     private mutating func executeOnce(
         _ command: borrowing CommandView, into output: inout ApplyOutput
     ) throws(UnsupportedCommandError) -> Outcome {
-        if case .renew(let renewals) = command.operation { return renew(renewals, into: &output) }
+        // The kind is one byte. A match against the operation has to gather its tag from a large payload.
+        if command.kind == .renew, case .renew(let renewals) = command.operation {
+            return renew(renewals, into: &output)
+        }
         let owner: InstanceSlot?
         switch deduplicate(command, into: &output) {
         case .answered(let outcome): return outcome
@@ -219,12 +222,10 @@ package struct StateMachine: Sendable {
     private mutating func execute(
         _ command: borrowing CommandView, into output: inout ApplyOutput
     ) throws(UnsupportedCommandError) -> Outcome {
-        var changed = settings
+        var changed: Settings?
         // Checked first, because an unknown setting must stop the node instead of being refused.
-        if case .settings(let changes) = command.operation {
-            changed =
-                try changes.applied(to: settings, by: command.header.request.instance, knownLevel: knownLevel)
-                ?? settings
+        if command.kind == .settings, case .settings(let changes) = command.operation {
+            changed = try changes.applied(to: settings, by: command.header.request.instance, knownLevel: knownLevel)
         }
         if let error = command.validationError(under: settings, knownLevel: knownLevel) { return .refused(error) }
         if !skipsAuthorization, let error = authorizationError(for: command) {
@@ -239,7 +240,7 @@ package struct StateMachine: Sendable {
         case .cancel(let request): return cancel(request, by: principal, into: &output)
         case .update(let request): return update(request, by: principal, into: &output)
         case .settings:
-            settings = changed
+            settings = changed ?? settings
             return .settingsChanged
         case .forceEnd(let end): return forceEnd(end, by: principal, into: &output)
         case .transfer(let request): return transfer(request, by: principal, into: &output)

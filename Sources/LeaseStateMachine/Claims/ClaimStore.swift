@@ -5,6 +5,8 @@ internal import LeaseholdBase
 ///
 /// A held lease with a name of 25 bytes and a label of 20 bytes takes about 270 bytes.
 struct ClaimStore: Sendable {
+    /// Makes the type address-only. Swift otherwise copies its 1,000 bytes to the stack for each call that borrows it.
+    private let addressOnlyMarker: (any Sendable)? = nil
     var leases = Table<LeaseRow>()
     var queues = Table<QueueRow>()
     var claims = Table<ClaimRow>()

@@ -58,6 +58,8 @@ struct RequestRow: BitwiseCopyable, Sendable {
 /// The stored outcomes that make requests take effect exactly once (Ongaro's thesis, section 6.3). For each client
 /// instance: its lowest unanswered request, and the outcomes of this and later requests.
 struct RequestStore: Sendable {
+    /// Avoids copies of the store, as in ``ClaimStore``.
+    private let addressOnlyMarker: (any Sendable)? = nil
     var instances = Table<InstanceRow>()
     var requests = Table<RequestRow>()
     var texts = ByteArena()

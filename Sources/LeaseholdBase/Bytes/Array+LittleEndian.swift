@@ -11,6 +11,7 @@ extension [UInt8] {
 
     /// Appends borrowed bytes.
     @inlinable public mutating func append(bytes: RawSpan) {
+        guard bytes.byteCount > 0 else { return }
         unsafe bytes.withUnsafeBytes { source in unsafe append(contentsOf: source) }
     }
 

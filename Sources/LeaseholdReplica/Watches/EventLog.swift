@@ -71,12 +71,12 @@ struct EventLog: Sendable {
     ///
     /// This may discard earlier events of the same entry: one entry can end more claims than the log has room for.
     mutating func append(_ ordinal: Int, of output: borrowing ApplyOutput, at stamp: EntryStamp) {
-        let maxBytes = WatchedEvent.maxBytes(of: output.events[ordinal], in: output)
+        let event = output.events[ordinal]
+        let maxBytes = WatchedEvent.maxBytes(of: event, in: output)
         if newer.bytes.count + maxBytes > pageBytes, !newer.starts.isEmpty { rotatePages() }
         newer.starts.append(UInt32(newer.bytes.count))
         let position = EventPosition(index: stamp.index, ordinal: UInt32(ordinal))
-        WatchedEvent.encode(
-            output.events[ordinal], of: output, at: position, wallTime: stamp.wallTime, into: &newer.bytes)
+        WatchedEvent.encode(event, of: output, at: position, wallTime: stamp.wallTime, into: &newer.bytes)
     }
 
     /// Discards everything, because a snapshot has replaced the state. The events that led to it are not known here.

@@ -84,8 +84,11 @@ extension Replica {
     /// The message comes from the node with which the client renews: the leader, or a follower that forwards its
     /// requests. If it is lost, the client learns of the grant with its next renewal.
     private mutating func notifyGrantedClients() {
-        for event in turn.applyOutput.events {
-            guard event.kind == .granted, event.token.rawValue != event.claimID.rawValue,
+        // By index, because a copy of each event is expensive, and most are not grants after a wait.
+        for index in turn.applyOutput.events.indices
+        where turn.applyOutput.events[index].token.rawValue != turn.applyOutput.events[index].claimID.rawValue {
+            let event = turn.applyOutput.events[index]
+            guard event.kind == .granted,
                 let connection = sessions.connection(of: event.client),
                 let session = sessions[connection], raft.isLeader || session.usesForwarding
             else { continue }

@@ -57,13 +57,18 @@ package struct WatchedEvent: Hashable, Sendable {
         note: EndNote?, at position: EventPosition, wallTime: WallTime, into bytes: inout [UInt8]
     ) {
         let start = bytes.count
-        // The lower two bytes are for the size, which is not known yet.
-        bytes.append(uint32: UInt32(kind.number) << 16 | UInt32(kind.reason) << 24)
-        position.encode(into: &bytes)
-        bytes.append(uint64: wallTime.rawValue)
-        bytes.append(uint64: claim.rawValue)
-        bytes.append(uint64: token.rawValue)
-        bytes.append(UInt8(truncatingIfNeeded: name.byteCount))
+        // One append for the fixed fields, because every node does this for every event. The size follows at the end.
+        bytes.append(contentsOf: repeatElement(0, count: nameOffset + 1))
+        unsafe bytes.withUnsafeMutableBytes { buffer in
+            unsafe buffer[start + 2] = kind.number
+            unsafe buffer[start + 3] = kind.reason
+            unsafe buffer.storeBytes(of: position.index.rawValue.littleEndian, toByteOffset: start + 4, as: UInt64.self)
+            unsafe buffer.storeBytes(of: position.ordinal.littleEndian, toByteOffset: start + 12, as: UInt32.self)
+            unsafe buffer.storeBytes(of: wallTime.rawValue.littleEndian, toByteOffset: start + 16, as: UInt64.self)
+            unsafe buffer.storeBytes(of: claim.rawValue.littleEndian, toByteOffset: start + 24, as: UInt64.self)
+            unsafe buffer.storeBytes(of: token.rawValue.littleEndian, toByteOffset: start + 32, as: UInt64.self)
+            unsafe buffer[start + nameOffset] = UInt8(truncatingIfNeeded: name.byteCount)
+        }
         bytes.append(bytes: name)
         bytes.append(UInt8(truncatingIfNeeded: holder.byteCount))
         bytes.append(bytes: holder)

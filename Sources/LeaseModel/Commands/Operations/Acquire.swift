@@ -144,8 +144,6 @@ extension Acquire {
     }
 
     func encode(into bytes: inout [UInt8]) {
-        let name = name.utf8.prefix(Int(UInt16.max))
-        let holder = holder.utf8.prefix(Int(UInt16.max))
         let value = value.prefix(Int(UInt16.max))
         bytes.append(duration: ttl)
         bytes.append(uint64: wait.encoded)
@@ -153,11 +151,11 @@ extension Acquire {
         bytes.append(uint32: capacity)
         let terms = budget.map { PackedBudgetRule($0) }
         bytes.append((terms?.kind.rawValue ?? 0) | (oncePer == nil ? 0 : AcquireView.hasPeriod))
-        bytes.append(uint16: UInt16(name.count))
-        bytes.append(uint16: UInt16(holder.count))
+        bytes.append(uint16: UInt16(clamping: name.utf8.count))
+        bytes.append(uint16: UInt16(clamping: holder.utf8.count))
         bytes.append(uint32: UInt32(value.count))
-        bytes.append(contentsOf: name)
-        bytes.append(contentsOf: holder)
+        bytes.append(startOf: name)
+        bytes.append(startOf: holder)
         bytes.append(contentsOf: value)
         if let terms, let budget {
             terms.encodeAmountAndMember(into: &bytes)

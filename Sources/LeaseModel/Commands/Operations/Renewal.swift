@@ -86,13 +86,11 @@ extension [Renewal] {
     func encode(into bytes: inout [UInt8]) {
         bytes.append(uint16: UInt16(clamping: count))
         for renewal in prefix(Int(UInt16.max)) {
-            let name = renewal.name.utf8.prefix(Int(UInt16.max))
-            let principal = renewal.principal.utf8.prefix(Int(UInt16.max))
             bytes.append(uint64: renewal.claimID.rawValue)
-            bytes.append(uint16: UInt16(name.count))
-            bytes.append(uint16: UInt16(principal.count))
-            bytes.append(contentsOf: name)
-            bytes.append(contentsOf: principal)
+            bytes.append(uint16: UInt16(clamping: renewal.name.utf8.count))
+            bytes.append(uint16: UInt16(clamping: renewal.principal.utf8.count))
+            bytes.append(startOf: renewal.name)
+            bytes.append(startOf: renewal.principal)
         }
     }
 }

@@ -190,6 +190,27 @@ struct MachineTrapTests {
         #expect(log.violations == [])
     }
 
+    /// Later requests are removed only after the lowest one is answered, so it would wait for them in vain.
+    @Test(arguments: [SettingKey.requestsPerInstance, .requests])
+    func trap51_laterRequestsDoNotKeepOutTheLowestUnanswered(limit: SettingKey) {
+        var settings = Settings.initial
+        if limit == .requests { settings.requests = 2 } else { settings.requestsPerInstance = 2 }
+        var log = TestLog(settings: settings)
+        func command(_ sequence: UInt64, lowest: UInt64) -> Command {
+            Command(
+                RequestHeader(request: .of(1, sequence), lowestUnanswered: RequestSequence(lowest), newestSeen: .zero),
+                .acquire(Acquire(name: "n\(sequence)", holder: "h", ttl: .seconds(10))))
+        }
+        #expect(log.apply(command(3, lowest: 1)) == granted(1))
+        #expect(log.apply(command(4, lowest: 1)) == granted(2))
+        #expect(log.apply(command(2, lowest: 1)) == .refused(.overloaded))
+        #expect(log.apply(command(1, lowest: 1)) == granted(4))
+        #expect(log.apply(command(2, lowest: 2)) == granted(5))
+        #expect(log.machine.requestCount == 3, "the limit is exceeded by one at most")
+        #expect(log.apply(command(5, lowest: 2)) == .refused(.overloaded))
+        #expect(log.violations == [])
+    }
+
     @Test func trap53_wallClockStepsDoNotAffectExpiration() throws {
         var steady = StateMachine()
         var stepping = StateMachine()

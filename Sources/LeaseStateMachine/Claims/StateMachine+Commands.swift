@@ -187,9 +187,8 @@ extension StateMachine {
         guard instance != nil || mayStoreRequests(of: principal) else {
             return .refused(.denied(principal: Text.string(principal), .hold, name: Text.string(command.name)))
         }
-        guard instance.map({ hasRoomForRequest(of: $0) }) ?? hasRoomForInstanceWithRequest(of: principal) else {
-            return refuseOverloaded()
-        }
+        let hasRoom = instance.map { hasRoomForRequest(target.sequence, of: $0) }
+        guard hasRoom ?? hasRoomForInstanceWithRequest(of: principal) else { return refuseOverloaded() }
         #if PLANTED_BUGS
         if planted(.cancelForgotten) { return .cancelled(.remembered) }
         #endif

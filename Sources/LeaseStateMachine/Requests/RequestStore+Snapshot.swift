@@ -151,7 +151,7 @@ extension SnapshotLoader {
         guard sequence > lastSequence, sequence >= owner.lowestUnanswered else {
             throw SnapshotItemError("requests are out of order")
         }
-        guard UInt64(owner.requestCount) < SettingKey.requestsPerInstance.range.upperBound + Limits.operatorReserve
+        guard UInt64(owner.requestCount) <= SettingKey.requestsPerInstance.range.upperBound + Limits.operatorReserve
         else {
             throw SnapshotItemError("instance has more requests than any setting allows")
         }

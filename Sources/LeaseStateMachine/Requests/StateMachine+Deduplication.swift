@@ -58,7 +58,8 @@ extension StateMachine {
         }
         let owner = instance ?? requestStore.addInstance(id.instance, of: principal, at: logTime)
         requestStore.recordContact(with: owner, at: logTime, lowestUnanswered: command.header.lowestUnanswered)
-        return hasRoomForRequest(of: owner, reserve: reserve) ? .new(owner: owner) : acceptWithoutStoring(command)
+        guard hasRoomForRequest(id.sequence, of: owner, reserve: reserve) else { return acceptWithoutStoring(command) }
+        return .new(owner: owner)
     }
 
     /// Decides about a new command whose outcome cannot be stored.
@@ -75,10 +76,16 @@ extension StateMachine {
     }
 
     /// Whether another request of a client instance can be stored.
-    func hasRoomForRequest(of owner: InstanceSlot, reserve: UInt64 = 0) -> Bool {
-        UInt64(requestStore.instances[owner].requestCount) < settings.requestsPerInstance + reserve
+    ///
+    /// Stored requests are removed only when the client's lowest unanswered request has been answered. So that request
+    /// must not wait for the room of later ones, and may exceed the limits: by one for each instance that stores others.
+    func hasRoomForRequest(_ sequence: RequestSequence, of owner: InstanceSlot, reserve: UInt64 = 0) -> Bool {
+        let count = UInt64(requestStore.instances[owner].requestCount)
+        let isWithinLimits =
+            count < settings.requestsPerInstance + reserve
             && UInt64(requestStore.requests.count) < settings.requests + reserve
             && requestStore.requestCount(ofOwnerOf: owner) < Limits.principalShare(of: settings.requests) + reserve
+        return isWithinLimits || count > 0 && sequence == requestStore.instances[owner].lowestUnanswered
     }
 
     /// Whether a new client instance of a principal can be stored.

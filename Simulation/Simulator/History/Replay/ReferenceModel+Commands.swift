@@ -242,7 +242,7 @@ extension ReferenceModel {
             return .refused(.denied(principal: principal, .hold, name: cancel.name))
         }
         guard known != nil || hasInstanceCapacity(of: principal),
-            hasRequestCapacity(for: cancel.target.instance, principal)
+            hasRequestCapacity(for: cancel.target, principal)
         else { return .refused(.overloaded) }
         recordContact(of: cancel.target.instance, principal, lowestUnanswered: RequestSequence(0))
         recordRequest(cancel.target, principal, .undone)

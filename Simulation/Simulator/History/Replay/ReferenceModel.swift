@@ -269,7 +269,7 @@ struct ReferenceModel {
         if isContactRecorded {
             recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered)
         }
-        let isRemembered = isContactRecorded && hasRequestCapacity(for: request.instance, principal, reserve: reserve)
+        let isRemembered = isContactRecorded && hasRequestCapacity(for: request, principal, reserve: reserve)
         guard isRemembered || isWithoutRights || command.endsClaim else {
             return Result(outcome: .refused(.overloaded))
         }
@@ -346,9 +346,12 @@ struct ReferenceModel {
                 || UInt64(instances.count { $0.principal == principal }) < max(1, limit / 4) + reserve)
     }
 
-    /// Whether another request of the instance can be remembered.
-    func hasRequestCapacity(for number: ClientInstance, _ principal: String, reserve: UInt64 = 0) -> Bool {
-        UInt64(instance(number, principal)?.requests.count ?? 0) < settings.requestsPerInstance + reserve
+    /// Whether another request of the instance can be remembered. Later requests never keep out the lowest unanswered
+    /// one.
+    func hasRequestCapacity(for request: RequestID, _ principal: String, reserve: UInt64 = 0) -> Bool {
+        let known = instance(request.instance, principal)
+        if let known, !known.requests.isEmpty, request.sequence == known.lowestUnanswered { return true }
+        return UInt64(known?.requests.count ?? 0) < settings.requestsPerInstance + reserve
             && UInt64(instances.reduce(0) { $0 + $1.requests.count }) < settings.requests + reserve
             && (principal.isEmpty || requestCount(of: principal) < max(1, settings.requests / 4) + reserve)
     }

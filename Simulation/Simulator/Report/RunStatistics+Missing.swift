@@ -20,11 +20,12 @@ extension RunStatistics {
             if rejectedStaleWrites == 0, isExclusive { missingItems.append("rejected stale writes") }
         }
         func planned(_ isCounted: (FaultKind) -> Bool) -> Int { plan.faults.count { isCounted($0.kind) } }
-        // A single node loses a request only if it fails just then.
+        // A single node loses a request only if it fails just then. Beside HTTP clients, native ones send few requests.
+        let expectsRetries = (plan.founders ?? plan.nodes) > 1 && plan.http == nil
         let disruptions = planned { ["packets", "partitions", "crashes"].contains($0.category) }
         let lossy = plan.faults.count { $0.losesPackets }
         let expected: [(isEnough: Bool, seen: UInt64, what: String)] = [
-            (disruptions >= 40 && (plan.founders ?? plan.nodes) > 1, retries, "retries"),
+            (disruptions >= 40 && expectsRetries, retries, "retries"),
             (lossy >= 10, lostPackets, "lost packets"),
             (planned { [.crash, .powerLoss, .gracefulStop].contains($0) } >= 10, comparedStarts, "compared restarts"),
             (planned { [.writeError, .syncError].contains($0) } >= 20, diskFailures, "disk errors"),

@@ -1,6 +1,7 @@
 internal import LeaseModel
 package import LeaseholdBase
 package import LeaseholdJournal
+package import LeaseholdWire
 internal import Raft
 
 /// A node of the `--cluster` list.
@@ -41,6 +42,8 @@ package struct ReplicaConfiguration: Sendable {
     package var expectedCluster: ClusterID?
     /// The process ID, shown in status responses.
     package var processID: Int32 = 0
+    /// The version of the program, shown in status responses.
+    package var version = ProgramVersion.unknown
     /// Client connections, at most ``ReplicaLimits/clientConnections``. Lower if the process may have few open files.
     package var maxClientConnections = ReplicaLimits.clientConnections
     /// How often a leader sends heartbeats.

@@ -3,7 +3,7 @@ import LeaseStateMachine
 import LeaseholdBase
 import Testing
 
-/// The cluster raises the level of commands itself.
+/// Raises of the level of commands, as the state machine applies them.
 struct LevelTests {
     /// A state machine of a version that supports commands up to `level`.
     private func log(knowing level: UInt64) -> TestLog {
@@ -12,21 +12,22 @@ struct LevelTests {
         return log
     }
 
-    private func raise(to level: UInt64, _ log: TestLog) -> [UInt8] {
-        Settings.raiseLevel(to: level, newestSeen: log.machine.logTime).bytes
+    private func raise(to level: UInt64, in log: inout TestLog) -> Outcome? {
+        let command = Command(log.header(), .settings([SettingChange(.level, level)]))
+        return log.apply(command)
     }
 
     @Test func levelIsRaisedOnceAndNeverLowered() {
         var (one, other) = (log(knowing: 2), log(knowing: 7))
         let before = one.machine.digest
-        #expect(one.apply(bytes: raise(to: 2, one)) == .settingsChanged)
-        #expect(other.apply(bytes: raise(to: 2, other)) == .settingsChanged)
+        #expect(raise(to: 2, in: &one) == .settingsChanged)
+        #expect(raise(to: 2, in: &other) == .settingsChanged)
         #expect(one.machine.settings.level == 2 && one.machine.digest == other.machine.digest)
         #expect(one.machine.digest != before)
-        // Two successive leaders may raise the level. The second command has no effect, and the level never drops.
-        #expect(one.apply(bytes: raise(to: 2, one)) == .settingsChanged)
-        #expect(other.apply(bytes: raise(to: 3, other)) == .settingsChanged)
-        #expect(other.apply(bytes: raise(to: 2, other)) == .refused(.requestExpired))
+        // Two administrators may raise the level. The second command has no effect, and the level never drops.
+        #expect(raise(to: 2, in: &one) == .settingsChanged)
+        #expect(raise(to: 3, in: &other) == .settingsChanged)
+        #expect(raise(to: 2, in: &other) == .refused(.settingInvalid))
         #expect(one.machine.settings.level == 2 && other.machine.settings.level == 3)
         #expect(one.violations == [] && other.violations == [])
     }
@@ -35,7 +36,8 @@ struct LevelTests {
         var machine = StateMachine()
         var output = ApplyOutput()
         let (known, next) = (Settings.knownLevel, Settings.knownLevel + 1)
-        let bytes = Settings.raiseLevel(to: next, newestSeen: .zero).bytes
+        var log = TestLog()
+        let bytes = Command(log.header(), .settings([SettingChange(.level, next)])).bytes
         let stamp = EntryStamp(index: LogIndex(1), logTime: .zero, wallTime: .zero)
         let error = #expect(throws: UnsupportedCommandError.self) {
             try machine.apply(bytes.span.bytes, at: stamp, into: &output)
@@ -46,17 +48,6 @@ struct LevelTests {
         #expect(words.contains("start a newer version"))
     }
 
-    @Test func clientsCannotRaiseTheLevel() throws {
-        var log = log(knowing: 2)
-        let command = Command(log.header(), .settings([SettingChange(.level, 2), SettingChange(.pulse, 250_000_000)]))
-        let bytes = command.bytes
-        let view = try CommandView(bytes.span.bytes)
-        let error = view.validationError(under: log.machine.settings, knownLevel: 2)
-        #expect(error == .settingInvalid)
-        #expect(log.apply(command) == .refused(.settingInvalid))
-        #expect(log.machine.settings == .initial)
-    }
-
     @Test func snapshotInAnOlderFormatIsRefused() {
         let error = #expect(throws: SnapshotError.self) { try StateMachine(snapshot: OlderSnapshot.bytes) }
         #expect(error?.description.contains("it was written before the first release") == true)
@@ -65,7 +56,7 @@ struct LevelTests {
     @Test func snapshotOfAnUnsupportedLevelIsRefused() throws {
         var log = log(knowing: 3)
         _ = log.acquire("jobs/a")
-        #expect(log.apply(bytes: raise(to: 3, log)) == .settingsChanged)
+        #expect(raise(to: 3, in: &log) == .settingsChanged)
         let bytes = log.machine.snapshotBytes()
         var loader = SnapshotLoader(hashSeed: 1, knownLevel: 3)
         try loader.load(bytes.span.bytes)

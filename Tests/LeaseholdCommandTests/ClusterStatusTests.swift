@@ -1,3 +1,4 @@
+import CommandLineToolkit
 import LeaseholdBase
 import LeaseholdCommand
 import LeaseholdReports
@@ -17,7 +18,7 @@ struct ClusterStatusTests {
             commit: LogIndex(commit), applied: LogIndex(commit), process: 4_711,
             clientAddress: client ?? "127.0.0.1:740\(id)", peerAddress: "127.0.0.1:750\(id)", digestHigh: 0xAB,
             digestLow: 0xCD, clock: .normal, levels: CommandLevels(supported: 2, active: 1),
-            staleness: staleness,
+            version: ProgramVersion(number: "1.2.3", commit: id == 1 ? nil : "abc"), staleness: staleness,
             timing: NodeTiming(heartbeat: .milliseconds(50), electionTimeout: .seconds(3)),
             protection: ProtectionStatus(
                 kind: .migration, certificateRemaining: .seconds(9 * 86_400), plaintextConnections: 3,
@@ -34,22 +35,26 @@ struct ClusterStatusTests {
         let cluster = try #require(ClusterStatus([Self.status(2, .leader), Self.status(1, .follower, commit: 39)]))
         #expect(
             cluster.json.text == """
-                {"cluster": "00000000000000010000000000000002", "quorum": true, "leader": 2, "nodes": [\
+                {"cluster": "00000000000000010000000000000002", "quorum": true, "leader": 2, "level_available": null, \
+                "nodes": [\
                 {"id": 1, "role": "follower", "term": 7, "leader": 2, "last": 42, "commit": 39, "applied": 39, \
                 "pid": 4711, "client_address": "127.0.0.1:7401", "peer_address": "127.0.0.1:7501", \
-                "digest": "00000000000000ab00000000000000cd", "clock": "normal", "level": 1, "level_known": 2, \
+                "digest": "00000000000000ab00000000000000cd", "clock": "normal", \
+                "version": "1.2.3", "build_commit": null, "level": 1, "level_known": 2, \
                 "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000, "protection": "migration", \
                 "certificate_days": 9, "certificate_expires_soon": true, "certificate_rejected": "tls.crt is empty", \
                 "plaintext_connections": 3, "disk": "low"}, \
                 {"id": 2, "role": "leader", "term": 7, "leader": 2, "last": 42, "commit": 40, "applied": 40, \
                 "pid": 4711, "client_address": "127.0.0.1:7402", "peer_address": "127.0.0.1:7502", \
-                "digest": "00000000000000ab00000000000000cd", "clock": "normal", "level": 1, "level_known": 2, \
+                "digest": "00000000000000ab00000000000000cd", "clock": "normal", \
+                "version": "1.2.3", "build_commit": "abc", "level": 1, "level_known": 2, \
                 "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000, "protection": "migration", \
                 "certificate_days": 9, "certificate_expires_soon": true, "certificate_rejected": "tls.crt is empty", \
                 "plaintext_connections": 3, "disk": "low"}, \
                 {"id": 3, "role": "unreachable", "term": null, "leader": null, "last": null, "commit": null, \
                 "applied": null, "pid": null, "client_address": "127.0.0.1:7403", "peer_address": "127.0.0.1:7503", \
-                "digest": null, "clock": null, "level": null, "level_known": null, "staleness_ms": null, \
+                "digest": null, "clock": null, "version": null, "build_commit": null, \
+                "level": null, "level_known": null, "staleness_ms": null, \
                 "heartbeat_ms": null, "election_timeout_ms": null, "protection": null, "certificate_days": null, \
                 "certificate_expires_soon": false, "certificate_rejected": null, "plaintext_connections": null, "disk": null}], \
                 "quarantine_ms": 0}
@@ -59,6 +64,7 @@ struct ClusterStatusTests {
         #expect(table.contains("normal") && table.contains("1/2") && table.contains("50/3000 ms"))
         #expect(table.contains("migration, 9 days, expires soon, new files rejected, 3 plaintext"))
         #expect(table.contains("node 2 keeps its old certificate: tls.crt is empty"))
+        #expect(table.contains("1.2.3 (abc)") && !table.contains("level raise"))
         #expect(cluster.leader == NodeID(2))
         #expect(cluster.nodesFollowingLeader == 2)
         #expect(ClusterStatus([]) == nil)
@@ -75,6 +81,38 @@ struct ClusterStatusTests {
         #expect(cluster.nodes.map(\.id) == [2, 3, 4].map { NodeID($0) } && cluster.leader == NodeID(2))
         let alone = try #require(ClusterStatus([Self.status(5, .follower, term: 0, leader: nil, members: [])]))
         #expect(alone.nodes.map(\.id) == [NodeID(5)])
+    }
+
+    @Test func levelIsAvailableWhenAllMembersSupportIt() throws {
+        func cluster(_ supported: [UInt64]) throws -> ClusterStatus {
+            let statuses = zip(1...3 as ClosedRange<UInt64>, supported).map { id, level in
+                var status = Self.status(id, id == 2 ? .leader : .follower)
+                status.levels.supported = level
+                return status
+            }
+            return try #require(ClusterStatus(statuses))
+        }
+        let upgraded = try cluster([3, 2, 3])
+        #expect(upgraded.availableLevel == 2 && upgraded.table.contains("all members support level 2"))
+        #expect(try upgraded.levelToRequest() == 2)
+        for supported in [[1, 1, 1], [2, 2, 1], [2, 2]] as [[UInt64]] {
+            #expect(try cluster(supported).availableLevel == nil)
+        }
+        #expect(try cluster([1, 1, 1]).levelToRequest() == 1)
+        #expect(try cluster([2, 2]).levelToRequest() == 2)
+        let error = #expect(throws: CommandError.self) { try cluster([2, 2, 1]).levelToRequest() }
+        #expect(error?.code == .levelUnsupported && error?.message.hasSuffix("upgrade node 3 first") == true)
+    }
+
+    /// Node 4 runs at the address of node 3, and answers the questions for both.
+    @Test func silentMemberIsNotConfusedWithItsSuccessor() throws {
+        var statuses = [Self.status(2, .leader, members: [2, 3, 4])]
+        statuses[0].members[2].clientAddress = "127.0.0.1:7403"
+        let successor = Self.status(4, .learner, commit: 39, client: "127.0.0.1:7403", members: [2, 3, 4])
+        let cluster = try #require(ClusterStatus(statuses + [successor, successor]))
+        #expect(cluster.nodes.map(\.id.rawValue) == [2, 3, 4] && cluster.nodesFollowingLeader == 2)
+        #expect(cluster.nodes.map { $0.status?.role } == [.leader, nil, .learner])
+        #expect(cluster.nodes[1].clientAddress == cluster.nodes[2].clientAddress)
     }
 
     @Test func leadersOfOldTermsAreIgnored() throws {

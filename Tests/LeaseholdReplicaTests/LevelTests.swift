@@ -12,18 +12,47 @@ struct LevelTests {
     private let second = Member(
         id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
 
-    /// A cluster of one node that supports level 2, and has raised the level.
+    /// A cluster of one node that was founded at level 2.
     private func raised(_ configure: (inout ReplicaConfiguration) -> Void = { _ in }) throws -> SingleNode {
-        var node = try SingleNode {
+        let node = try SingleNode {
             $0.knownLevel = 2
             configure(&$0)
         }
-        for _ in 0..<200 where node.replica.machine.settings.level < 2 {
+        #expect(node.replica.machine.settings.level == 2)
+        return node
+    }
+
+    /// Restarts a node with a program of another level, and waits until it leads.
+    private func restart(_ node: inout SingleNode, knowing level: UInt64) throws {
+        node.replica = try reopened(node, knowing: level)
+        for _ in 0..<400 where !(node.replica.isLeader && node.replica.raft.hasCommittedInTerm) {
             node.time += 10_000_000
             node.runTurn()
         }
-        #expect(node.replica.machine.settings.level == 2)
-        return node
+        node.connectClient()
+    }
+
+    private func raise(
+        _ node: inout SingleNode, to level: UInt64, as instance: ClientInstance = ClientInstance(9)
+    ) throws -> SingleNode.Response? {
+        let request = RequestID(instance: instance, sequence: RequestSequence(node.replica.raft.lastIndex.rawValue))
+        let header = RequestHeader(
+            request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime)
+        node.receiveFromClient(node.frame(Command(header, .settings([SettingChange(.level, level)])), correlation: 5))
+        node.runTurn()
+        return try node.takeResponses().first
+    }
+
+    private func change(_ change: MembershipChange, of node: inout SingleNode) throws -> SingleNode.Response? {
+        var body: [UInt8] = []
+        MembershipChangeRequest(change).encode(into: &body)
+        return try node.request(.changeMembers, body)
+    }
+
+    private func refusal(_ response: SingleNode.Response?) throws -> Refusal {
+        let response = try #require(response)
+        try #require(response.header.kind == .refused)
+        return try Refusal(decoding: response.body.span.bytes)
     }
 
     private func reopened(_ node: SingleNode, knowing level: UInt64) throws -> Replica {
@@ -33,42 +62,46 @@ struct LevelTests {
         return try Replica.open(configuration, disk: &disk, seed: 9, now: node.now)
     }
 
-    @Test func singleNodeRaisesTheCommandLevel() throws {
-        var node = try raised()
-        let response = try #require(try node.request(.status, []))
-        let status = try NodeStatus(decoding: response.body.span.bytes)
-        #expect(status.levels == CommandLevels(supported: 2, active: 2))
-        let last = node.replica.raft.lastIndex
-        for _ in 0..<50 {
-            node.time += 10_000_000
-            node.runTurn()
-        }
-        #expect(node.replica.raft.lastIndex <= last + 1)
-    }
-
-    @Test func levelStaysWithinWhatIsSupported() throws {
-        var node = try SingleNode()
+    @Test func upgradeCanBeRolledBackUntilTheLevelIsRaised() throws {
+        var node = try SingleNode { $0.version = ProgramVersion(number: "1.2.3", commit: "abc") }
+        try restart(&node, knowing: 2)
         for _ in 0..<300 {
             node.time += 10_000_000
             node.runTurn()
         }
+        let response = try #require(try node.request(.status, []))
+        let status = try NodeStatus(decoding: response.body.span.bytes)
+        #expect(status.levels == CommandLevels(supported: 2, active: 1) && status.version.description == "1.2.3 (abc)")
+        #expect(try reopened(node, knowing: 1).machine.settings.level == 1)
+
+        #expect(try raise(&node, to: 2)?.outcome().0 == .settingsChanged)
+        #expect(try raise(&node, to: 2)?.outcome().0 == .settingsChanged)
+        #expect(try raise(&node, to: 1)?.header.kind == .invalidRequest)
+        #expect(node.replica.machine.settings.level == 2)
+        #expect(throws: JournalError.self) { try reopened(node, knowing: 1) }
+    }
+
+    @Test func levelStaysWithinWhatIsSupported() throws {
+        var node = try SingleNode()
+        #expect(try raise(&node, to: 2)?.header.kind == .invalidRequest)
         #expect(node.replica.machine.settings.level == 1)
     }
 
-    @Test func silentMemberPreventsALevelRaise() throws {
+    @Test func silentLearnerPreventsALevelRaise() throws {
         var node = try SingleNode()
-        var body: [UInt8] = []
-        MembershipChangeRequest(.addLearner(second)).encode(into: &body)
-        #expect(try node.request(.changeMembers, body)?.header.kind == .members)
-        var later = node
-        var configuration = node.replica.configuration
-        configuration.knownLevel = 2
-        later.replica = try Replica.open(configuration, disk: &later.disk, seed: 9, now: later.now)
-        for _ in 0..<400 {
-            later.time += 10_000_000
-            later.runTurn()
-        }
-        #expect(later.replica.isLeader && later.replica.machine.settings.level == 1)
+        try restart(&node, knowing: 2)
+        #expect(try change(.addLearner(second), of: &node)?.header.kind == .members)
+        let silent = try refusal(try raise(&node, to: 2))
+        #expect(silent.code == .levelUnsupported && silent.message.hasPrefix("node 2 is not connected"))
+        #expect(node.replica.machine.settings.level == 1)
+    }
+
+    @Test func levelIsNotRaisedDuringAMembershipChange() throws {
+        var node = try SingleNode()
+        try restart(&node, knowing: 2)
+        node.isDiskWorking = false
+        #expect(try change(.addLearner(second), of: &node) == nil)
+        #expect(try refusal(try raise(&node, to: 2)).code == .changeInProgress)
     }
 
     @Test func olderProgramCannotJoin() throws {
@@ -87,32 +120,13 @@ struct LevelTests {
     }
 
     @Test func noMemberIsAddedDuringALevelRaise() throws {
-        func change(_ change: MembershipChange, of node: inout SingleNode) throws -> SingleNode.Response {
-            var body: [UInt8] = []
-            MembershipChangeRequest(change).encode(into: &body)
-            return try #require(try node.request(.changeMembers, body))
-        }
-        // A silent member prevents the raise until it is removed.
         var node = try SingleNode()
-        #expect(try change(.addLearner(second), of: &node).header.kind == .members)
-        node.replica = try reopened(node, knowing: 2)
-        for _ in 0..<400 where !(node.replica.isLeader && node.replica.raft.hasCommittedInTerm) {
-            node.time += 10_000_000
-            node.runTurn()
-        }
-        node.connectClient()
-        #expect(try change(.remove(NodeID(2)), of: &node).header.kind == .members)
-        let before = node.replica.raft.lastIndex
+        try restart(&node, knowing: 2)
         node.isDiskWorking = false
-        node.runTurn()
-        #expect(node.replica.raft.lastIndex == before + 1 && node.replica.machine.settings.level == 1)
-        var third = second
-        (third.id, third.incarnation) = (NodeID(3), Incarnation(78))
-        let response = try change(.addLearner(third), of: &node)
-        #expect(response.header.kind == .refused)
-        let refusal = try Refusal(decoding: response.body.span.bytes)
+        #expect(try raise(&node, to: 2) == nil)
+        let refusal = try refusal(try change(.addLearner(second), of: &node))
         #expect(refusal.code == .changeInProgress && refusal.code.isTransient && refusal.retryAfter > .zero)
-        #expect(node.replica.raft.membership.member(NodeID(3)) == nil)
+        #expect(node.replica.raft.membership.member(second.id) == nil)
     }
 
     @Test func olderProgramRefusesANewerLog() throws {
@@ -176,7 +190,6 @@ struct LevelTests {
                 configuration.knownLevel = level
                 return try Replica.open(configuration, disk: &disk, seed: 9, now: node.now)
             }
-            // No turn has run, so the level comes from the backup and not from a new raise.
             let restored = try open(knowing: 2).machine
             #expect(restored.settings.level == 2 && restored.leaseCount == 3)
             let startError = #expect(throws: JournalError.self) { try open(knowing: 1) }
@@ -186,9 +199,6 @@ struct LevelTests {
 
     @Test func clientsCannotUseClusterInstances() throws {
         var node = try SingleNode()
-        let command = Settings.raiseLevel(to: 1, newestSeen: node.replica.appliedLogTime)
-        node.receiveFromClient(node.frame(command, correlation: 5))
-        node.runTurn()
-        #expect(try node.takeResponses().first?.header.kind == .invalidRequest)
+        #expect(try raise(&node, to: 1, as: .cluster)?.header.kind == .invalidRequest)
     }
 }

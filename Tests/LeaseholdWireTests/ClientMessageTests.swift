@@ -15,6 +15,7 @@ struct ClientMessageTests {
         role: .leader, term: Term(4), leader: NodeID(2), last: LogIndex(30), commit: LogIndex(29),
         applied: LogIndex(28), process: 4711, clientAddress: "127.0.0.1:7402", peerAddress: "127.0.0.1:7502",
         digestHigh: 1, digestLow: 2, clock: .slow, levels: CommandLevels(supported: 4, active: 3),
+        version: ProgramVersion(number: "1.2.3", commit: "0123456789ab"),
         protection: ProtectionStatus(
             kind: .migration, certificateRemaining: .seconds(9), plaintextConnections: 3),
         isDiskLow: true, readiness: .catchingUp,

@@ -31,6 +31,12 @@ struct UpgradeTests {
         world.run(for: .seconds(3))
     }
 
+    /// An operator requests level 2.
+    private func raise(_ world: World) {
+        world.clients[0].raiseLevel(to: 2, world)
+        world.run(for: .seconds(2))
+    }
+
     /// Runs a cluster, and expects that no node that has the first entry is ever at another level.
     private func expectOnly(_ level: UInt64, in world: World) {
         var seen: Set<UInt64> = []
@@ -69,27 +75,50 @@ struct UpgradeTests {
         expectOnly(2, in: world)
     }
 
-    @Test func rollingUpgradeRaisesTheCommandLevel() {
+    @Test func rollingUpgradeCanBeRolledBackUntilTheLevelIsRaised() {
         let world = cluster([1, 1, 1])
-        for index in 0..<2 {
-            restart(index, knowing: 2, world)
-            #expect(levels(world) == [1, 1, 1])
-        }
-        restart(2, knowing: 2, world)
+        for index in 0..<3 { restart(index, knowing: 2, world) }
+        restart(1, knowing: 1, world)
+        raise(world)
+        #expect(levels(world) == [1, 1, 1] && world.upgrade.refusedRaises == 1)
+        restart(1, knowing: 2, world)
+        #expect(levels(world) == [1, 1, 1])
+        raise(world)
         #expect(levels(world) == [2, 2, 2])
         #expect(world.logLines.contains { $0.contains("commands have level 2") })
-        world.run(for: .seconds(5))
         #expect(world.violations == [])
     }
 
-    @Test func missingNodeDelaysTheNewLevel() {
+    /// The leader knows that the node supported the level, but it may return with another program.
+    @Test func missingNodePreventsTheRaise() {
         let world = cluster([2, 2, 1])
-        world.crash(world.nodes[2], losingPower: true)
-        world.run(for: .seconds(10))
-        #expect(levels(world) == [1, 1, nil])
-        world.nodes[2].knownLevel = 2
+        restart(2, knowing: 2, world)
+        world.crash(world.nodes[2], losingPower: false)
+        world.run(for: .seconds(3))
+        raise(world)
+        #expect(levels(world) == [1, 1, nil] && world.upgrade.refusedRaises == 1)
         world.start(world.nodes[2])
-        world.run(for: .seconds(5))
+        world.run(for: .seconds(3))
+        raise(world)
+        #expect(levels(world) == [2, 2, 2] && world.violations == [])
+    }
+
+    @Test func plannedUpgradeRollsBackAndThenRaisesTheLevel() {
+        var plan = Plan(seed: 3)
+        (plan.nodes, plan.core, plan.upgrade) = (3, [0, 1, 2], 2)
+        let world = World(plan)
+        world.startAll()
+        world.run(for: .seconds(2))
+        func restart(_ node: SimulatedNode) {
+            world.crash(node, losingPower: false)
+            world.start(node)
+            world.run(for: .milliseconds(500))
+        }
+        for _ in 0..<30 where world.upgrade.rollbacks == 0 { restart(world.nodes[0]) }
+        #expect(world.nodes[0].knownLevel == 1 && levels(world) == [1, 1, 1])
+        for node in world.nodes { restart(node) }
+        world.addClient()
+        world.run(for: .seconds(20)) { levels(world) == [2, 2, 2] }
         #expect(levels(world) == [2, 2, 2] && world.violations == [])
     }
 
@@ -115,6 +144,8 @@ struct UpgradeTests {
         world.crash(node, losingPower: true)
         node.knownLevel = 2
         world.start(node)
+        world.run(for: .seconds(3))
+        world.clients[0].raiseLevel(to: 2, world)
         world.run(for: .seconds(10)) { world.nodes[0].replica?.machine.settings.level == 2 }
         world.crash(node, losingPower: true)
         node.knownLevel = 1

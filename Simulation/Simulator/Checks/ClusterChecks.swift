@@ -298,12 +298,6 @@ final class ClusterChecks {
     /// Checks the healed cluster at the end of the run: every core node has applied everything that was ever committed
     /// (property 10), and all limits hold (24).
     func checkAtEnd(of world: World) {
-        let understood = world.nodes.map(\.knownLevel).min() ?? 1
-        if world.core.count == world.nodes.count, world.plan.founders == nil, understood > claims.level {
-            world.violate(
-                22, by: "the cluster", "uses commands of level \(claims.level) at the end",
-                "every node understands only level \(understood)")
-        }
         for node in world.nodes where world.core.contains(node.processIndex) && world.isMember(node) {
             guard let replica = node.replica else { continue }
             if replica.appliedIndex < commitLedger.lastIndex {

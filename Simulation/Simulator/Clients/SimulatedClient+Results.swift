@@ -25,6 +25,7 @@ extension SimulatedClient {
         }
         if case .keyedAcquire(let httpCall) = call.purpose { handleKeyedResult(result, of: handle, httpCall, world) }
         if case .settingsRestore = call.purpose { handleRestoreResult(result, world) }
+        if case .levelRaise = call.purpose { handleRaiseResult(result, world) }
         tenureManager.handleCompletion(of: handle, result)
         if case .release(let claim, let isAwaited) = call.purpose {
             handleReleaseResult(claim, isAwaited: isAwaited, result)

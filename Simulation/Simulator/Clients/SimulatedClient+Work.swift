@@ -20,6 +20,7 @@ extension SimulatedClient {
         continueSnapshotSave(world, now)
         guard acceptsNewWork, !isStopping, now >= nextOperationAt else { return }
         changeSettings(world, now)
+        continueUpgrade(world)
         changeMembers(world, now)
         changeRights(world, now)
         changeBearerTokens(world, now)

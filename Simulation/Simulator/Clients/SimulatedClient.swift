@@ -61,6 +61,7 @@ package final class SimulatedClient: SimulatedProcess {
         case settingsChange
         case membershipChange
         case settingsRestore
+        case levelRaise
         case rightsChange(RightsChange, invokedAt: UInt64, isRestore: Bool)
         case release(ClaimID, isAwaited: Bool)
         case transfer(ClaimID)

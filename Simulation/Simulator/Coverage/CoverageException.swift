@@ -20,7 +20,7 @@ package struct CoverageException: Hashable, Sendable {
     package static let all =
         unreachable(
             ["replica.stoppedAsTooOld", "replica.oldProgramRefused"],
-            "programs are never downgraded, and old ones never join")
+            "programs are not rolled back after a raise of the level, and old ones never join")
         + unreachable(
             ["machine.restored", "machine.renewalOfRestored", "machine.quarantined", "machine.quarantineEnded"],
             "backups are not restored during a run")

@@ -109,10 +109,7 @@ package final class SimulatedNode: SimulatedProcess {
         configuration.segmentBytes = world.plan.disk.segmentBytes
         configuration.logMemoryBytes = world.plan.disk.logMemoryBytes
         configuration.uncommittedBytes = world.plan.process.uncommittedBytes
-        if let upgrade = world.plan.upgrade {
-            let level = UInt64(max(1, upgrade))
-            knownLevel = startCount > 1 ? max(knownLevel, level) : max(1, level - 1)
-        }
+        world.installProgram(on: self)
         configuration.knownLevel = knownLevel
         configuration.hasSmallTokens = world.plan.clocks.wallError == nil
         configuration.auditPosition = world.checks.audit.end(ofFile: processIndex)
@@ -166,8 +163,10 @@ package final class SimulatedNode: SimulatedProcess {
         }
     }
 
-    /// Whether the cluster uses commands that the program does not understand.
-    private func isTooOld(_ world: World) -> Bool { world.checks.claims.level > knownLevel }
+    /// Whether the cluster uses commands that the program does not understand. A planned upgrade never leads to that.
+    private func isTooOld(_ world: World) -> Bool {
+        world.plan.upgrade == nil && world.checks.claims.level > knownLevel
+    }
 
     /// The supervisor of the process restarts it, even if the fault persists.
     private func scheduleRestart(_ world: World) {

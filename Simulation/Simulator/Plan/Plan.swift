@@ -38,7 +38,7 @@ package struct Plan: Codable, Hashable, Sendable {
     /// Changes of replicated settings in order of time. They are reverted when the cluster is healed.
     package var changes: [SettingsChange] = []
     /// The command level that nodes understand after their first restart, as in an upgrade. They start with the level
-    /// below. Nil means the newest level from the beginning.
+    /// below, and may return to it until an operator raises the level. Nil means the newest level from the beginning.
     package var upgrade: Int?
     /// What clients watch. Nil means nothing.
     package var watching: WatchPlan?

@@ -71,6 +71,10 @@ struct RecoveryPhase {
         expect("a journal has no space", within: .seconds(40)) {
             healed.allSatisfy { $0.running?.inPlace { !$0.journal.isOutOfSpace } ?? true }
         }
+        if let operating = world.clients.first, world.raisableLevel != nil {
+            operating.finishUpgrade(world)
+            expect("the level is not raised") { [world] in world.raisableLevel == nil }
+        }
         expect("clients are still waiting", within: longest) { [world] in world.clients.allSatisfy(\.isIdle) }
         if livenessFailures.isEmpty { world.limitClientsToOneNode() }
         runProbes()

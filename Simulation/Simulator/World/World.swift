@@ -115,6 +115,8 @@ package final class World {
         }
     }
 
+    package internal(set) var upgrade = UpgradeProgress()
+
     /// The highest command level that any node's program understands. Operators use that program.
     var knownLevel: UInt64 { nodes.map(\.knownLevel).max() ?? 1 }
 

@@ -69,8 +69,7 @@ package struct CommandView: ~Escapable {
         case .release(let claim): claim.validationError
         case .cancel(let cancel): cancel.validationError(in: header.request)
         case .update(let update): update.validationError
-        case .settings(let changes):
-            changes.validationError(under: settings, by: header.request.instance, knownLevel: knownLevel)
+        case .settings(let changes): changes.validationError(under: settings, knownLevel: knownLevel)
         case .forceEnd(let end): end.validationError
         case .transfer(let transfer): transfer.claim.validationError ?? transfer.claim.name.reservedNameError
         case .quota(let quota): quota.prefix.leaseNameError

@@ -4,8 +4,9 @@ package import LeaseholdBase
 ///
 /// The level is a replicated setting, so it is the same on every node. A new version that adds a command, or changes
 /// the meaning of one, does so from the next level on, and behaves at each lower level as older versions do. Each node
-/// advertises the highest level that it supports. Once every member, learners included, supports the next level, the
-/// leader raises it with a command. Until then, new commands are refused with ``LeaseError/notSupported``.
+/// advertises the highest level that it supports. Once every member, learners included, supports the next level, an
+/// administrator can raise it like another setting. Until then, new commands are refused with
+/// ``LeaseError/notSupported``, and nodes can return to the older version.
 ///
 /// Level 1 is the only one so far. Tests and the simulator give nodes a higher, artificial one.
 ///
@@ -15,17 +16,6 @@ package import LeaseholdBase
 extension Settings {
     /// The highest level that this build supports.
     package static let knownLevel: UInt64 = 1
-
-    /// Returns the command with which a leader raises the level. The request ID follows from the level, so repeating
-    /// the command has no effect.
-    ///
-    /// - Parameter newestSeen: The log time of the leader's last entry.
-    package static func raiseLevel(to level: UInt64, newestSeen: LogTime) -> Command {
-        let request = RequestID(instance: .cluster, sequence: RequestSequence(level))
-        return Command(
-            RequestHeader(request: request, lowestUnanswered: request.sequence, newestSeen: newestSeen),
-            .settings([SettingChange(.level, level)]))
-    }
 }
 
 extension ClientInstance {

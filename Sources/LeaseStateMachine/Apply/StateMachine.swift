@@ -225,7 +225,7 @@ package struct StateMachine: Sendable {
         var changed: Settings?
         // Checked first, because an unknown setting must stop the node instead of being refused.
         if command.kind == .settings, case .settings(let changes) = command.operation {
-            changed = try changes.applied(to: settings, by: command.header.request.instance, knownLevel: knownLevel)
+            changed = try changes.applied(to: settings, knownLevel: knownLevel)
         }
         if let error = command.validationError(under: settings, knownLevel: knownLevel) { return .refused(error) }
         if !skipsAuthorization, let error = authorizationError(for: command) {

@@ -194,7 +194,10 @@ struct APICall: HTTPCall {
         if case .done(.status(let status)) = result {
             let isFirst = statuses.isEmpty
             statuses.append(status)
-            for member in status.members where isFirst && member.node != status.identity.node {
+            // A silent member and its successor share an address. The answer says which of them runs there.
+            var asked = status.members.filter { $0.node == status.identity.node }.map(\.clientAddress)
+            for member in status.members where isFirst && !asked.contains(member.clientAddress) {
+                asked.append(member.clientAddress)
                 try? channel.submit(&core) { (core, _) throws(SubmissionError) in
                     try core.getStatus(of: member.clientAddress, timeout: Self.statusTimeout, now: now)
                 }

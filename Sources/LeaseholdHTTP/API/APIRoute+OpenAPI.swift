@@ -130,15 +130,16 @@ extension APIRoute {
         ),
         (
             "nodes",
-            "id role term leader last commit applied pid client_address peer_address digest clock level level_known "
-                + "staleness_ms heartbeat_ms election_timeout_ms protection certificate_days certificate_expires_soon "
-                + "certificate_rejected plaintext_connections disk"
+            "id role term leader last commit applied pid client_address peer_address digest clock version build_commit "
+                + "level level_known staleness_ms heartbeat_ms election_timeout_ms protection certificate_days "
+                + "certificate_expires_soon certificate_rejected plaintext_connections disk"
         ),
     ]
     private static let recordKeys = "name version created_version bytes ttl_ms content"
     private static let numbers = [
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
         "plaintext_connections", "capacity", "waiter_count", "index", "bytes", "valid_ms_from_request",
+        "level_available",
     ]
     private static let booleans = [
         "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon",

@@ -158,7 +158,7 @@ extension Replica {
             process: UInt64(UInt32(bitPattern: configuration.processID)),
             clientAddress: advertisedAddresses.client, peerAddress: advertisedAddresses.peer,
             digestHigh: UInt64(truncatingIfNeeded: digest >> 64), digestLow: UInt64(truncatingIfNeeded: digest),
-            clock: clockStatus, levels: levels, staleness: staleness(at: now),
+            clock: clockStatus, levels: levels, version: configuration.version, staleness: staleness(at: now),
             quarantine: machine.quarantineRemaining,
             timing: NodeTiming(heartbeat: configuration.heartbeat, electionTimeout: configuration.electionTimeout),
             protection: protectionStatus, isDiskLow: journal.isDiskLow, readiness: readiness(at: now.monotonic),

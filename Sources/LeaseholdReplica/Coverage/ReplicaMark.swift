@@ -62,6 +62,8 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case peerClockLogged
     /// A leader raised the command level.
     case levelRaised
+    /// A leader refused to raise the command level.
+    case levelRaiseRefused
     /// A node stopped because its version is too old for the cluster.
     case stoppedAsTooOld
     /// A node was refused because its version is too old for the cluster.

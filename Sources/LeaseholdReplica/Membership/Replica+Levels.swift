@@ -7,8 +7,8 @@ internal import Raft
 /// The command level: which commands the cluster may use, so that nodes of different versions apply the same log.
 ///
 /// Each node supports commands up to a level, which it reports in its handshake. A new cluster begins at the highest
-/// level that all its founders support. The leader raises it once all members support a higher one. From then on, older
-/// versions are refused.
+/// level that all its founders support. An administrator raises it once all members support a higher one. From
+/// then on, older versions are refused.
 extension Replica {
     /// The levels that this node reports to others.
     var levels: CommandLevels {
@@ -21,25 +21,36 @@ extension Replica {
 
     // MARK: Raising the level
 
-    /// Raises the level once every member, learners included, has reported on its current connection that it supports a
-    /// higher one. A disconnected member prevents that, because it may return with its old version.
+    /// The level to which a command would raise the cluster's. Nil if it does not raise it.
+    func raisedLevel(of command: borrowing CommandView) -> UInt64? {
+        guard command.kind == .settings, case .settings(let changes) = command.operation else { return nil }
+        let level = changes.highestLevel
+        return level > machine.settings.level ? level : nil
+    }
+
+    /// Why this leader cannot raise the level now, if so.
     ///
-    /// The level is not raised during a membership change: the new member was checked against the current level.
-    mutating func proposeLevelRaise(now: TimeReading) {
-        guard raft.isLeader, stopState == .running, raft.hasCommittedInTerm, raft.membershipChangeInProgress == nil,
-            machine.settings.level < configuration.knownLevel,
-            proposals.levelRaise.isAllowed(now: now.monotonic), operations.change == nil,
-            let level = peers.commonLevel(of: raft.membership, upTo: configuration.knownLevel),
-            level > machine.settings.level
-        else { return }
-        var payload: [UInt8] = []
-        Settings.raiseLevel(to: level, newestSeen: appliedLogTime).encode(into: &payload)
-        proposals.levelRaise.wait(until: now.monotonic + .seconds(1))
-        guard case .appended(let index, _) = unsafe raft.propose(.command, payload: payload.span.bytes, now: now) else {
-            return
+    /// Every member, learners included, must have reported on its current connection that it supports the level. A
+    /// disconnected member may return with its old version. The level is not raised during a membership change: the new
+    /// member was checked against the current level.
+    func refusal(ofRaiseTo level: UInt64) -> Refusal? {
+        guard raft.hasCommittedInTerm else { return Refusal(.notReady, retryAfter: retryDelay) }
+        guard raft.membershipChangeInProgress == nil, operations.change == nil else {
+            return Refusal(.changeInProgress, retryAfter: retryDelay, message: "the members are being changed")
         }
-        output.hit(.levelRaised)
-        proposals.levelRaise.appended(at: index)
+        for member in raft.membership.members {
+            guard let supported = peers.currentLevel(of: member.id, ownLevel: configuration.knownLevel) else {
+                let message =
+                    "node \(member.id) is not connected to the leader, and may return with a version that does not "
+                    + "support level \(level): start it, or remove it"
+                return Refusal(.levelUnsupported, message: message)
+            }
+            guard supported >= level else {
+                let message = "node \(member.id) supports levels up to \(supported), not \(level): upgrade it first"
+                return Refusal(.levelUnsupported, message: message)
+            }
+        }
+        return nil
     }
 
     /// Whether the log may contain a raise of the level that is not applied, by this leader or an earlier one. Then no

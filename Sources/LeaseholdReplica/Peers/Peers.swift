@@ -338,16 +338,11 @@ struct Peers: Sendable {
 
     // MARK: Levels
 
-    /// The highest command level that all members support. `nil` if one has not reported it on an open connection.
-    func commonLevel(of membership: Membership, upTo ownLevel: UInt64) -> UInt64? {
-        var lowest = ownLevel
-        for member in membership.members where member.id != own.node {
-            guard let index = index(of: member.id), links[index].openConnection != nil,
-                let level = links[index].knownLevel
-            else { return nil }
-            lowest = min(lowest, level)
-        }
-        return lowest
+    /// The highest command level that a member supports. `nil` if it has not reported it on an open connection.
+    func currentLevel(of node: NodeID, ownLevel: UInt64) -> UInt64? {
+        guard node != own.node else { return ownLevel }
+        guard let index = index(of: node), links[index].openConnection != nil else { return nil }
+        return links[index].knownLevel
     }
 
     // MARK: Rolled-back disks

@@ -25,6 +25,7 @@ struct Proposals: Sendable {
 
     /// Empty entries that advance the log time.
     var pulse = Internal()
+    /// Raises of the level. Only its `inFlight` is used: the last one that an administrator has requested.
     var levelRaise = Internal()
     /// Raises of the minimum TTL. Only its `earliest` is used: the state machine shows when one was applied.
     var minimumTTLRaise = Internal()

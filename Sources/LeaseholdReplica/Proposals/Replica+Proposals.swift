@@ -47,6 +47,9 @@ extension Replica {
             refuseInvalidRequest(requester, with: error)
         } else if let error = machine.authorizationError(for: view) {
             denyRequest(.command, bytes, requester, as: principal, with: error, now: now)
+        } else if let level = raisedLevel(of: view), let refusal = refusal(ofRaiseTo: level) {
+            output.hit(.levelRaiseRefused)
+            refuseRequest(requester, with: refusal)
         } else if changesRights, let refusal = blockRefusal(bytes) {
             refuseRequest(requester, with: refusal)
         } else if view.header.request.instance >= .clusterTiming {
@@ -93,6 +96,10 @@ extension Replica {
                 requester: requester, ticket: ticket, growth: PendingGrowth(view),
                 wantedRecordCount: view.wantedRecordCount)
             proposals.add(request, index: index, term: term)
+            if raisedLevel(of: view) != nil {
+                output.hit(.levelRaised)
+                proposals.levelRaise.appended(at: index)
+            }
             if view.kind == .changeBearerTokens { proposals.lastBearerTokenChange = index }
             return proposals.recordLowestUnanswered(view.header.lowestUnanswered, of: client, owner)
         case .notLeader, .transferring: respondNotLeader(to: requester)

@@ -21,10 +21,13 @@ package struct ClusterStatus: Sendable {
         guard let newest else { return nil }
         cluster = newest.cluster
         let members = newest.members.map(\.node)
-        let own = statuses.filter { members.isEmpty || members.contains($0.identity.node) }
-        var nodes = own.map {
-            Node(
-                id: $0.identity.node, clientAddress: $0.clientAddress, peerAddress: $0.peerAddress, status: $0)
+        var nodes: [Node] = []
+        // A silent member and its successor share an address, so the successor may have answered twice.
+        for status in statuses where !nodes.contains(where: { $0.id == status.identity.node }) {
+            let id = status.identity.node
+            guard members.isEmpty || members.contains(id) else { continue }
+            nodes.append(
+                Node(id: id, clientAddress: status.clientAddress, peerAddress: status.peerAddress, status: status))
         }
         for member in newest.members where !nodes.contains(where: { $0.id == member.node }) {
             nodes.append(
@@ -46,6 +49,15 @@ package struct ClusterStatus: Sendable {
         nodes.compactMap(\.status).max { $0.applied < $1.applied }?.quarantine ?? .zero
     }
 
+    /// The command level in force, according to the node with the newest state.
+    package var level: UInt64 { nodes.compactMap { $0.status?.levels.active }.max() ?? 1 }
+
+    /// The level that an administrator can raise the cluster to. Nil unless all members answer and support a higher one.
+    package var availableLevel: UInt64? {
+        let supported = nodes.map { $0.status?.levels.supported ?? 0 }.min() ?? 0
+        return supported > level ? supported : nil
+    }
+
     /// How many nodes follow the leader, including itself.
     package var nodesFollowingLeader: Int {
         guard let leader else { return 0 }
@@ -60,6 +72,7 @@ package struct ClusterStatus: Sendable {
             ("cluster", .string(cluster.description)),
             ("quorum", .bool(hasQuorum)),
             ("leader", .nullable(leader.map { .number($0.rawValue) })),
+            ("level_available", .nullable(availableLevel.map { .number($0) })),
             ("nodes", .array(nodes.map(Self.json))),
             ("quarantine_ms", .number(quarantineRemaining.milliseconds)),
         ])
@@ -80,6 +93,8 @@ package struct ClusterStatus: Sendable {
             ("peer_address", .string(node.peerAddress)),
             ("digest", .nullable(status.map { .string($0.digest) })),
             ("clock", .nullable(status.map { .string($0.clock.name) })),
+            ("version", .nullable(status.map { .string($0.version.number) })),
+            ("build_commit", .nullable(status?.version.commit.map(JSON.string))),
             ("level", .nullable(status.map { .number($0.levels.active) })),
             ("level_known", .nullable(status.map { .number($0.levels.supported) })),
             ("staleness_ms", .nullable(status.map { .number($0.staleness.milliseconds) })),

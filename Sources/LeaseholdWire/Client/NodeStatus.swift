@@ -33,6 +33,37 @@ package struct NodeTiming: Hashable, Sendable {
     }
 }
 
+/// The program that a node runs.
+package struct ProgramVersion: Hashable, Sendable, CustomStringConvertible {
+    /// The version, such as 1.2.3.
+    package var number: String
+    /// The commit that a packaged program was built from. Nil in other builds.
+    package var commit: String?
+
+    /// The version of a node that runs inside another program, such as a test.
+    package static let unknown = ProgramVersion(number: "", commit: nil)
+    /// The longest number or commit. Longer ones are sent truncated.
+    private static var maxBytes: Int { 64 }
+
+    package init(number: String, commit: String?) {
+        self.number = number
+        self.commit = commit
+    }
+
+    fileprivate init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        number = try reader.shortText(upTo: Self.maxBytes)
+        let commit = try reader.shortText(upTo: Self.maxBytes)
+        self.commit = commit.isEmpty ? nil : commit
+    }
+
+    fileprivate func encode(into bytes: inout [UInt8]) {
+        bytes.append(shortText: number, upTo: Self.maxBytes)
+        bytes.append(shortText: commit ?? "", upTo: Self.maxBytes)
+    }
+
+    package var description: String { commit.map { "\(number) (\($0))" } ?? number }
+}
+
 /// A member of the cluster, as another node knows it.
 package struct MemberStatus: Hashable, Sendable {
     package var node: NodeID
@@ -66,6 +97,7 @@ package struct NodeStatus: Hashable, Sendable {
     /// The last index that the node has applied.
     package var applied: LogIndex
     package var process: UInt64
+    package var version: ProgramVersion
     package var clientAddress: String
     /// Where other nodes reach the node.
     package var peerAddress: String
@@ -95,6 +127,7 @@ package struct NodeStatus: Hashable, Sendable {
         cluster: ClusterID, identity: NodeIdentity, role: NodeRole, term: Term, leader: NodeID?, last: LogIndex,
         commit: LogIndex, applied: LogIndex, process: UInt64, clientAddress: String, peerAddress: String,
         digestHigh: UInt64, digestLow: UInt64, clock: ClockStatus = .unknown, levels: CommandLevels = .first,
+        version: ProgramVersion = .unknown,
         staleness: Nanoseconds = .zero, quarantine: Nanoseconds = .zero,
         timing: NodeTiming = NodeTiming(heartbeat: .zero, electionTimeout: .zero),
         protection: ProtectionStatus = .unknown, isDiskLow: Bool = false, readiness: NodeReadiness? = nil,
@@ -109,6 +142,7 @@ package struct NodeStatus: Hashable, Sendable {
         self.commit = commit
         self.applied = applied
         self.process = process
+        self.version = version
         self.clientAddress = clientAddress
         self.peerAddress = peerAddress
         self.digestHigh = digestHigh
@@ -157,6 +191,7 @@ package struct NodeStatus: Hashable, Sendable {
             bytes.append(shortText: member.peerAddress)
             bytes.append(shortText: member.clientAddress)
         }
+        version.encode(into: &bytes)
         bytes.append(clock.rawValue)
         levels.encode(into: &bytes)
         bytes.append(milliseconds: staleness)
@@ -196,6 +231,7 @@ package struct NodeStatus: Hashable, Sendable {
                     peerAddress: try reader.shortText(upTo: WireLimits.addressBytes),
                     clientAddress: try reader.shortText(upTo: WireLimits.addressBytes)))
         }
+        version = try ProgramVersion(decoding: &reader)
         // A later version may report a status that this build does not know.
         clock = ClockStatus(rawValue: try reader.byte()) ?? .unknown
         levels = try CommandLevels(decoding: &reader)

@@ -39,7 +39,7 @@ package enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
     case snapshotGone = 16
     /// The node is creating the requested snapshot. Retry later.
     case snapshotInProgress = 17
-    /// The node's program is too old for the commands that the cluster uses. Upgrade it first.
+    /// A node's program is, or may be, too old for the current or the requested level. Upgrade or start it first.
     case levelUnsupported = 18
     /// The connection has reached its limit of watches. Cancel one first.
     case tooManyWatches = 19

@@ -18,7 +18,7 @@ UPDATE = ["name", "claim"]
 CANCEL = ["name", "cancelled"]
 LEASE = ["name", "capacity", "holders", "waiter_count", "record_version", "index"]
 HOLDER = ["claim", "token", "holder", "value", "remaining_ms"]
-STATUS = ["cluster", "quorum", "leader", "nodes", "quarantine_ms"]
+STATUS = ["cluster", "quorum", "leader", "level_available", "nodes", "quarantine_ms"]
 NODE = [
     "id",
     "role",
@@ -32,6 +32,8 @@ NODE = [
     "peer_address",
     "digest",
     "clock",
+    "version",
+    "build_commit",
     "level",
     "level_known",
     "staleness_ms",

@@ -37,6 +37,16 @@ def run(arguments, seconds, **options):
     return process.returncode, output, error
 
 
+def next_level_program(binary, folder):
+    """Returns a copy of the program that supports an artificial next level, as `Tools/packaging/build` can make one."""
+    commit, program = f"{folder}/commit", f"{folder}/leasehold-next"
+    with open(commit, "wb") as file:
+        file.write(b"test+next-level".ljust(64, b"\0"))
+    status, _, error = run(["objcopy", "--strip-debug", f"--update-section=.leasehold_commit={commit}", binary, program], 120)
+    assert status == 0, error
+    return program
+
+
 def end_foreign(pid, seconds=10):
     """Ends a process that was not started here, and waits for its end."""
     try:

@@ -52,7 +52,7 @@ extension Subcommand {
 extension SettingKey {
     fileprivate var meaning: String {
         switch self {
-        case .level: "command level; raised by the cluster itself"
+        case .level: "command level; see leasehold level raise"
         case .expirationsPerEntry: "expirations recorded at once"
         case .ttlMinimum: "shortest TTL that clients can request"
         case .ttlMaximum: "longest TTL that clients can request"

@@ -15,7 +15,7 @@ extension CommandGroup {
             "Operate a cluster",
             [
                 .serve, .gateway, .health, .memberList, .memberAdd, .memberPromote, .memberRemove, .memberReplace,
-                .transferLeader,
+                .transferLeader, .levelRaise,
             ]),
         CommandGroup(
             "Back up and recover", [.snapshotSave, .snapshotInspect, .snapshotRestore, .quarantineEnd, .journalInspect]),

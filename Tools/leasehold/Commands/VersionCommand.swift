@@ -1,6 +1,20 @@
 internal import CommandLineToolkit
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdSystem
+internal import LeaseholdWire
+
+extension Dispatcher {
+    static var programVersion: ProgramVersion { ProgramVersion(number: version, commit: CurrentProcess.buildCommit) }
+
+    /// The highest command level that this program supports.
+    ///
+    /// Tests of upgrades need a program with a next level, which has no new commands. They get one by rewriting the commit
+    /// in a copy of the program. No flag or variable can do that, and the program's version shows it.
+    static var knownLevel: UInt64 {
+        Settings.knownLevel + (CurrentProcess.buildCommit?.hasSuffix("+next-level") == true ? 1 : 0)
+    }
+}
 
 extension Subcommand {
     static let version = Subcommand(

@@ -97,7 +97,9 @@ enum BackupProcess {
             do throws(BackupError) {
                 // The journal records a commit only with a later entry. In an idle cluster, the last acknowledged change
                 // would otherwise be in no backup.
-                return try StoppedNode(recoveredFrom: &disk, seed: seed, includesUncommitted: true).backup
+                return try StoppedNode(
+                    recoveredFrom: &disk, seed: seed, includesUncommitted: true, knownLevel: Dispatcher.knownLevel
+                ).backup
             } catch {
                 if case .contradiction = error, recordsNoCommit(&disk, seed: seed) { return nil }
                 guard readCount == maxReads else { continue }
@@ -107,7 +109,9 @@ enum BackupProcess {
     }
 
     private static func recordsNoCommit(_ disk: inout DataDirectory, seed: UInt64) -> Bool {
-        do throws(BackupError) { _ = try StoppedNode(recoveredFrom: &disk, seed: seed) } catch {
+        do throws(BackupError) {
+            _ = try StoppedNode(recoveredFrom: &disk, seed: seed, knownLevel: Dispatcher.knownLevel)
+        } catch {
             return error == .nothingCommitted
         }
         return false

@@ -133,6 +133,7 @@ extension Subcommand {
             replica.expectedCluster = cluster
         }
         replica.processID = CurrentProcess.id
+        (replica.version, replica.knownLevel) = (Dispatcher.programVersion, Dispatcher.knownLevel)
         replica.setElectionTiming(try timing(arguments))
         if let bytes = try arguments.integer("snapshot-log", in: 1 << 20...1 << 40) {
             replica.takeSnapshots(afterLogBytes: bytes)

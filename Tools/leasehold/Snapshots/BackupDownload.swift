@@ -58,7 +58,8 @@ package struct BackupDownload: ~Copyable, BackupDestination {
                 try file.truncate()
                 (offset, sender, report) = (0, node, nil)
                 (byteCount, checksum) = (reference.byteCount, reference.checksum)
-                reader = BackupReader(name: path, hashSeed: try CommandError.randomBits())
+                reader = BackupReader(
+                    name: path, hashSeed: try CommandError.randomBits(), knownLevel: Dispatcher.knownLevel)
                 progress.end()
                 progress = ProgressLine("saving \(path) from node \(node)", total: reference.byteCount)
             case .bytes(let bytes):

@@ -36,7 +36,8 @@ package enum BackupFile {
     private static func read(
         _ path: String, size: Int?, from source: (Int) throws(SystemError) -> [UInt8]
     ) throws(CommandError) -> (backup: Backup, id: SnapshotID) {
-        var reader = BackupReader(name: path, hashSeed: try CommandError.randomBits())
+        var reader = BackupReader(
+            name: path, hashSeed: try CommandError.randomBits(), knownLevel: Dispatcher.knownLevel)
         var progress = ProgressLine("reading \(path)", total: size)
         defer { progress.end() }
         var offset = 0

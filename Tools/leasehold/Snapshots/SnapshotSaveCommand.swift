@@ -109,7 +109,9 @@ package struct StoppedNodeBackup {
             var disk = ProgressReportingDisk(DataDirectory(directory), ProgressLine("reading \(directory)"))
             defer { disk.progress.end() }
             do throws(BackupError) {
-                return try StoppedNode(recoveredFrom: &disk, seed: seed, includesUncommitted: takesUncommitted)
+                return try StoppedNode(
+                    recoveredFrom: &disk, seed: seed, includesUncommitted: takesUncommitted,
+                    knownLevel: Dispatcher.knownLevel)
             } catch { throw CommandError(error, inDirectory: directory) }
         }
     }

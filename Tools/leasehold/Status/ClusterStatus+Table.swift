@@ -8,14 +8,14 @@ extension ClusterStatus {
         var table = Table([
             .number("id"), .text("role"), .number("term"), .number("leader"), .number("last"), .number("commit"),
             .number("applied"), .number("pid"), .text("client address"), .text("peer address"), .text("clock"),
-            .text("level"), .text("timing"), .text("protection"), .text("digest"),
+            .text("version"), .text("level"), .text("timing"), .text("protection"), .text("digest"),
         ])
         for node in nodes {
             let status = node.status
             table.append([
                 "\(node.id)", status?.role.name ?? "unreachable", text(status?.term), text(status?.leader),
                 text(status?.last), text(status?.commit), text(status?.applied), text(status?.process),
-                node.clientAddress, node.peerAddress, status?.clock.name ?? "",
+                node.clientAddress, node.peerAddress, status?.clock.name ?? "", text(status?.version),
                 levels(status), timing(status), protection(status), status?.digest ?? "",
             ])
         }
@@ -26,7 +26,13 @@ extension ClusterStatus {
         let rejections = nodes.compactMap { node in
             node.status?.protection.certificateRejection.map { "\nnode \(node.id) keeps its old certificate: \($0)\n" }
         }
-        return "cluster \(cluster)\n\n" + table.text + notice + rejections.joined()
+        return "cluster \(cluster)\n\n" + table.text + notice + levelReminder + rejections.joined()
+    }
+
+    private var levelReminder: String {
+        guard let availableLevel else { return "" }
+        return "\nall members support level \(availableLevel): when you no longer need a rollback, run "
+            + "leasehold level raise\n"
     }
 
     /// The level in force and, after a slash, the level that the node supports if that is higher.

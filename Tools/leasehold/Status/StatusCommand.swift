@@ -14,8 +14,8 @@ extension Subcommand {
             applied index must have the same digest. A clock is "fast" or "slow" if it demonstrably runs at another rate
             than those of a majority; such a node does not lead while others can.
 
-            Level is the command level in force; the cluster raises it when all members support the next one. If a node
-            supports a higher level, that follows after a slash. Timing is the node's heartbeat interval and election
+            Level is the command level in force. If a node supports a higher level, that follows after a slash. When all
+            members do, a line reminds you of leasehold level raise. Timing is the node's heartbeat interval and election
             timeout.
 
             With --check the command fails (no_quorum, exit 69) unless the cluster has a leader that a majority follows.
@@ -24,23 +24,28 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: "leasehold status --endpoints 127.0.0.1:7401"
     ) { (arguments) throws(CommandError) -> Int32 in
+        let status = try ClusterStatus.read(arguments, requiresQuorum: arguments.has("check"))
+        try arguments.output.write(status.json) { status.table }
+        return 0
+    }
+}
+
+extension ClusterStatus {
+    /// Asks the members of the cluster that the arguments name.
+    static func read(_ arguments: Arguments, requiresQuorum: Bool) throws(CommandError) -> ClusterStatus {
         let endpoints = try arguments.endpoints()
         let deadline = SystemClocks.monotonic + (try arguments.timeout())
-        let isCheck = arguments.has("check")
         // An election takes less than a second, and an answer from a distant node a few round trips.
         let (electionEnd, answerEnd) = (SystemClocks.monotonic + .seconds(1), SystemClocks.monotonic + .seconds(3))
         var refused: Endpoint?
         var identityError: CommandError?
         while true {
-            let remaining = (isCheck ? min(deadline, answerEnd) : deadline) - SystemClocks.monotonic
+            let remaining = (requiresQuorum ? min(deadline, answerEnd) : deadline) - SystemClocks.monotonic
             guard remaining > .zero else { throw refused.map(CommandError.uninitialized) ?? .noAnswer(endpoints) }
-            let found = try nodes(at: endpoints, within: remaining, &refused, &identityError)
+            let found = try findNodes(at: endpoints, within: remaining, &refused, &identityError)
             if let identityError { throw identityError }
             if let status = ClusterStatus(try ClusterProbe.statusesOfSingleCluster(found)) {
-                guard isCheck, !status.hasQuorum else {
-                    try arguments.output.write(status.json) { status.table }
-                    return 0
-                }
+                guard requiresQuorum, !status.hasQuorum else { return status }
                 guard SystemClocks.monotonic < min(deadline, electionEnd) else { throw .noQuorum(status) }
             }
             SystemClocks.sleep(min(.milliseconds(100), max(deadline - SystemClocks.monotonic, .zero)))
@@ -48,7 +53,7 @@ extension Subcommand {
     }
 }
 
-private func nodes(
+private func findNodes(
     at endpoints: [Endpoint], within timeout: Nanoseconds, _ refused: inout Endpoint?,
     _ identityError: inout CommandError?
 ) throws(CommandError) -> [ClusterProbe.FoundNode] {

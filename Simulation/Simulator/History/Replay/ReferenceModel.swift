@@ -232,7 +232,7 @@ struct ReferenceModel {
         case .changeBearerTokens(let change): return changeBearerTokens(change)
         case .cancel(let request): return cancel(request, header)
         case .update(let request): return update(request, header)
-        case .settings(let changes): return changeSettings(changes, by: header.request.instance)
+        case .settings(let changes): return changeSettings(changes)
         case .forceEnd(let forcedEnd): return forceEnd(forcedEnd, header)
         case .transfer(let request): return transfer(request, header)
         case .quota(let quota): return change(quota)
@@ -381,16 +381,13 @@ struct ReferenceModel {
     // MARK: Settings
 
     /// Applies all changes or none.
-    private mutating func changeSettings(_ changes: [SettingChange], by instance: ClientInstance) -> Outcome {
+    private mutating func changeSettings(_ changes: [SettingChange]) -> Outcome {
         var changed = settings
         for change in changes {
             guard let key = SettingKey(rawValue: change.key), key.range.contains(change.value) else {
                 return .refused(.settingInvalid)
             }
-            // Only the cluster itself changes the level, and never lowers it.
-            if key == .level, change.value != settings.level, instance != .cluster || change.value < settings.level {
-                return .refused(.settingInvalid)
-            }
+            if key == .level, change.value < settings.level { return .refused(.settingInvalid) }
             changed[key] = change.value
         }
         guard changed.ttlMinimum <= changed.ttlMaximum else { return .refused(.settingInvalid) }

@@ -1,4 +1,4 @@
-package import LeaseholdBase
+internal import LeaseholdBase
 
 package struct SettingChange: Hashable, Sendable {
     /// The number of the setting; see ``SettingKey``.
@@ -36,13 +36,19 @@ package struct SettingChangesView: ~Escapable {
             key: UInt16(items[offset]) | UInt16(items[offset + 1]) << 8, value: items.word(at: offset + 2))
     }
 
-    /// Returns the settings after the changes, without checking ranges. Returns nil if the client may not make them:
-    /// only the cluster itself can raise the level, and the level never drops.
+    /// The highest level that the changes name. Zero if they name none.
+    package var highestLevel: UInt64 {
+        var level: UInt64 = 0
+        for position in 0..<count where self[position].key == SettingKey.level.rawValue {
+            level = max(level, self[position].value)
+        }
+        return level
+    }
+
+    /// Returns the settings after the changes, without checking ranges. Returns nil if they would lower the level.
     ///
     /// Throws if a change names a setting or level that this build does not know.
-    package func applied(
-        to settings: Settings, by client: ClientInstance, knownLevel: UInt64
-    ) throws(UnsupportedCommandError) -> Settings? {
+    package func applied(to settings: Settings, knownLevel: UInt64) throws(UnsupportedCommandError) -> Settings? {
         var (changed, mayChange) = (settings, true)
         for position in 0..<count {
             let value = self[position].value
@@ -51,18 +57,17 @@ package struct SettingChangesView: ~Escapable {
             }
             if key == .level {
                 guard value <= knownLevel else { throw UnsupportedCommandError(level: value, known: knownLevel) }
-                let isRaise = client == .cluster && value > settings.level
-                if value != settings.level, !isRaise { mayChange = false }
+                if value < settings.level { mayChange = false }
             }
             changed[key] = value
         }
         return mayChange ? changed : nil
     }
 
-    func validationError(under settings: Settings, by client: ClientInstance, knownLevel: UInt64) -> LeaseError? {
+    func validationError(under settings: Settings, knownLevel: UInt64) -> LeaseError? {
         guard count <= Limits.settingsPerCommand else { return .malformed }
         do {
-            return try applied(to: settings, by: client, knownLevel: knownLevel)?.areValid == true
+            return try applied(to: settings, knownLevel: knownLevel)?.areValid == true
                 ? nil : .settingInvalid
         } catch { return .notSupported }
     }

@@ -1,0 +1,57 @@
+package import CommandLineToolkit
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+package import LeaseholdReports
+internal import LeaseholdWire
+
+extension Subcommand {
+    static let levelRaise = Subcommand(
+        name: "level raise",
+        flags: Flag.client,
+        summary: "Enable the features of an upgrade, and end rollbacks.",
+        details: """
+            The level decides which commands the cluster uses and writes to its disks. An upgrade does not change it, so
+            you can return to the older version. This command raises it to the highest level that all members support.
+            That cannot be undone: older versions then refuse the data, and the cluster refuses them.
+
+            Every member, learners included, must run the new version and be connected to the leader. Otherwise the
+            command fails (level_unsupported, exit 64). It changes nothing if no member supports a higher level.
+            """,
+        prerequisite: "while leasehold dev runs",
+        example: "leasehold level raise"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        let status = try ClusterStatus.read(arguments, requiresQuorum: true)
+        let level = try status.levelToRequest()
+        // Sent even if the level stays, so that the leader confirms it and checks the caller's right.
+        var session = try ClientSession(arguments)
+        session.verificationCommand = "leasehold status"
+        let answer = try session.perform { (core, now) throws(SubmissionError) in
+            try core.submit(.settings([SettingChange(.level, level)]), now: now)
+        }
+        guard case .outcome(.settingsChanged) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
+        let result = JSON.object([("level", .number(level)), ("previous_level", .number(status.level))])
+        try arguments.output.write(result, done: "the level is \(level)") {
+            level > status.level
+                ? "raised the level from \(status.level) to \(level)\n"
+                : "the level is \(level), and no member reports a higher one\n"
+        }
+        return 0
+    }
+}
+
+extension ClusterStatus {
+    /// The highest level that all answering members support. Throws if some support a higher level and others do not.
+    ///
+    /// The leader decides about silent members, because only this program may be unable to reach them.
+    package func levelToRequest() throws(CommandError) -> UInt64 {
+        let statuses = nodes.compactMap(\.status)
+        let older = statuses.filter { $0.levels.supported <= level }
+        if older.isEmpty { return statuses.map(\.levels.supported).min() ?? level }
+        guard older.count < statuses.count else { return level }
+        let list = older.map { "node \($0.identity.node)" }.joined(separator: ", ")
+        throw CommandError(
+            .levelUnsupported,
+            "nothing was done: not all members support level \(level + 1); upgrade \(list) first")
+    }
+}

@@ -60,7 +60,7 @@ int64_t leasehold_size(int32_t descriptor) {
 
 int32_t leasehold_is_private(int32_t descriptor) {
     struct stat status;
-    return fstat(descriptor, &status) == 0 && (status.st_mode & (S_IRGRP | S_IROTH)) == 0;
+    return fstat(descriptor, &status) == 0 && (status.st_mode & S_IROTH) == 0;
 }
 
 int32_t leasehold_ownership_of(const char *path, leasehold_ownership *ownership) {

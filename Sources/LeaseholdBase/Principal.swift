@@ -7,8 +7,12 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
     public enum Kind: Hashable, Sendable {
         /// A caller without an identity: the empty name.
         case anonymous
-        /// A node of the cluster: `node/2`.
+        /// The node with an ID: `node/2`.
         case node(NodeID)
+        /// The node whose peer address has a host name or IP address, in lower case: `node/a.example`.
+        case namedNode
+        /// Any node of the cluster: `node`.
+        case anyNode
         /// A client of the cluster's own CA, or with a bearer token: `client/worker`.
         case client
         /// An administrator: `admin/ana`.
@@ -66,8 +70,13 @@ extension Principal.Kind {
             guard name.byteCount > 6 else { return nil }
             self = .administrator
         } else if name.begins(with: "node/") {
-            guard let node = Self.nodeID(name.extracting(5..<name.byteCount)) else { return nil }
-            self = .node(node)
+            let rest = name.extracting(5..<name.byteCount)
+            guard let kind = Self.nodeID(rest).map(Self.node) ?? (rest.isNodeName ? .namedNode : nil) else {
+                return nil
+            }
+            self = kind
+        } else if name.byteCount == 4, name.begins(with: "node") {
+            self = .anyNode
         } else if name.begins(with: "cn/") ? name.byteCount > 3 : name.hasScheme {
             self = .other
         } else {
@@ -113,8 +122,8 @@ public enum CertificateNameError: Error, Hashable, Sendable, CaseIterable, Custo
         case .leaseholdNameAmbiguous:
             "the certificate has several URIs that begin with leasehold: create one for each identity"
         case .leaseholdNameInvalid:
-            "the leasehold: URI of the certificate must end with node/ID, client/NAME or admin/NAME, and have up to 255 "
-                + "bytes without control characters"
+            "the leasehold: URI of the certificate must end with node/ID, node/HOST in lower case, node, client/NAME or "
+                + "admin/NAME, and have up to 255 bytes without control characters"
         case .uriInvalid:
             "the first URI of the certificate must begin with a scheme such as spiffe:, and have up to 255 bytes without "
                 + "control characters"
@@ -156,7 +165,7 @@ extension Principal {
         }
         guard let principal = Principal(name: name) else { throw error }
         switch principal.kind {
-        case .node, .client, .administrator: guard isFromLeaseholdCA else { throw error }
+        case .node, .namedNode, .anyNode, .client, .administrator: guard isFromLeaseholdCA else { throw error }
         case .other: guard !isFromLeaseholdCA else { throw error }
         case .anonymous: throw error
         }
@@ -171,6 +180,21 @@ extension RawSpan {
             guard unsafe self[offset] == text.utf8Start[offset] else { return false }
         }
         return true
+    }
+
+    /// Whether this is a host name or an IP address in lower case. Digits alone are not, because they could pass for an ID.
+    fileprivate var isNodeName: Bool {
+        var isNumber = true
+        for offset in 0..<byteCount {
+            switch self[offset] {
+            case UInt8(ascii: "0")...UInt8(ascii: "9"): continue
+            case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "."), UInt8(ascii: "-"), UInt8(ascii: "_"),
+                UInt8(ascii: ":"):
+                isNumber = false
+            default: return false
+            }
+        }
+        return !isNumber
     }
 
     /// Whether a URI begins with a scheme: a letter, then letters, digits, `+`, `-` or `.`, then a colon.

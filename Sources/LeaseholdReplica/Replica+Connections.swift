@@ -51,7 +51,7 @@ extension Replica {
         if count > limit { return "this node holds as many connections as it may; try another" }
         switch principal?.kind {
         // Without identities, all clients are one.
-        case .anonymous, .administrator, .node: return nil
+        case .anonymous, .administrator, .node, .namedNode, .anyNode: return nil
         case .client, .other, nil: break
         }
         if count > limit - min(ReplicaLimits.reservedConnections, limit / 2) {
@@ -200,10 +200,5 @@ extension Replica {
 
 extension Principal {
     /// Whether another node can have this principal. In plaintext it has none.
-    fileprivate var mayBePeer: Bool {
-        switch kind {
-        case .anonymous, .node: true
-        case .client, .administrator, .other: false
-        }
-    }
+    fileprivate var mayBePeer: Bool { kind == .anonymous || kind.isNode }
 }

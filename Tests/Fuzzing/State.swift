@@ -124,7 +124,7 @@ extension FuzzTarget {
             !rights.blocked.contains(where: { Array($0.utf8) == principal })
         else { return false }
         if kind == .administrator { return true }
-        if case .node = kind { return false }
+        if kind.isNode { return false }
         if kind == .client, rights.rules.isEmpty { return right <= .hold }
         return right < .administer
             && rights.rules.contains { rule in

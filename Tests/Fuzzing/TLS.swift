@@ -104,7 +104,7 @@ extension FuzzTarget {
         if let principal = try? Certificate.principal(ofVerified: [own, authority], authorityKeys: [authority.keyHash])
         {
             switch principal.kind {
-            case .node, .client, .administrator:
+            case .node, .namedNode, .anyNode, .client, .administrator:
                 let name = Array("leasehold:".utf8) + principal.bytes
                 require(own.uris.count { $0 == name } == 1, "\(principal) is the only name of the certificate")
             case .anonymous, .other: require(false, "a Leasehold CA does not make \(principal)")
@@ -141,7 +141,9 @@ extension FuzzTarget {
                 if case .failed = result { return }
                 if flight.isMultiple(of: 2) { isOpen.server = result == .done } else { isOpen.client = result == .done }
             }
-            if isOpen.client { require(client.refusalOfNode(1, at: "") == nil, "damage makes no other node") }
+            if isOpen.client {
+                require(client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "") == nil, "damage makes no other node")
+            }
             guard isOpen.server else { return }
             let identity = server.identityOfClient()
             require(identity == Identities.principal.map { .verified($0) }, "damage makes no other client: \(identity)")

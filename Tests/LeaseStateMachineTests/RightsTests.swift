@@ -27,6 +27,7 @@ struct RightsTests {
         let rights = ClusterRights()
         for (principal, highest) in [
             ("", .administer), ("admin/ana", .administer), ("client/a", .hold), ("cn/a", nil), ("node/2", nil),
+            ("node/a", nil), ("node", nil),
             ("a", nil),
         ] as [(String, Right?)] {
             for right in Right.allCases {
@@ -45,7 +46,8 @@ struct RightsTests {
             ("client/boss", .manage, "x", true), ("client/boss", .administer, "x", false),
             ("cn/a", .read, "public/a", true), ("cn/a", .hold, "public/a", false), ("", .read, "public/a", true),
             ("", .administer, "", false), ("", .read, "jobs/a", false), ("admin/ana", .administer, "", true),
-            ("node/2", .read, "public/a", false),
+            ("node/2", .read, "public/a", false), ("node/a", .read, "public/a", false),
+            ("node", .read, "public/a", false),
         ]
         for (principal, right, name, isAllowed) in cases {
             #expect(allows(rights, principal, right, name) == isAllowed, "\(principal) \(right) \(name)")

@@ -9,7 +9,8 @@ struct PrincipalTests {
             ("", .anonymous), ("node/2", .node(NodeID(2))), ("node/18446744073709551615", .node(NodeID(.max))),
             ("client/worker", .client), ("client/a/b ü", .client), (longest, .client), ("admin/ana", .administrator),
             ("cn/admin/ana", .other), ("spiffe://example.org/worker", .other), ("leasehold:admin/ana", .other),
-            ("a+b-c.1:", .other),
+            ("a+b-c.1:", .other), ("node", .anyNode), ("node/a-1.example", .namedNode), ("node/10.0.0.1", .namedNode),
+            ("node/::1", .namedNode),
         ] as [(String, Principal.Kind)])
     func nameDecidesTheKind(name: String, kind: Principal.Kind) throws {
         let principal = try #require(Principal(name))
@@ -17,13 +18,29 @@ struct PrincipalTests {
     }
 
     @Test(arguments: [
-        "worker", "/", "node/", "node/0", "node/02", "node/+2", "node/2 ", "node/18446744073709551616", "node/x",
-        "client/",
+        "worker", "/", "node/", "node/0", "node/02", "node/+2", "node/2 ", "node/18446744073709551616", "node/A",
+        "node/*", "nodes", "node/a/b", "client/",
         "client", "admin/", "cn/", "1a:b", ":b", "a b:c", "Node/2", "client/a\u{0}", "client/a\n", "client/\u{85}",
         longest + "n",
     ])
     func otherNamesAreInvalid(name: String) {
         #expect(Principal(name) == nil)
+    }
+
+    @Test(arguments: [
+        ("node/a.example", "A.Example:7501", true), ("node/a.example", "b.example:7501", false),
+        ("node/a", "a.example:7501", false), ("node/::1", "[::1]:7501", true), ("node/unix", "unix:7501", false),
+        ("node/a", "", false), ("node", "unix:/run/a", true), ("", "a:1", true), ("node/2", "2:7501", false),
+        ("client/a", "a:1", false),
+    ])
+    func nameMatchesTheHostOfAPeerAddress(name: String, address: String, matches: Bool) throws {
+        #expect(try #require(Principal(name)).mayBeNode(at: address) == matches)
+    }
+
+    @Test func nodeWithoutAnIDNeedsACertificateForItsNameOrAnyNode() throws {
+        let node = ExpectedNode(peerAddress: "a:1")
+        let names = ["", "node", "node/1", "node/a", "node/b", "admin/a"]
+        #expect(try names.filter { node.isIdentified(by: try #require(Principal($0))) } == ["node", "node/a"])
     }
 
     @Test func invalidUTF8IsNoName() {
@@ -42,7 +59,7 @@ struct PrincipalTests {
     }
 
     @Test func leaseholdCANamesItsPrincipalsInAURI() throws {
-        for name in ["node/2", "client/worker", "admin/ana"] {
+        for name in ["node/2", "node/a.example", "node", "client/worker", "admin/ana"] {
             #expect(try identify(["leasehold:" + name], "x", isFromLeaseholdCA: true) == name)
         }
         #expect(try identify(["spiffe://a/b", "leasehold:client/a"], isFromLeaseholdCA: true) == "client/a")
@@ -74,7 +91,8 @@ struct PrincipalTests {
             #expect(Principal(name)?.kind == .other)
         }
         let errors: [([String], String?, CertificateNameError)] = [
-            (["admin/ana"], "ana", .uriInvalid), (["node/2"], nil, .uriInvalid), ([""], "ana", .uriInvalid),
+            (["admin/ana"], "ana", .uriInvalid), (["node/2"], nil, .uriInvalid), (["node"], nil, .uriInvalid),
+            (["node/a:1"], nil, .uriInvalid), ([""], "ana", .uriInvalid),
             (["a:" + String(repeating: "n", count: 254)], "ana", .uriInvalid), ([], nil, .nameMissing),
             ([], "", .nameMissing), ([], "a\u{0}b", .commonNameInvalid),
             ([], String(repeating: "n", count: 253), .commonNameInvalid),

@@ -125,6 +125,56 @@ struct PrincipalTests {
         }
     }
 
+    /// Asks for a change of members on a new connection. Returns whether it was accepted.
+    private func change(_ change: MembershipChange, as name: String, _ node: inout SingleNode) throws -> Bool {
+        node.client = ConnectionID(slot: node.client.slot + 20, generation: 1)
+        node.received.removeAll()
+        node.connectClient(as: try #require(Principal(name)))
+        var body: [UInt8] = []
+        MembershipChangeRequest(change).encode(into: &body)
+        return try node.request(.changeMembers, body)?.header.kind == .members
+    }
+
+    private func member(_ id: UInt64, at host: String) -> Member {
+        Member(
+            id: NodeID(id), peerAddress: "\(host):\(id + 2)", clientAddress: "\(host):1\(id)",
+            incarnation: Incarnation(id + 3))
+    }
+
+    @Test func nameJoinsOnlyIfItIsKnownAndCannotMove() throws {
+        var node = try SingleNode()
+        #expect(try !change(.addLearner(member(2, at: "b")), as: "node/b", &node))
+        #expect(try !change(.addLearner(member(2, at: "b")), as: "node/127.0.0.1", &node))
+        #expect(try change(.addLearner(member(2, at: "b")), as: "node", &node))
+        #expect(try change(.addLearner(member(3, at: "b")), as: "node/b", &node))
+        #expect(try !change(.setAddresses(NodeID(2), peer: "c:1", client: "c:2"), as: "node/b", &node))
+        #expect(try !change(.setAddresses(NodeID(2), peer: "c:1", client: "c:2"), as: "node/c", &node))
+        #expect(try change(.setAddresses(NodeID(2), peer: "b:91", client: "b:92"), as: "node/b", &node))
+        #expect(node.replica.member(identifiedBy: try #require(Principal("node/b"))) == NodeID(3))
+    }
+
+    @Test func removalEndsTheConnectionOfANameWithAnUnknownID() throws {
+        var node = try SingleNode()
+        #expect(try change(.addLearner(member(2, at: "b")), as: "admin/ana", &node))
+        let (connection, name) = (ConnectionID(slot: 7, generation: 1), try #require(Principal("node/b")))
+        node.connectPeer(
+            NodeIdentity(node: NodeID(9), incarnation: Incarnation(5)), over: connection, at: ("b:1", "b:2"), as: name)
+        node.runTurn()
+        #expect(node.replica.principal(of: connection) == name)
+        #expect(try change(.reconfigure(promote: [], remove: [NodeID(2)]), as: "admin/ana", &node))
+        #expect(node.replica.principal(of: connection) == nil)
+    }
+
+    @Test func dialExpectsTheNameInTheMembership() throws {
+        var node = try SingleNode()
+        #expect(try change(.addLearner(member(2, at: "b")), as: "admin/ana", &node))
+        let learned = KnownPeer(
+            cluster: node.replica.cluster, node: NodeID(2), incarnation: Incarnation(5), peerAddress: "10.0.0.2:4")
+        node.replica.learnPeerAddresses([learned], now: node.now)
+        #expect(node.replica.peers[NodeID(2)]?.addresses.all == ["b:4", "10.0.0.2:4"])
+        #expect(node.replica.expectedNode(NodeID(2)) == ExpectedNode(id: NodeID(2), peerAddress: "b:4"))
+    }
+
     // MARK: Forwarded requests
 
     @Test func followerForwardsThePrincipalThatItHasVerified() throws {
@@ -165,8 +215,8 @@ struct PrincipalTests {
         return try #require(try leader.takeResponses().first)
     }
 
-    @Test func memberVouchesForItsClients() throws {
-        let second = try #require(Principal("node/2"))
+    @Test(arguments: ["node/2", "node/127.0.0.1", "node"]) func memberVouchesForItsClients(name: String) throws {
+        let second = try #require(Principal(name))
         let accepted = try respond(
             toForwarded: "client/worker", as: "client/worker", from: 2, verifiedAs: second)
         guard case .acquired = try accepted.outcome().0 else {
@@ -186,9 +236,10 @@ struct PrincipalTests {
     }
 
     @Test func otherNodesVouchForNobody() throws {
-        for (node, peer) in [(2, .anonymous), (3, try #require(Principal("node/3")))] as [(UInt64, Principal)] {
+        for (node, peer) in [(2, ""), (3, "node/3"), (3, "node/127.0.0.1"), (3, "node")] as [(UInt64, String)] {
             let response = try respond(
-                toForwarded: "client/worker", as: "client/worker", from: node, verifiedAs: peer)
+                toForwarded: "client/worker", as: "client/worker", from: node, verifiedAs: try #require(Principal(peer))
+            )
             #expect(try response.refusal().code == .denied)
         }
     }

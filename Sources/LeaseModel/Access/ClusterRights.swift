@@ -112,7 +112,7 @@ package struct ClusterRights: Hashable, Sendable {
         guard let kind = Principal.Kind(of: principal), !isBlocked(principal) else { return false }
         switch kind {
         case .administrator: return true
-        case .node: return false
+        case .node, .namedNode, .anyNode: return false
         case .client: if rules.isEmpty { return right <= .hold }
         case .anonymous, .other: break
         }

@@ -245,7 +245,7 @@ package struct ClientLoop: ~Copyable {
         // The client reads answers even if much output is queued. Otherwise both sides could wait for the other to
         // read.
         limits.outputHighWatermark = limits.maxOutputBytes
-        let node = cores[core].expectedNode(of: endpoint)?.rawValue
+        let node = cores[core].expectedNode(of: endpoint).map { ExpectedNode(id: $0) }
         let dialed: ConnectionID? =
             if let environment {
                 environment.environment.dial(address)

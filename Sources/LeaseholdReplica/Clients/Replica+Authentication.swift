@@ -34,19 +34,24 @@ extension Replica {
 
     /// Authenticates a node of the cluster that acts for a client.
     private mutating func authenticate(_ session: Session, asMemberFor name: [UInt8]) {
-        guard case .node(let node) = session.principal.kind, !isInitialized || !raft.isRemoved(node) else {
+        let certificate = session.principal
+        let isRemoved =
+            if case .node(let node) = certificate.kind { isInitialized && raft.isRemoved(node) } else { false }
+        guard certificate.kind.isNode, !isRemoved else {
             let reason = "only a node of the cluster can act for others, and \(session.principal) is none"
             return refuseIdentity(session.connection, .authentication, reason)
         }
         // This node may be joining or lagging. Refuse with `notReady`: a gateway would treat `authentication` as a
         // revocation of its caller's identity.
-        guard isInitialized, raft.membership.member(node) != nil else {
-            return refuseIdentity(session.connection, .notReady, "this node does not know node \(node) as a member")
+        guard isInitialized, let node = member(identifiedBy: certificate) else {
+            return refuseIdentity(session.connection, .notReady, "this node does not know \(certificate) as a member")
         }
         guard let principal = unsafe Principal(name.span.bytes), principal != .anonymous else {
             return refuseConnection(session.connection, .malformed, "the handshake names no principal")
         }
-        identify(session.connection, as: principal, by: .member(node))
+        identify(
+            session.connection, as: principal,
+            by: certificate.kind == .anyNode ? .anyNode : .member(node, certificate: certificate))
     }
 
     /// Records who a client is, and completes its handshake.
@@ -140,18 +145,29 @@ extension Replica {
         return Refusal(.unauthenticated, message: "the bearer token was revoked")
     }
 
-    /// Ends the connections of clients whose bearer token was revoked, or for which a removed node acts.
+    /// Ends the connections of clients whose bearer token was revoked, or for which a removed node acts. Also ends those
+    /// of nodes whose certificate no longer proves their ID.
     mutating func enforceCredentials() {
         #if PLANTED_BUGS
         if planted(.revokedBearerTokenStays) { return }
         #endif
         for connection in sessions.connections {
-            switch sessions[connection]?.credential {
+            guard let session = sessions[connection] else { continue }
+            if case .peer(let sender) = session.role,
+                let reason = peers.nameRefusal(of: sender.node, as: session.principal, peerContext)
+            {
+                refuseConnection(connection, .authentication, reason)
+            }
+            switch session.credential {
             case .bearerToken(let id) where machine.bearerTokens[id] == nil:
                 refuseConnection(connection, .authentication, "the bearer token was revoked")
-            case .member(let node) where raft.membership.member(node) == nil:
-                refuseConnection(connection, .authentication, "node \(node) was removed, and cannot act for others")
-            case .connection, .bearerToken, .member, nil: break
+            case .member(let node, let certificate):
+                if let newest = member(identifiedBy: certificate) {
+                    sessions.update(connection) { $0.credential = .member(newest, certificate: certificate) }
+                } else {
+                    refuseConnection(connection, .authentication, "node \(node) was removed, and cannot act for others")
+                }
+            case .connection, .bearerToken, .anyNode: break
             }
         }
     }

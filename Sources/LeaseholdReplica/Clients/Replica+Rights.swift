@@ -17,7 +17,7 @@ extension Replica {
         case .transfer, .snapshot, .rights, .bearerTokens: return administrationError(for: principal)
         case .checkCaller:
             guard case .certificate? = try? CallerIdentity(decoding: body) else { return nil }
-            if case .node = Principal.Kind(of: principal) { return nil }
+            if Principal.Kind(of: principal)?.isNode == true { return nil }
             return administrationError(for: principal)
         case .changeMembers:
             return isOwnMembershipChange(body, by: principal) ? nil : administrationError(for: principal)
@@ -120,12 +120,16 @@ extension Replica {
 
     /// Whether a node asks to join, or to record its own new addresses.
     private func isOwnMembershipChange(_ body: RawSpan, by principal: RawSpan) -> Bool {
-        guard case .node(let node) = Principal.Kind(of: principal), !machine.rights.isBlocked(principal),
+        guard let node = Principal(principal), node.kind.isNode, !isBlocked(node),
             let request = try? MembershipChangeRequest(decoding: body)
         else { return false }
         switch request.change {
-        case .addLearner(let member): return member.id == node
-        case .setAddresses(let moved, _, _): return moved == node
+        case .addLearner(let member):
+            // Otherwise a removed node could return under a new ID.
+            return node.identifies(member) && (node.kind != .namedNode || peers.isExpected(node, in: raft.membership))
+        case .setAddresses(let moved, let peerAddress, _):
+            let addresses = [raft.membership.member(moved)?.peerAddress ?? "", peerAddress]
+            return addresses.allSatisfy { ExpectedNode(id: moved, peerAddress: $0).isIdentified(by: node) }
         case .reconfigure: return false
         }
     }
@@ -142,7 +146,12 @@ extension Replica {
             let message = "\(principal) cannot block itself: use the certificate of another administrator"
             return Refusal(.denied, message: message)
         }
-        guard case .node(let node) = Principal(principal)?.kind, raft.membership.member(node) != nil else { return nil }
+        guard let blocked = Principal(principal), let node = member(identifiedBy: blocked) else { return nil }
+        if blocked.kind == .anyNode {
+            let message =
+                "every member may use the certificate for any node: replace the CA with leasehold cert authority"
+            return Refusal(.denied, message: message)
+        }
         return Refusal(.denied, message: "node \(node) is a member: remove it first")
     }
 

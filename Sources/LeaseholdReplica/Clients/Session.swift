@@ -22,7 +22,9 @@ struct Session: Sendable {
         case connection
         case bearerToken(BearerTokenID)
         /// A node of the cluster, which has verified the client and acts for it.
-        case member(NodeID)
+        case member(NodeID, certificate: Principal)
+        /// The same with a certificate for any node, which does not tell which member it is.
+        case anyNode
     }
 
     /// The handshake of a client whose credentials are being checked.
@@ -62,7 +64,7 @@ struct Session: Sendable {
 
     /// The node that acts for the client, or zero.
     var actingNode: NodeID {
-        if case .member(let node) = credential { return node }
+        if case .member(let node, _) = credential { return node }
         return NodeID(0)
     }
 

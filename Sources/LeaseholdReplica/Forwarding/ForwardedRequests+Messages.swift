@@ -90,10 +90,10 @@ extension ForwardedRequest {
         }
         // In plaintext, nobody has an identity, and no node can claim one for its clients.
         let canVouch =
-            switch session.principal.kind {
-            case .anonymous: principal.byteCount == 0
-            case .node(let node): raft.membership.member(node) != nil
-            case .client, .administrator, .other: false
+            switch session.role {
+            case _ where session.principal.kind == .anonymous: principal.byteCount == 0
+            case .peer(let sender): raft.membership.member(sender.node).map(session.principal.identifies) ?? false
+            default: false
             }
         guard canVouch else {
             let message = "the node that forwards the request has not proved that it is a member of the cluster"

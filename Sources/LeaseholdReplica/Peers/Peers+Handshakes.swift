@@ -39,8 +39,7 @@ extension Peers {
     ) throws(StopReason) -> Bool {
         let connection = session.connection
         // First of all: nothing that the hello says may count if its sender is not who it claims to be.
-        if case .node(let verified) = session.principal.kind, verified != hello.sender.node {
-            let message = "the certificate is that of node \(verified), and not of node \(hello.sender.node)"
+        if let message = certificateRefusal(of: hello, as: session.principal, context) {
             close(connection, with: (.authentication, message), &sessions, &output)
             return false
         }

@@ -8,15 +8,15 @@ package struct CertificateStore: Sendable {
     package struct Configuration: Sendable {
         /// The folder with the identity of the process, and the CAs that identify callers.
         package var folder: String
-        /// The node that the identity must name. Nil for a gateway, which is a client.
-        package var node: NodeID?
+        /// The node that the certificate must identify. Nil for a gateway, which is a client.
+        package var node: ExpectedNode?
         /// The host names and addresses that HTTP clients use. Nil if the process serves no HTTP.
         package var httpHosts: [String]?
         /// The folder with the certificate that HTTP clients see. Nil: they see that of ``folder``.
         package var httpFolder: String?
 
         /// Creates a configuration without HTTP.
-        package init(folder: String, node: NodeID?) { (self.folder, self.node) = (folder, node) }
+        package init(folder: String, node: ExpectedNode?) { (self.folder, self.node) = (folder, node) }
     }
 
     /// The contexts of a node's own ports.
@@ -92,7 +92,7 @@ package struct CertificateStore: Sendable {
     private static func verify(
         _ files: CertificateFolder, _ configuration: Configuration
     ) throws(TLSError) -> CertificateValidity {
-        if let node = configuration.node { return try files.verify(asNode: node.rawValue) }
+        if let node = configuration.node { return try files.verify(asNode: node) }
         if configuration.httpFolder == nil { _ = try files.verifyAsHTTPServer() }
         return try files.verifyAsClient()
     }

@@ -31,7 +31,7 @@ extension Server {
         switch loop.identity(of: connection) {
         case .unencrypted: replica.accepted(connection, on: kind, as: .anonymous, now: now)
         case .verified(let principal):
-            if kind == .peer, !principal.isNode {
+            if kind == .peer, !principal.kind.isNode {
                 return refuse(
                     connection, .authentication, "this port is for nodes, and the certificate is that of \(principal)",
                     now)
@@ -148,9 +148,4 @@ extension Server {
         if let http = certificates.http { publishHTTPCredentials?(http) }
         reportProtection()
     }
-}
-
-extension Principal {
-    /// Whether this is a node of the cluster.
-    fileprivate var isNode: Bool { if case .node = kind { true } else { false } }
 }

@@ -210,7 +210,7 @@ extension ConnectionLoop {
             return
         }
         if callers == .nodes {
-            guard case .node = principal.kind else { return }
+            guard principal.kind.isNode else { return }
             // Behind a NAT, a node connects from another address than the one that is dialed.
             memberSources.insert(table[slot].source.address)
         }

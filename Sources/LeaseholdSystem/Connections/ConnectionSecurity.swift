@@ -1,4 +1,4 @@
-internal import LeaseholdBase
+package import LeaseholdBase
 
 package struct ListenerSecurity: Sendable {
     /// The credentials of this side, for accepted connections.
@@ -35,10 +35,10 @@ package struct ListenerSecurity: Sendable {
 package struct DialSecurity: Sendable {
     /// The credentials of this side, for dialed connections.
     package var context: TLSContext
-    /// The ID of the node that must answer. Nil: any node.
-    package var node: UInt64?
+    /// The node that must answer. Nil: any node.
+    package var node: ExpectedNode?
 
-    package init(context: TLSContext, node: UInt64? = nil) {
+    package init(context: TLSContext, node: ExpectedNode? = nil) {
         self.context = context
         self.node = node
     }

@@ -55,7 +55,7 @@ package struct File: ~Copyable, Sendable {
     /// The descriptor, for jobs on other threads while the file stays open.
     package var number: Int32 { descriptor.number }
 
-    /// Whether only the owner of the file can read it.
+    /// Whether only the owner and the group of the file can read it. Kubernetes grants access to a Secret by its group.
     var isPrivate: Bool { leasehold_is_private(number) != 0 }
 
     /// Returns the size of the file in bytes.

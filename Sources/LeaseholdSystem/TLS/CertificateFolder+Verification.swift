@@ -1,4 +1,4 @@
-internal import LeaseholdBase
+package import LeaseholdBase
 
 /// Verifies the certificate of a folder before it is used.
 ///
@@ -6,7 +6,7 @@ internal import LeaseholdBase
 /// few milliseconds. Each returns the validity of the certificate in the chain that expires first.
 extension CertificateFolder {
     /// Verifies the certificate as other nodes and clients with the same `ca.crt` will, in both directions.
-    package func verify(asNode node: UInt64) throws(TLSError) -> CertificateValidity {
+    package func verify(asNode node: ExpectedNode) throws(TLSError) -> CertificateValidity {
         let dialing = try TLSContext(self, .dialing, .peer)
         guard dialing.trustsLeaseholdAuthority else {
             throw error(
@@ -14,8 +14,19 @@ extension CertificateFolder {
                 "it contains no CA with the URI \(Certificate.authorityURI), which can identify nodes; add the certificate "
                     + "of the CA that signs them, also if it is an intermediate, or use leasehold cert create")
         }
-        if let own = dialing.certificate, !own.uris.contains(Array("leasehold:node/\(node)".utf8)) {
-            throw error(in: Self.certificatesName, "it is the certificate of \(own.subject), and this is node \(node)")
+        if let own = dialing.certificate {
+            let names = own.uris.compactMap { String(decoding: $0, as: UTF8.self).removingPrefix("leasehold:") }
+            let principals = names.compactMap { Principal($0) }
+            guard principals.contains(where: node.isIdentified) else {
+                let uris = [
+                    node.id.map { "node/\($0)" }, node.peerAddress.flatMap { Principal(nodeAt: $0)?.description },
+                    "node",
+                ]
+                throw error(
+                    in: Self.certificatesName,
+                    "it is the certificate of \(principals.first?.description ?? own.subject), and this is \(node); it needs the URI "
+                        + uris.compactMap { $0.map { "leasehold:\($0)" } }.joined(separator: " or "))
+            }
         }
         let (client, server) = try handshake(dialing, try TLSContext(self, .accepting, .peer), by: "other nodes")
         guard client.refusalOfNode(node, at: "") == nil else {

@@ -16,8 +16,9 @@ package struct CertificateFolder: Hashable, Sendable {
     package let authorities: [UInt8]
     /// The owner's certificates, in PEM format. Empty for a client without a certificate.
     package let certificates: [UInt8]
-    let key: [UInt8]
-    /// Whether only the owner of the key's file can read it. Also true if that cannot be determined.
+    /// The owner's private key, in PEM format.
+    package let key: [UInt8]
+    /// Whether only the owner and the group of the key's file can read it. Also true if that cannot be determined.
     package var isKeyPrivate: Bool { (try? File("\(path)/\(Self.keyName)", .read).isPrivate) ?? true }
 
     /// Reads the files of a folder. Follows symbolic links, because mounted secrets consist of them.

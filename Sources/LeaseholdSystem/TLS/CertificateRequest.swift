@@ -57,9 +57,10 @@ package struct CertificateRequest: Hashable, Sendable {
             }
     }
 
-    /// Whether the text is a host name or an IP address.
+    /// Whether the text is an IP address, or a host name whose first label may be `*`.
     package static func isHost(_ text: String) -> Bool {
-        isAddress(text) || (isPlainName(text) && !text.contains("/") && text.utf8.count <= 253)
+        isAddress(text)
+            || (isPlainName(text.removingPrefix("*.") ?? text) && !text.contains("/") && text.utf8.count <= 253)
     }
 
     private static func isAddress(_ text: String) -> Bool {

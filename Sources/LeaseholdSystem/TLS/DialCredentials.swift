@@ -1,4 +1,4 @@
-internal import LeaseholdBase
+package import LeaseholdBase
 
 /// The credentials of a client, from a certificate folder. They follow changes of its files.
 package struct DialCredentials: Sendable {
@@ -20,8 +20,8 @@ package struct DialCredentials: Sendable {
 
     /// Returns the security of the next connection. Reads the files, unless it did in the last second, and loads them if
     /// they have changed. Files that cannot be used are ignored: they may be in the middle of a change.
-    /// - Parameter node: The ID of the node that must answer. Nil: any node.
-    package mutating func nextConnection(to node: UInt64? = nil) -> DialSecurity {
+    /// - Parameter node: The node that must answer. Nil: any node.
+    package mutating func nextConnection(to node: ExpectedNode? = nil) -> DialSecurity {
         let now = SystemClocks.monotonic
         guard let folder, now - checkedAt >= Self.checkInterval else {
             return DialSecurity(context: context, node: node)

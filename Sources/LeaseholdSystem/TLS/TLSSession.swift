@@ -228,10 +228,10 @@ extension TLSSession {
 
     /// Checks the node that has answered a connection of this side, after the handshake.
     /// - Parameters:
-    ///   - node: The ID that it must have. Nil: any node.
+    ///   - node: The node that it must be. Nil: any node.
     ///   - host: The host name or IP address that was dialed.
     /// - Returns: Nil if the node can be trusted, else the reason.
-    func refusalOfNode(_ node: UInt64?, at host: String) -> TLSFailure? {
+    func refusalOfNode(_ node: ExpectedNode?, at host: String) -> TLSFailure? {
         guard context.trustsLeaseholdAuthority else {
             if unsafe leasehold_tls_is_host(raw, host) != 0 { return nil }
             return .untrusted("it is not for \(host)")
@@ -240,11 +240,11 @@ extension TLSSession {
         do throws(UnclearIdentity) { principal = try verifiedPrincipal() } catch {
             return .untrusted("\(error)")
         }
-        guard case .node(let found) = principal.kind else {
+        guard principal.kind.isNode else {
             return .untrusted("it belongs to \(principal), which is not a node")
         }
-        if let node, found.rawValue != node {
-            return .untrusted("it belongs to node \(found), and node \(node) was meant")
+        if let node, !node.isIdentified(by: principal) {
+            return .untrusted("it belongs to \(principal), and \(node) was meant")
         }
         return nil
     }

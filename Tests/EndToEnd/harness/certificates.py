@@ -5,7 +5,7 @@ import pathlib
 import shutil
 import ssl
 
-from harness import processes
+from harness import processes, wire
 from harness.client import Connection, ConnectionRefusedByNode
 
 
@@ -53,7 +53,7 @@ def issue(stage, name, issuer, *extensions, subject=None):
     identity = pathlib.Path(stage.directory, name)
     identity.mkdir()
     (identity / "extensions").write_text("\n".join(["subjectKeyIdentifier=hash", *extensions, ""]))
-    name_flag = ["-subj", f"/CN={subject or name}"]
+    name_flag = ["-subj", "/" if subject == "" else f"/CN={subject or name}"]
     signature = ["-CA", issuer[0], "-CAkey", issuer[1]] if issuer else ["-signkey", "tls.key"]
     for words in (
         [*"req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out request".split(), *name_flag],
@@ -82,3 +82,15 @@ def reason(node, identity):
         assert refusal.code == "authentication", f"code of the refusal of {identity}"
         return str(refusal)
     raise AssertionError(f"the node accepts {identity}")
+
+
+def refusal_of_proxy(node, identity):
+    """The code with which a node refuses a connection that acts for an administrator; None if it accepts it."""
+    connection = Connection(node.client_address, tls=identity, greet=False, timeout=10)
+    connection.send(wire.client_hello(7, method=2, credentials=b"admin/ana"))
+    try:
+        return connection.read_welcome(10)
+    except ConnectionRefusedByNode as refusal:
+        return refusal.code
+    finally:
+        connection.close()

@@ -25,3 +25,16 @@ class SecureCluster(Cluster):
     def line(self, identity, endpoints=None, **environment):
         """The command line with the identity in a certificate folder."""
         return CommandLine(self.binary, endpoints or self.endpoints, LEASE_TLS=identity, **environment)
+
+
+class NamedCluster(Cluster):
+    """A cluster whose nodes serve HTTPS, each at a loopback address of its own. That address is the node's name."""
+
+    def __init__(self, stage, name="named", **options):
+        self.certs = f"{stage.directory}/certs"
+        super().__init__(stage, name, identity=f"{self.certs}/admin-ana", http=True, **options)
+        for node in self.nodes.values():
+            node.name = f"127.0.0.1{node.id}"
+            for field in ("client_address", "peer_address", "http_address"):
+                setattr(node, field, getattr(node, field).replace("127.0.0.1", node.name))
+        self.admin = CommandLine(self.binary, self.endpoints, LEASE_TLS=self.identity)

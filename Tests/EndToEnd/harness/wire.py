@@ -278,14 +278,16 @@ def create_token(instance, sequence, newest_seen, secret_hash, owner, principal)
 # Messages of nodes
 
 
-def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, batch=0, levels=(1, 1)):
+def peer_hello(
+    sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, batch=0, levels=(1, 1), address="127.0.0.1:1"
+):
     """Encodes the handshake of a node. The levels are the supported command level and the level in force."""
     return frame(
         PEER_HELLO,
         struct.pack("<HH", oldest, newest)
         + cluster
         + struct.pack("<QQQQQ", sender, incarnation, receiver, meant, batch)
-        + b"\x0b127.0.0.1:1" * 2
+        + (bytes([len(address)]) + address.encode()) * 2
         + struct.pack("<QQB", *levels, 0)
         + bytes(2),
     )

@@ -106,7 +106,7 @@ def test_node_sends_nothing_to_another_node_at_the_address_of_a_peer(stage):
     cluster = SecureCluster(stage)
     with Impostor(f"{cluster.certs}/node-2", cluster.nodes[1].peer_address, "leasehold-peer") as impostor:
         cluster.nodes[3].start()
-        wait_for(lambda: "it belongs to node 2" in cluster.nodes[3].said(), 30, "the wrong certificate in the log")
+        wait_for(lambda: "it belongs to node/2" in cluster.nodes[3].said(), 30, "the wrong certificate in the log")
     assert impostor.received == b"", "what a node has sent to the wrong one"
 
 

@@ -7,7 +7,8 @@ import struct
 import pytest
 
 from harness import wire
-from harness.client import Connection, ConnectionRefusedByNode
+from harness.certificates import refusal_of_proxy
+from harness.client import Connection
 from harness.cluster import Cluster
 from harness.connections import MINUTE, greet
 from harness.secure_cluster import SecureCluster
@@ -39,18 +40,6 @@ def test_command_that_names_another_principal_never_reaches_the_log(stage, has_t
         ):
             assert wire.code_of(connection.ask(wire.COMMAND, command, 10)) == "denied", "code for another principal"
     assert leader.status(10)["last"] == last, "last index of the log"
-
-
-def refusal_of_proxy(node, identity):
-    """The code with which a node refuses a connection that acts for an administrator; None if it accepts it."""
-    connection = Connection(node.client_address, tls=identity, greet=False, timeout=10)
-    connection.send(wire.client_hello(7, method=2, credentials=b"admin/ana"))
-    try:
-        return connection.read_welcome(10)
-    except ConnectionRefusedByNode as refusal:
-        return refusal.code
-    finally:
-        connection.close()
 
 
 def test_client_cannot_act_for_others(node):

@@ -8,11 +8,13 @@ import shutil
 import pytest
 
 from harness import processes
+from harness.certificates import refusal_of_proxy
 from harness.cluster import Cluster
 from harness.command_line import CommandLine, Dev
 from harness.paths import TOP
 from harness.ports import free_base
 from harness.timing import wait_for
+from harness.tls import log_lines, reload_files
 
 PAGE = TOP / "Tools/manual/deploy/security.md"
 
@@ -58,6 +60,32 @@ def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_token(stage):
     claim = worker.value(None, "get", "jobs/nightly")["holders"][0]["claim"]
     assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release by its owner"
     worker.failure(77, "denied", "acquire", "services/a")
+
+
+def test_guide_creates_certificates_for_names(stage):
+    shell(stage, block("cert node certs d.example"))
+    assert all(os.path.exists(f"{stage.directory}/certs/node-{name}.example/tls.key") for name in "abcd"), "a folder is missing"
+
+
+def test_guide_revokes_the_certificate_for_any_node(stage):
+    """The node reads the folder that the Secret is made of."""
+
+    def run(script):
+        assert "kind: Secret" in shell(stage, script.replace("| kubectl apply -f -", "")), f"output of {script}"
+
+    run(block("--nodes any"))
+    certs = f"{stage.directory}/certs"
+    node = Cluster(stage, "any", nodes=1, identity=f"{certs}/admin-ana", tls=f"{certs}/node-any").start()
+    kept = shutil.copytree(f"{certs}/node-any", f"{stage.directory}/kept")
+    lines = block("--drop-old").splitlines()
+    for step in range(0, len(lines), 2):
+        assert refusal_of_proxy(node, kept) is None, f"refusal of the old certificate before {lines[step]}"
+        known = len(log_lines(node, "certificate_loaded"))
+        run("\n".join(lines[step : step + 2]))
+        reload_files(node, "certificate_loaded", known)
+        shutil.copy(f"{certs}/ca.crt", kept)
+    assert refusal_of_proxy(node, kept) == "authentication", "refusal of the old certificate"
+    assert refusal_of_proxy(node, f"{certs}/node-any") is None, "refusal of the new certificate"
 
 
 def test_dev_with_tls_prints_commands_that_work(stage):

@@ -85,7 +85,7 @@ struct AuthorityFolderTests {
         #expect(throws: CommandError.self) { _ = try AuthorityFolder("\(folder.path)/node-1") }
     }
 
-    @Test(arguments: ["", "a,URI:leasehold:admin/x", "a b", "é", String(repeating: "a", count: 249)])
+    @Test(arguments: ["", "a,URI:leasehold:admin/x", "a b", "é", String(repeating: "a", count: 251)])
     func invalidNamesAreRefused(name: String) {
         #expect(throws: CommandError.self) { try CertificateIdentity(.client, name) }
         #expect(throws: CommandError.self) { try CertificateIdentity(.node, name) }

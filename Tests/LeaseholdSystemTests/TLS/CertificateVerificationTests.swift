@@ -12,7 +12,7 @@ struct CertificateVerificationTests {
 
     @Test func nodeIsVerifiedAsItsPeersWill() throws {
         let (authority, company) = (try TestAuthority(), try TestAuthority(uri: nil, name: "company"))
-        _ = try authority.node(1).verify(asNode: 1)
+        _ = try authority.node(1).verify(asNode: ExpectedNode(id: NodeID(1)))
         let (uri, both) = ("leasehold:node/1", authority.issued.certificate + company.issued.certificate)
         for (words, folder) in [
             ("this is node 1", try authority.node(2)),
@@ -22,7 +22,7 @@ struct CertificateVerificationTests {
             ("no CA in the ca.crt", try company.node(1).trusting(authority.issued.certificate)),
             ("must sign it directly", try company.node(1).trusting(both)),
             ("ca.crt cannot be used", try company.node(1)),
-        ] { expectRefusal(words) { try folder.verify(asNode: 1) } }
+        ] { expectRefusal(words) { try folder.verify(asNode: ExpectedNode(id: NodeID(1))) } }
     }
 
     @Test func clientNeedsNoPermissionToServe() throws {
@@ -47,7 +47,9 @@ struct CertificateVerificationTests {
     @Test func validityEndsWithTheAuthority() throws {
         let authority = try TestAuthority()
         let node = try authority.folder("leasehold:node/1", role: .server, lifetime: .seconds(9 * 86_400))
-        #expect(try node.verify(asNode: 1) == Certificate.parse(authority.issued.certificate, path: "")[0].validity)
+        #expect(
+            try node.verify(asNode: ExpectedNode(id: NodeID(1)))
+                == Certificate.parse(authority.issued.certificate, path: "")[0].validity)
     }
 
     /// The lifetime, and the remaining times of the three warnings, in minutes.

@@ -103,13 +103,13 @@ struct SecureLoopTests {
 
     @Test func wrongNodeIsNotConnected() throws {
         let loopback = try LoopbackConnections(over: .tls)
-        loopback.dialSecurity?.node = 2
+        loopback.dialSecurity?.node = ExpectedNode(id: NodeID(2))
         let near = try #require(loopback.dial(loopback.endpoint))
         guard case .tls(.untrusted(let reason))? = try loopback.failure(of: near) else {
             Issue.record("node 1 was taken for node 2")
             return
         }
-        #expect(reason.contains("node 1"))
+        #expect(reason.contains("node/1"))
     }
 
     @Test func newCredentialsApplyToNewConnections() throws {

@@ -11,8 +11,8 @@ struct TLSSessionTests {
         #expect(pair.handshake() == (.done, .done))
         #expect(pair.server.identityOfClient() == .verified(try principal("client/worker")))
         #expect(pair.client.refusalOfNode(nil, at: "elsewhere") == nil)
-        #expect(pair.client.refusalOfNode(2, at: "elsewhere") == nil)
-        #expect(pair.client.refusalOfNode(1, at: "elsewhere") != nil)
+        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(2)), at: "elsewhere") == nil)
+        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "elsewhere") != nil)
     }
 
     /// A node reads `ca.crt` on the thread of consensus, and a company's bundle can have a hundred CAs.
@@ -111,9 +111,9 @@ struct TLSSessionTests {
         let pair = try SessionPair(client: company.folder("spiffe://example.com/worker"), server: node)
         #expect(pair.handshake() == (.done, .done))
         #expect(pair.server.identityOfClient() == .verified(try principal("spiffe://example.com/worker")))
-        #expect(pair.client.refusalOfNode(1, at: "leases.example.com") == nil)
-        #expect(pair.client.refusalOfNode(1, at: "10.0.0.7") == nil)
-        #expect(pair.client.refusalOfNode(1, at: "evil.example.com") != nil)
+        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "leases.example.com") == nil)
+        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "10.0.0.7") == nil)
+        #expect(pair.client.refusalOfNode(ExpectedNode(id: NodeID(1)), at: "evil.example.com") != nil)
     }
 
     /// Otherwise everybody with a certificate of the company could pose as a node.

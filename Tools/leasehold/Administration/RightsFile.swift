@@ -18,7 +18,7 @@ private func namesKind(_ pattern: String) -> Bool {
 
 /// Checks that a principal can exist.
 package func parsePrincipal(_ text: String) throws(CommandError) -> String {
-    guard Principal(text) != nil, namesKind(text) else {
+    guard Principal(text) != nil, !text.isEmpty else {
         throw CommandError(.usage, "'\(text)' is no principal, such as client/worker or admin/ana")
     }
     return text

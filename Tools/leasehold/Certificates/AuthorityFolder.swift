@@ -105,7 +105,9 @@ package struct AuthorityFolder: Sendable {
             let all = try Certificate.parse(authorities, path: "\(path)/\(CertificateFolder.authoritiesName)")
             // No certificate outlives the CA. If the key does not belong to any, the next call reports that.
             let end = all[Certificate.index(ofKey: authority.key, in: authorities) ?? 0].validUntil
-            let issued = try identity.request(lifetime: lifetime, authorityEnds: end - SystemClocks.wall).issue(
+            let issued = try identity.request(
+                lifetime: lifetime, authorityEnds: end - SystemClocks.wall, position: position(of: identity)
+            ).issue(
                 by: authority)
             return [
                 (CertificateFolder.authoritiesName, authorities),
@@ -113,6 +115,12 @@ package struct AuthorityFolder: Sendable {
                 (CertificateFolder.keyName, issued.key),
             ]
         } catch { throw CommandError(error) }
+    }
+
+    /// The position of an identity among the folders of nodes. A new one comes last.
+    private func position(of identity: CertificateIdentity) -> Int {
+        let nodes = ((try? FileSystem.list(path)) ?? []).filter { $0.hasPrefix("node-") && !$0.hasSuffix(".tmp") }
+        return nodes.firstIndex(of: identity.folderName) ?? nodes.count
     }
 
     // MARK: Identities
@@ -142,9 +150,7 @@ package struct AuthorityFolder: Sendable {
     ) throws(CommandError) -> [SignedIdentity] {
         // All names are checked before the first file changes.
         let identities = try identities().map { (signed) throws(CommandError) in
-            let old = signed.identity
-            let identity = try CertificateIdentity(old.kind, old.name, hosts: old.hosts + addedHosts(old))
-            return (path: signed.path, identity: identity)
+            (path: signed.path, identity: try signed.identity.adding(hosts: addedHosts(signed.identity)))
         }
         if (try? FileSystem.kind(of: "\(path)/\(Self.nextKeyName)")) == .file {
             do throws(SystemError) {

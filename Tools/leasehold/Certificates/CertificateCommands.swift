@@ -4,7 +4,7 @@ internal import LeaseholdSystem
 
 extension Flag {
     fileprivate static let host = Flag.value(
-        "host", "A,B", "host names and addresses for HTTP clients; 2=NAME adds one to node 2 only")
+        "host", "A,B", "host names (also *.NAME) and addresses for HTTP clients; NODE=NAME adds one to that node only")
     fileprivate static let days = Flag.value(
         "days", "N", "lifetime of the certificates (default 5 years for nodes, 1 year for others)")
 }
@@ -14,25 +14,35 @@ extension Subcommand {
     static let certCreate = Subcommand(
         name: "cert create", parameters: [.required("DIR")],
         flags: [
-            .value("nodes", "N", "how many nodes the cluster has (default 3)"),
+            .value(
+                "nodes", "A,B|any|N",
+                "the names of the nodes; any: one certificate for all; N: the IDs 1 to N (default 3)"),
             .value("admin", "NAME", "the name of the first administrator (default admin)"), .host, .days,
         ],
         summary: "Create the certificates of a new cluster.",
         details: """
             DIR receives the key of a certificate authority (CA), and a folder for each node and the administrator. Copy
             each folder to its machine. Anyone with ca.key can create administrators: keep it off the nodes.
+
+            A name is the host of a node's peer address. With --nodes any, all nodes share one folder, as the pods of a
+            StatefulSet must. Removing a node then revokes nothing: replace the CA with leasehold cert authority.
             """,
-        example: "leasehold cert create certs --nodes 3 --admin ana --host leases.example.com"
+        example:
+            "leasehold cert create certs --nodes a.example,b.example,c.example --admin ana --host leases.example.com"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let count = try arguments.integer("nodes", in: 1...9) ?? 3
-        var identities: [CertificateIdentity] = []
-        for id in 1...count {
-            identities.append(try CertificateIdentity(.node, "\(id)", hosts: arguments.hosts(of: "node/\(id)")))
+        let nodes = try arguments.nodes().map { (node) throws(CommandError) in
+            try node.adding(hosts: arguments.hosts(of: node.principal))
         }
-        identities.append(try CertificateIdentity(.admin, arguments.text("admin") ?? "admin"))
+        let identities = nodes + [try CertificateIdentity(.admin, arguments.text("admin") ?? "admin")]
+        try arguments.checkHostOwners(nodes.map(\.principal), in: arguments.positionals[0])
         let folder = try AuthorityFolder.create(arguments.positionals[0], identities, lifetime: arguments.lifetime())
-        let (path, admin) = (shellQuoted(folder.path), identities[count].folderName)
-        let nodes = count == 1 ? "\(path)/node-1/" : "\(path)/node-1/ … node-\(count)/"
+        let (path, admin) = (shellQuoted(folder.path), identities[nodes.count].folderName)
+        let first = "\(path)/\(nodes[0].folderName)"
+        let folders = nodes.count == 1 ? "\(first)/" : "\(first)/ … \(nodes[nodes.count - 1].folderName)/"
+        let use =
+            nodes[0].name == CertificateIdentity.anyNode
+            ? "for all nodes:  leasehold cert secret \(first) --name leasehold-tls | kubectl apply -f -"
+            : "one for each machine:  leasehold serve --tls \(first) …"
         try arguments.output.write(
             .object([
                 ("folder", .string(folder.path)),
@@ -42,7 +52,7 @@ extension Subcommand {
             formatRows([
                 ("\(path)/ca.key", "makes every other identity: keep it off the nodes"),
                 ("\(path)/ca.crt", "public: clients check nodes with it"),
-                (nodes, "one for each machine:  leasehold serve --tls \(path)/node-1 …"),
+                (folders, use),
                 ("\(path)/\(admin)/", "LEASE_TLS=\(path)/\(admin) leasehold status"),
             ])
         }
@@ -51,9 +61,12 @@ extension Subcommand {
 
     /// Creates the certificate of another node.
     static let certNode = command(
-        .node, "ID", "Create the certificate of another node.",
-        details: "A certificate that was never used is worth as much as a member: create it when it is needed.",
-        example: "leasehold cert node certs 4")
+        .node, "NODE", "Create the certificate of another node.",
+        details: """
+            NODE is the node's name, its ID, or any for a certificate that all nodes share. A certificate that was never used
+            is worth as much as a member: create it when it is needed.
+            """,
+        example: "leasehold cert node certs d.example")
 
     /// Creates the certificate of a client.
     static let certClient = command(
@@ -76,7 +89,8 @@ extension Subcommand {
             summary: summary, details: details, prerequisite: "after leasehold cert create certs", example: example
         ) { (arguments) throws(CommandError) -> Int32 in
             let name = arguments.positionals[1]
-            let identity = try CertificateIdentity(kind, name, hosts: arguments.hosts(of: "\(kind.rawValue)/\(name)"))
+            let owner = try kind == .node ? CertificateIdentity(node: name) : CertificateIdentity(kind, name)
+            let identity = try owner.adding(hosts: arguments.hosts(of: owner.principal))
             let folder = try AuthorityFolder(arguments.positionals[0]).issue(identity, lifetime: arguments.lifetime())
             try arguments.output.write(
                 .object([("principal", .string(identity.principal)), ("folder", .string(folder))])
@@ -108,7 +122,7 @@ extension Subcommand {
         flags: [
             .value(
                 "host", "A,B",
-                "add host names and addresses to all nodes; 2=NAME to node 2, client/web=NAME to a client"),
+                "add host names and addresses to all nodes; NODE=NAME to one node, client/web=NAME to a client"),
             .days,
         ],
         summary: "Replace the certificates and keys of all identities.",
@@ -116,10 +130,7 @@ extension Subcommand {
         prerequisite: "after leasehold cert create certs", example: "leasehold cert renew certs"
     ) { (arguments) throws(CommandError) -> Int32 in
         let (folder, hosts) = (try AuthorityFolder(arguments.positionals[0]), try arguments.hosts())
-        let principals = try folder.identities().map(\.identity.principal)
-        for case (let owner?, _) in hosts where !principals.contains(owner) {
-            throw CommandError(.usage, "--host names \(owner), which has no certificate in \(folder.path)")
-        }
+        try arguments.checkHostOwners(folder.identities().map(\.identity.principal), in: folder.path)
         let identities = try folder.renew(lifetime: arguments.lifetime()) { identity in
             hosts.filter { $0.owner == identity.principal || ($0.owner == nil && identity.kind == .node) }.map(\.host)
         }
@@ -179,6 +190,30 @@ extension Subcommand {
 }
 
 extension Arguments {
+    /// The nodes in `--nodes`, at least one. Nodes on the same host share an identity.
+    fileprivate func nodes() throws(CommandError) -> [CertificateIdentity] {
+        var names = (text("nodes") ?? "3").split(at: ",", omittingEmptySubsequences: false)
+        if names.count == 1, Int(names[0]) != nil {
+            names = (1...(try integer("nodes", in: 1...9) ?? 3)).map { "\($0)" }
+        }
+        var nodes: [CertificateIdentity] = []
+        for name in names {
+            let node = try CertificateIdentity(node: name)
+            if !nodes.contains(node) { nodes.append(node) }
+        }
+        guard nodes.count == 1 || (2...9).contains(nodes.count) && !names.contains("any") else {
+            throw CommandError(.usage, "--nodes takes 1 to 9 names such as a.example,b.example, or any, or a number")
+        }
+        return nodes
+    }
+
+    /// Throws if `--host` limits a host to a principal that is not among these.
+    fileprivate func checkHostOwners(_ principals: [String], in folder: String) throws(CommandError) {
+        for case (let owner?, _) in try hosts() where !principals.contains(owner) {
+            throw CommandError(.usage, "--host names \(owner), which has no certificate in \(folder)")
+        }
+    }
+
     /// The hosts in `--host` for everybody, and those for this principal.
     fileprivate func hosts(of principal: String) throws(CommandError) -> [String] {
         try hosts().filter { $0.owner == nil || $0.owner == principal }.map(\.host)
@@ -189,7 +224,10 @@ extension Arguments {
         var hosts: [(owner: String?, host: String)] = []
         for item in (text("host") ?? "").split(at: ",", omittingEmptySubsequences: text("host") == nil) {
             let parts = item.split(at: "=", maxSplits: 1)
-            let owner = parts.count == 2 ? Int(parts[0]).map { "node/\($0)" } ?? parts[0] : nil
+            var owner = parts.count == 2 ? parts[0] : nil
+            if let node = owner, !node.contains("/") {
+                owner = (try? CertificateIdentity(node: node))?.principal ?? node
+            }
             guard let host = parts.last, owner.map({ Principal($0)?.kind ?? .other }) != .other else {
                 throw CommandError(.usage, "--host takes a list such as leases.example.com,2=10.0.0.2")
             }

@@ -11,17 +11,26 @@ package struct CertificateIdentity: Hashable, Sendable {
 
     /// What the identity may do.
     package let kind: Kind
-    /// Its name; for a node, its ID.
+    /// Its name. That of a node is its ID, the host of its peer address, or ``anyNode``.
     package let name: String
     /// The host names and IP addresses of its certificate.
     package let hosts: [String]
 
+    /// The name of the identity that all nodes can share. No host has it.
+    package static let anyNode = "*"
+
     /// Creates an identity, with checked names.
     package init(_ kind: Kind, _ name: String, hosts: [String] = []) throws(CommandError) {
-        guard CertificateRequest.isPlainName(name),
-            Principal("\(kind.rawValue)/\(name)") != nil
-        else {
-            let rule = kind == .node ? "a node has an ID such as 4" : "a name consists of letters, digits and . - _ /"
+        let found = Principal("\(kind.rawValue)/\(name)")?.kind
+        let isValid =
+            found == .namedNode
+            ? CertificateRequest.isHost(name)
+            : (found != nil && CertificateRequest.isPlainName(name)) || (kind == .node && name == Self.anyNode)
+        guard isValid else {
+            let rule =
+                kind == .node
+                ? "a node has an ID such as 4, or a name of up to 250 characters such as a.example"
+                : "a name consists of letters, digits and . - _ /"
             throw CommandError(.usage, "\(rule), unlike '\(name)'")
         }
         for host in hosts where !CertificateRequest.isHost(host) {
@@ -31,15 +40,28 @@ package struct CertificateIdentity: Hashable, Sendable {
         self.name = name
         // Everyone can reach a node of their own machine.
         let local = kind == .node ? ["localhost", "127.0.0.1", "::1"] : []
-        self.hosts = hosts.reduce(local) { $0.contains($1) ? $0 : $0 + [$1] }
+        self.hosts = ((found == .namedNode ? [name] : []) + hosts).reduce(local) { $0.contains($1) ? $0 : $0 + [$1] }
+    }
+
+    /// Reads a node as the command line names it: `any`, an ID, `HOST` or `HOST:PORT`.
+    package init(node text: String) throws(CommandError) {
+        let named = [text, "\(text):1", "[\(text)]:1"].lazy.filter { Endpoint($0) != nil }.first
+        let host = named.flatMap { Principal(nodeAt: $0)?.description.removingPrefix("node/") }
+        try self.init(.node, text == "any" ? Self.anyNode : host ?? text)
+    }
+
+    /// Returns this identity with more host names and IP addresses.
+    package func adding(hosts added: [String]) throws(CommandError) -> CertificateIdentity {
+        try CertificateIdentity(kind, name, hosts: hosts + added)
     }
 
     /// The identity of a certificate, for its renewal.
     init(_ certificate: Certificate, path: String) throws(CommandError) {
         let prefix = "leasehold:"
         let uri = certificate.uris.map { String(decoding: $0, as: UTF8.self) }.first { $0.hasPrefix(prefix) }
-        let parts = (uri?.removingPrefix(prefix) ?? "").split(at: "/", maxSplits: 1)
-        guard parts.count == 2, let kind = Kind(rawValue: parts[0]) else {
+        let principal = uri?.removingPrefix(prefix) ?? ""
+        let parts = principal == "node" ? [principal, Self.anyNode] : principal.split(at: "/", maxSplits: 1)
+        guard parts.count == 2, Principal(principal) != nil, let kind = Kind(rawValue: parts[0]) else {
             throw CommandError(.certificateInvalid, "\(path) contains no certificate that leasehold cert has made")
         }
         // Both forms of the loopback address are added again.
@@ -48,18 +70,21 @@ package struct CertificateIdentity: Hashable, Sendable {
     }
 
     /// The name of the verified identity.
-    package var principal: String { "\(kind.rawValue)/\(name)" }
+    package var principal: String { name == Self.anyNode ? "node" : "\(kind.rawValue)/\(name)" }
 
     /// The name of its folder.
-    package var folderName: String { "\(kind.rawValue)-" + name.replacingEach("/", with: "-") }
+    package var folderName: String {
+        "\(kind.rawValue)-" + (name == Self.anyNode ? "any" : name.replacingEach("/", with: "-"))
+    }
 
     /// The certificate to create.
     /// - Parameters:
     ///   - days: The lifetime in days. Nil: 5 years for nodes, 1 year for others.
     ///   - authorityEnds: How long the CA is still valid.
-    package func request(lifetime days: Int?, authorityEnds: Nanoseconds) -> CertificateRequest {
+    ///   - position: The position of a node with a name among the nodes of its CA.
+    package func request(lifetime days: Int?, authorityEnds: Nanoseconds, position: Int = 0) -> CertificateRequest {
         let days = days ?? (kind == .node ? 5 * 365 : 365)
-        let lifetime = Nanoseconds.seconds(Int64(days - stagger(days)) * 86_400)
+        let lifetime = Nanoseconds.seconds(Int64(days - stagger(days, position: position)) * 86_400)
         return CertificateRequest(
             role: kind == .node || !hosts.isEmpty ? .server : .client, uri: "leasehold:\(principal)",
             commonName: principal, hosts: hosts, lifetime: min(lifetime, authorityEnds))
@@ -67,9 +92,9 @@ package struct CertificateIdentity: Hashable, Sendable {
 
     /// How many days earlier than others the certificate of a node expires. The first expiration then costs one node, and
     /// not the cluster.
-    private func stagger(_ days: Int) -> Int {
-        guard kind == .node, let id = UInt64(name) else { return 0 }
-        return min(30, days / 24) * Int(id % 12)
+    private func stagger(_ days: Int, position: Int) -> Int {
+        guard kind == .node, name != Self.anyNode else { return 0 }
+        return min(30, days / 24) * Int((UInt64(name) ?? UInt64(position)) % 12)
     }
 }
 
@@ -81,13 +106,16 @@ package struct SignedIdentity: Sendable {
     package let identity: CertificateIdentity
     /// The certificate.
     package let certificate: Certificate
+    /// The files of its folder.
+    let files: CertificateFolder
 
     /// Reads the folder of an identity.
     init(at path: String) throws(CommandError) {
         let file = "\(path)/\(CertificateFolder.certificatesName)"
         do throws(TLSError) {
             try TLSLibrary.load()
-            certificate = try Certificate.parse(try CertificateFolder(path).certificates, path: file)[0]
+            files = try CertificateFolder(path)
+            certificate = try Certificate.parse(files.certificates, path: file)[0]
         } catch { throw CommandError(error) }
         self.path = path
         identity = try CertificateIdentity(certificate, path: file)

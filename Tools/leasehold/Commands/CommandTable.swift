@@ -21,7 +21,7 @@ extension CommandGroup {
             "Back up and recover", [.snapshotSave, .snapshotInspect, .snapshotRestore, .quarantineEnd, .journalInspect]),
         CommandGroup(
             "Manage certificates",
-            [.certCreate, .certNode, .certClient, .certAdmin, .certList, .certRenew, .certAuthority]),
+            [.certCreate, .certNode, .certClient, .certAdmin, .certSecret, .certList, .certRenew, .certAuthority]),
         CommandGroup(
             "Control access",
             [

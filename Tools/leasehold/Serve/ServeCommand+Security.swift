@@ -25,9 +25,11 @@ extension Subcommand {
         }
         let (id, http) = (configuration.replica.id, try arguments.endpoint("listen-http"))
         // A wildcard address stands for the address under which clients know the node.
-        let advertised = configuration.replica.listed.first { $0.id == id }.flatMap { Endpoint($0.clientAddress) }
+        let listed = configuration.replica.listed.first { $0.id == id }
+        let advertised = listed.flatMap { Endpoint($0.clientAddress) }
         let httpAddresses = http.map { [$0.isAdvertisable ? $0 : advertised].compactMap { $0 } }
-        configuration.certificates = try loadCertificates(node: id, httpAddresses: httpAddresses, arguments)
+        configuration.certificates = try loadCertificates(
+            node: ExpectedNode(id: id, peerAddress: listed?.peerAddress), httpAddresses: httpAddresses, arguments)
         guard configuration.certificates == nil else { return }
         configuration.isUnprotected = try isUnprotected(
             [configuration.clientEndpoint, configuration.peerEndpoint, http].compactMap { $0 }, arguments)
@@ -35,10 +37,10 @@ extension Subcommand {
 
     /// Loads the folders in `--tls` and `--http-tls`, and logs the warnings about them. Nil without TLS.
     /// - Parameters:
-    ///   - node: The ID of the node. Nil for a gateway.
+    ///   - node: The node that the certificate must identify. Nil for a gateway.
     ///   - httpAddresses: The addresses that HTTP clients use, beside `--http-host`. Nil if the process serves no HTTP.
     static func loadCertificates(
-        node: NodeID?, httpAddresses: [Endpoint]?, _ arguments: Arguments
+        node: ExpectedNode?, httpAddresses: [Endpoint]?, _ arguments: Arguments
     ) throws(CommandError) -> CertificateStore? {
         let httpFolder = arguments.text(Flag.httpTLS.name)
         guard let folder = DialCredentials.folder else {

@@ -140,9 +140,13 @@ package struct RestoredNode {
                     + "could change them; use --tls DIR with the certificate folder of the node, or leave out the rules "
                     + "with --drop-rights")
         }
-        let itself = "node/\(node.id)"
-        guard !rights.blocked.contains(itself), !backup.machine.rights.blocked.contains(itself) else {
-            throw CommandError(.usage, "\(itself) is the new node itself, and is blocked; give it another --id")
+        let itself = ExpectedNode(id: node.id, peerAddress: node.peerAddress)
+        let blocked = (rights.blocked + backup.machine.rights.blocked).compactMap { Principal($0) }
+        if let principal = blocked.first(where: itself.isIdentified) {
+            let advice =
+                principal.kind == .anyNode
+                ? "replace the CA instead" : "give it another \(principal.kind == .namedNode ? "name" : "--id")"
+            throw CommandError(.usage, "\(principal) is the new node itself, and is blocked; \(advice)")
         }
         let plan: Restoration
         let seed = try CommandError.randomBits()

@@ -1,0 +1,60 @@
+package import LeaseholdBase
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+internal import Raft
+
+/// Which node the owner of a certificate may claim to be.
+///
+/// A certificate for an ID proves that ID, and one for any node proves every ID. A certificate for a name proves the IDs
+/// of the members whose peer address has that host. So a member with such a certificate cannot move to another host: a
+/// rename looks like one node that poses as another.
+extension Peers {
+    /// Why the sender of a handshake is not who it claims to be, if so.
+    func certificateRefusal(of hello: PeerHello, as principal: Principal, _ context: PeerContext) -> String? {
+        let node = hello.sender.node
+        switch principal.kind {
+        case .node(let verified) where verified != node:
+            return "the certificate is that of node \(verified), and not of node \(node)"
+        case .namedNode where !principal.mayBeNode(at: hello.peerAddress):
+            return "the certificate is that of \(principal), and the node advertises another host"
+        default: return nameRefusal(of: node, as: principal, context)
+        }
+    }
+
+    /// Why a certificate for a name does not prove an ID, if so. The answer changes with the membership.
+    func nameRefusal(of node: NodeID, as principal: Principal, _ context: PeerContext) -> String? {
+        guard principal.kind == .namedNode else { return nil }
+        let (membership, committed) = (context.raft.membership, context.raft.committedMembership)
+        let known =
+            context.isInitialized
+            ? membership.member(node) ?? committed.member(node) : listed.first { $0.id == node }?.member
+        if let known {
+            if principal.identifies(known) { return nil }
+            return "the certificate is that of \(principal), and node \(node) is at \(known.peerAddress); a node with "
+                + "another name must join as a new member"
+        }
+        // Consensus ignores a removed ID. A node that is still joining may know none of the present members.
+        let isJoining = context.isInitialized && own.node > membership.highestID
+        if context.raft.isRemoved(node) || isJoining || isExpected(principal, in: membership) { return nil }
+        // Consensus would follow an unknown ID as a leader that was added later (trap 34). A removed node could claim one.
+        return "\(principal) is not a member, and is not in the list of nodes of node \(own.node): add it to that list"
+    }
+
+    /// Whether the name in a certificate may have a new ID: a member has the name, or the operator has listed it.
+    func isExpected(_ principal: Principal, in membership: Membership) -> Bool {
+        (membership.members.map(\.peerAddress) + listed.map(\.peerAddress)).contains(where: principal.mayBeNode)
+    }
+}
+
+extension Replica {
+    /// The node that must answer a dial. Its name is that in the membership, also if a learned address is dialed.
+    package func expectedNode(_ node: NodeID) -> ExpectedNode {
+        // Without a link, the empty address matches no name.
+        ExpectedNode(id: node, peerAddress: peers[node]?.addresses.primary ?? "")
+    }
+
+    /// The newest member that a certificate identifies. A voter and its successor share a name, and the successor stays.
+    func member(identifiedBy principal: Principal) -> NodeID? {
+        raft.membership.members.filter(principal.identifies).map(\.id).max()
+    }
+}

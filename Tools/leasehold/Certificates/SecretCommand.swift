@@ -1,0 +1,47 @@
+internal import CommandLineToolkit
+internal import LeaseholdBase
+internal import LeaseholdSystem
+
+extension Subcommand {
+    static let certSecret = Subcommand(
+        name: "cert secret", parameters: [.required("FOLDER")],
+        flags: [
+            .value("name", "NAME", "the name of the Secret (required)"),
+            .value("namespace", "NAME", "its namespace (default: the one that kubectl uses)"),
+        ],
+        summary: "Print the folder of one identity as a Kubernetes Secret.",
+        details: """
+            Pipe the output into kubectl apply -f -, and again after cert renew. The Secret contains ca.crt, tls.crt and
+            tls.key of this identity, and never the key of the CA.
+            """,
+        prerequisite: "after leasehold cert create certs --nodes any",
+        example: "leasehold cert secret certs/node-any --name leasehold-tls"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        var metadata = [("name", try arguments.required("name"))]
+        if let namespace = arguments.text("namespace") { metadata.append(("namespace", namespace)) }
+        for (flag, name) in metadata where !isKubernetesName(name) {
+            throw CommandError(
+                .usage, "--\(flag) takes up to 253 lower-case letters, digits, - and ., unlike '\(name)'")
+        }
+        // This refuses the folder of a CA, also one in which another tool has stored its key as tls.key.
+        let files = try SignedIdentity(at: arguments.positionals[0]).files
+        let data = [
+            (CertificateFolder.authoritiesName, base64(files.authorities)),
+            (CertificateFolder.certificatesName, base64(files.certificates)),
+            (CertificateFolder.keyName, base64(files.key)),
+        ]
+        let header = [("apiVersion", "v1"), ("kind", "Secret"), ("type", "kubernetes.io/tls")]
+        func json(_ fields: [(String, String)]) -> [(String, JSON)] { fields.map { ($0, .string($1)) } }
+        func yaml(_ fields: [(String, String)]) -> String { fields.map { "  \($0): \"\($1)\"\n" }.joined() }
+        try arguments.output.write(
+            .object(json(header) + [("metadata", .object(json(metadata))), ("data", .object(json(data)))])
+        ) { header.map { "\($0): \($1)\n" }.joined() + "metadata:\n\(yaml(metadata))data:\n\(yaml(data))" }
+        return 0
+    }
+
+    /// Whether a name has only the characters of a DNS subdomain. None of them needs an escape in YAML.
+    private static func isKubernetesName(_ name: String) -> Bool {
+        (1...253).contains(name.utf8.count)
+            && name.utf8.allSatisfy("abcdefghijklmnopqrstuvwxyz0123456789-.".utf8.contains)
+    }
+}

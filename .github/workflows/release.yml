@@ -1,4 +1,4 @@
-# Publishes the archive, the Debian package and the image as the files of a release, for a tag such as v1.2.3.
+# For a tag such as v1.2.3, publishes the archive, the Debian package, the image, the Helm chart and its manifests.
 name: Release
 
 on:
@@ -22,10 +22,15 @@ jobs:
         with:
           persist-credentials: false
       # The image gets the libraries of this machine, so they must have all security updates.
-      - run: apt-get update && apt-get upgrade -y && apt-get install -y --no-install-recommends python3 python3-pip
+      - run: apt-get update && apt-get upgrade -y && apt-get install -y --no-install-recommends bzip2 python3 python3-pip
+      # It installs Helm.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: Tests/EndToEnd/install --nightly
       - run: Tools/packaging/build --tag "$GITHUB_REF_NAME" --output /tmp/packages
-      - run: Tests/EndToEnd/run -m nightly deployment
+      - run: Tests/EndToEnd/run -m "nightly and not kubernetes" deployment
         env:
           LEASEHOLD: .build/static/release/leasehold
       - uses: actions/upload-artifact@v4

@@ -1,4 +1,4 @@
-# Three nodes with TLS on one machine, for trials. Tools/manual/deploy/kubernetes.md has the commands.
+# Three nodes with TLS on one machine, for trials. Tools/manual/deploy/containers.md has the commands.
 name: leasehold
 
 x-node: &node

@@ -33,8 +33,8 @@ def copy_of(path, mode=0o644):
     return Entry(pathlib.Path(path).read_bytes(), mode)
 
 
-def compress(content):
-    return gzip.compress(content, 9, mtime=0)
+def compress(content, level=9):
+    return gzip.compress(content, level, mtime=0)
 
 
 def with_directories(entries):
@@ -142,14 +142,15 @@ def image_libraries(release):
     libraries |= {str(openssl)} | linked(openssl)
     entries = {path.lstrip("/"): copy_of(path, 0o755) for path in libraries}
     # Vulnerability scanners read status.d. The pattern matches below /lib and /usr/lib.
-    for owner in run("dpkg-query", "--search", *(f"*{path}" for path in libraries)).splitlines():
+    # The Swift runtime, which only images for tests contain, belongs to no package.
+    for owner in run("dpkg-query", "--search", *(f"*{path}" for path in libraries if "/swift/" not in path)).splitlines():
         if match := re.match(r"(([^\s:]+):\w+): /", owner):
             entries[f"var/lib/dpkg/status.d/{match[2]}"] = Entry(run("dpkg-query", "--status", match[1]).encode())
             entries[f"usr/share/doc/{match[2]}/copyright"] = copy_of(f"/usr/share/doc/{match[2]}/copyright")
     return entries
 
 
-def build_image(release, output):
+def build_image(release, output, is_for_tests=False):
     """Writes an OCI image layout as a tar file. With `manifest.json`, it is also in the format of `docker save`."""
     entries = image_libraries(release) | {
         "usr/bin/leasehold": copy_of(release.program, 0o755),
@@ -174,8 +175,8 @@ def build_image(release, output):
         return descriptor
 
     files = tar(entries, release)
-    layer = add_blob("layer.v1.tar+gzip", compress(files))
-    if layer["size"] > MAX_IMAGE_BYTES:
+    layer = add_blob("layer.v1.tar+gzip", compress(files, 1 if is_for_tests else 9))
+    if layer["size"] > MAX_IMAGE_BYTES and not is_for_tests:
         raise PackagingError(f"the image has {layer['size']} bytes, more than {MAX_IMAGE_BYTES}: is this a debug build?")
     created = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(release.time))
     labels = {"title": "Leasehold", "version": release.version, "revision": release.commit, "source": REPOSITORY}
@@ -196,9 +197,11 @@ def build_image(release, output):
     config = add_blob("config.v1+json", json.dumps(settings).encode())
     contents = {"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json", "config": config}
     manifest = add_blob("manifest.v1+json", json.dumps(contents | {"layers": [layer]}).encode())
+    # A cluster that tests share can have the images of earlier runs.
+    tag = f"test-{config['digest'][-12:]}" if is_for_tests else release.version
     # With a host in the name, no engine looks for the image in a public registry.
-    name = f"localhost/leasehold:{release.version}"
-    names = {"org.opencontainers.image.ref.name": release.version, "io.containerd.image.name": name}
+    name = f"localhost/leasehold:{tag}"
+    names = {"org.opencontainers.image.ref.name": tag, "io.containerd.image.name": name}
     index = {"schemaVersion": 2, "manifests": [manifest | {"platform": platform, "annotations": names}]}
     docker = [{"Config": blob_path(config), "RepoTags": [name], "Layers": [blob_path(layer)]}]
     layout |= {"index.json": Entry(json.dumps(index).encode()), "manifest.json": Entry(json.dumps(docker).encode())}

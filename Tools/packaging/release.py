@@ -51,8 +51,6 @@ class Release:
     """A stripped copy of the program in the folder `scratch`, with the commit in it."""
 
     def __init__(self, binary, scratch, revision, tag, has_next_level=False):
-        if "libswiftCore" in run("objdump", "--private-headers", binary):
-            raise PackagingError(f"{binary} needs the Swift runtime: build it with --static-swift-stdlib, or omit --binary")
         self.scratch, self.program = scratch, scratch / "leasehold"
         self.commit = git("describe", "--always", "--abbrev=12", "--exclude=*", "--dirty=-modified")
         if has_next_level:

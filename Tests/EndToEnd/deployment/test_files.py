@@ -22,8 +22,8 @@ def unpacked(archive, tmp_path_factory):
     return folder
 
 
-def test_checksums_cover_all_three_files(packages):
-    assert succeed(["sha256sum", "--check", "SHA256SUMS"], cwd=packages).count(": OK") == 3
+def test_checksums_cover_all_five_files(packages):
+    assert succeed(["sha256sum", "--check", "SHA256SUMS"], cwd=packages).count(": OK") == 5
 
 
 def test_second_build_has_the_same_bytes(packages, tmp_path):
@@ -69,7 +69,7 @@ def test_image_is_also_an_archive_for_docker(image, tmp_path):
 
 def test_files_name_the_image_of_this_version(image):
     (name,) = json.loads(succeed(["tar", "-xOf", image, "manifest.json"]))[0]["RepoTags"]
-    for file in (PACKAGING / "compose.yaml", PACKAGING / "Containerfile", TOP / "Tools/manual/deploy/kubernetes.md"):
+    for file in (PACKAGING / "compose.yaml", PACKAGING / "Containerfile", TOP / "Tools/manual/deploy/containers.md"):
         assert set(re.findall(r"localhost/leasehold:[\d.]*\d", file.read_text())) == {name}, file
 
 

@@ -15,7 +15,7 @@ from harness.timing import wait_for
 # The first test can include the compilation.
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(2400)]
 
-PAGE = "deploy/kubernetes.md"
+PAGE = "deploy/containers.md"
 
 
 @pytest.fixture

@@ -23,6 +23,9 @@ REQUIRED = {
 }
 #: Packages that several nightly tests share. pip chooses their dependencies.
 NIGHTLY = {"kubernetes-python": ["kubernetes==37.0.3"], "browser": ["playwright==1.66.1", "axe-playwright-python==0.1.8"]}
+#: Helm, and the programs of the local Kubernetes cluster, from conda-forge.
+KUBERNETES = [f"kubernetes-{part}=1.34.3" for part in ("server", "node", "client")]
+KUBERNETES += ["kubernetes-helm=4.2.0", "etcd=3.4.16", "coredns=1.8.4"]
 
 
 def _description(packages):
@@ -75,10 +78,27 @@ def consul_program():
     if path:
         return path
     assert shutil.which("micromamba"), "the program consul is missing: add it to PATH, or install micromamba"
-    subprocess.run(["micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", "consul=1.7.3"], check=True)
+    _install_from_conda_forge(folder, ["consul=1.7.3"])
     return str(folder / "bin/consul")
+
+
+def _install_from_conda_forge(folder, packages):
+    subprocess.run(["micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", *packages], check=True)
+
+
+def _install_kubernetes():
+    if _is_installed("kubernetes", KUBERNETES):
+        return
+    if not shutil.which("micromamba"):
+        print("Some tests will fail until you install micromamba, which installs Kubernetes and Helm", file=sys.stderr)
+        return
+    shutil.rmtree(BUILD / "kubernetes", ignore_errors=True)
+    _install_from_conda_forge(BUILD / "kubernetes", KUBERNETES)
+    (BUILD / "kubernetes/ready").write_text(_description(KUBERNETES))
 
 
 if __name__ == "__main__":
     for entry in (REQUIRED | NIGHTLY if "--nightly" in sys.argv else REQUIRED).items():
         install(*entry)
+    if "--nightly" in sys.argv:
+        _install_kubernetes()

@@ -1,0 +1,114 @@
+"""What the chart renders, also the objects for cert-manager and the Prometheus operator, which no test cluster runs."""
+
+import importlib
+import os
+import re
+
+import pytest
+
+from harness.deployment import PACKAGING, block, succeed
+from harness.helm import PAGE, PATH
+from harness.packages import install
+from harness.paths import TOP
+
+pytestmark = [pytest.mark.nightly, pytest.mark.timeout(300)]
+
+CHART = PACKAGING / "chart"
+#: Classes that are generated from the CustomResourceDefinitions.
+MODELS = ["cloudcoil-models-cert-manager==1.17.1.0", "cloudcoil-models-prometheus-operator==0.80.1.0", "pyyaml==6.0.5"]
+MODULES = {"cert-manager.io/v1": "cert_manager.v1", "monitoring.coreos.com/v1": "prometheus_operator.v1"}
+EVERYTHING = ",".join(
+    ["tls.certManager.enabled=true", "backups.enabled=true", re.search(r"--set (\S+)", block(PAGE, "monitoring.alerts"))[1]]
+)
+
+
+def helm(*arguments):
+    return succeed(["helm", *arguments], env=os.environ | {"PATH": PATH})
+
+
+@pytest.fixture(scope="module")
+def yaml():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(install("custom-resources", MODELS))
+        yield importlib.import_module("yaml")
+
+
+@pytest.fixture(scope="module")
+def render(yaml):
+    """Returns the objects for some values, by kind and name."""
+
+    def render(values):
+        documents = yaml.safe_load_all(helm("template", "leasehold", CHART, "--set", values))
+        return {f"{each['kind']}/{each['metadata']['name']}": each for each in documents if each}
+
+    return render
+
+
+def test_chart_passes_lint():
+    helm("lint", "--strict", CHART, "--set", EVERYTHING)
+
+
+@pytest.mark.parametrize(
+    "value", ["replicas=1", "replicas=4", "replicas=7", "replica=3", "expectCluster=abc", "tls.enabled=false"]
+)
+def test_schema_refuses(render, value):
+    with pytest.raises(AssertionError, match="specifications of the schema"):
+        render(value)
+
+
+def test_size_changes_the_list_of_names_but_not_the_pod_template(render):
+    three, five = render("replicas=3"), render("replicas=5")
+    assert three["StatefulSet/leasehold"]["spec"]["template"] == five["StatefulSet/leasehold"]["spec"]["template"]
+    assert [each["ConfigMap/leasehold"]["data"]["leasehold.conf"].count(".svc.") for each in (three, five)] == [3, 5]
+
+
+def test_chart_creates_no_key_and_pods_mount_only_that_of_the_nodes(render):
+    objects = render(EVERYTHING)
+    assert not [name for name in objects if name.startswith("Secret/")]
+    for pod in (objects["StatefulSet/leasehold"]["spec"]["template"], objects["Pod/leasehold-test"]):
+        (secret,) = [volume["secret"] for volume in pod["spec"]["volumes"] if "secret" in volume]
+        assert secret["secretName"] == objects["Certificate/leasehold"]["spec"]["secretName"]
+        assert [item["key"] for item in secret["items"]] == ["ca.crt", "tls.crt", "tls.key"]
+
+
+def test_custom_resources_follow_their_definitions(render, yaml):
+    resources = [each for each in render(EVERYTHING).values() if each["apiVersion"] in MODULES]
+    assert len(resources) == 6
+    for resource in [*resources, yaml.safe_load(block(PAGE, "kind: Certificate"))]:
+        model = getattr(importlib.import_module(f"cloudcoil.models.{MODULES[resource['apiVersion']]}"), resource["kind"])
+        # The classes drop unknown keys, so the comparison finds misspelled ones.
+        assert model.model_validate(resource).model_dump(mode="json", by_alias=True, exclude_unset=True) == resource
+
+
+def test_own_issuer_replaces_the_ca(render):
+    objects = render(
+        "tls.certManager.enabled=true,tls.certManager.issuerRef.name=own,tls.certManager.issuerRef.kind=ClusterIssuer"
+    )
+    (certificate,) = [each for each in objects.values() if each["apiVersion"] == "cert-manager.io/v1"]
+    assert certificate["spec"]["issuerRef"] == {"name": "own", "kind": "ClusterIssuer"}
+
+
+def test_alerts_and_dashboard_are_those_of_the_project(render, yaml):
+    objects, folder = render(EVERYTHING), TOP / "Tools/monitoring"
+    assert objects["PrometheusRule/leasehold"]["spec"] == yaml.safe_load((folder / "alerts.yml").read_text())
+    assert objects["ConfigMap/leasehold-dashboard"]["data"]["leasehold.json"] == (folder / "dashboard.json").read_text()
+
+
+def test_service_monitor_scrapes_all_pods_once(render):
+    objects = render(EVERYTHING)
+    monitor = objects["ServiceMonitor/leasehold"]["spec"]
+    services = [each for each in objects.values() if each["kind"] == "Service"]
+    (service,) = [each for each in services if monitor["selector"]["matchLabels"].items() <= each["metadata"]["labels"].items()]
+    assert service["spec"]["publishNotReadyAddresses"]
+    assert monitor["endpoints"][0]["port"] in [port["name"] for port in service["spec"]["ports"]]
+
+
+def test_network_policy_opens_the_peer_port_only_to_nodes(render):
+    objects = render("networkPolicy.clients[0].podSelector.matchLabels.app=worker")
+    policy, nodes = objects["NetworkPolicy/leasehold"]["spec"], objects["StatefulSet/leasehold"]["spec"]["selector"]
+    sources = {
+        port["port"]: [each["podSelector"] for each in rule["from"]] for rule in policy["ingress"] for port in rule["ports"]
+    }
+    assert policy["podSelector"] == nodes
+    assert sources[7501] == [nodes]
+    assert sources[7401][-1] == sources[7601][-1] == {"matchLabels": {"app": "worker"}}

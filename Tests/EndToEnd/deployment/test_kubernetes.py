@@ -1,0 +1,220 @@
+"""The chart on real Kubernetes. The tests run the commands of the guide, while clients hold leases of 15 s."""
+
+import contextlib
+import os
+import re
+import shlex
+import time
+
+import pytest
+
+from harness.deployment import PACKAGING, succeed
+from harness.helm import NODES, TIMEOUT, Holders, Release, image_tag, local_cluster
+from harness.timing import wait_for
+
+pytestmark = [pytest.mark.nightly, pytest.mark.kubernetes, pytest.mark.timeout(1500)]
+
+
+@pytest.fixture(scope="module")
+def builds(binary, tmp_path_factory):
+    """Two folders: the image of the binary under test with the chart, and an image with the artificial next level."""
+    current, following = tmp_path_factory.mktemp("current"), tmp_path_factory.mktemp("next")
+    build = [PACKAGING / "build", "--binary", binary, "--any-build-for-tests", "--only", "image", "--output"]
+    succeed([*build, current, "--only", "chart", "--only", "manifests"], TIMEOUT)
+    succeed([*build, following, "--next-level-for-tests"], TIMEOUT)
+    return current, following
+
+
+@pytest.fixture(scope="module")
+def next_tag(builds):
+    return image_tag(next(builds[1].glob("*.tar")))
+
+
+@pytest.fixture(scope="module", params=["given"] if os.environ.get("KUBECONFIG") else ["no_dns_cache", "dns_cache"])
+def kubeconfig(request):
+    def archives():
+        return [next(folder.glob("*.tar")) for folder in request.getfixturevalue("builds")]
+
+    if request.param == "given":
+        # KUBECONFIG alone is no consent: it often names a cluster that is in use.
+        if not (load := os.environ.get("LEASEHOLD_LOAD_IMAGE")):
+            pytest.fail("set LEASEHOLD_LOAD_IMAGE to test on the cluster in KUBECONFIG, or unset KUBECONFIG: see README.md")
+        for archive in archives():
+            succeed([*shlex.split(load), archive], TIMEOUT)
+        yield os.environ["KUBECONFIG"]
+    elif os.geteuid() == 0 and os.path.isdir("/sys/fs/cgroup/cpuacct"):
+        with local_cluster(30 if request.param == "dns_cache" else 0, archives()) as path:
+            yield path
+    else:
+        pytest.skip("needs root and cgroup v1, or a cluster in KUBECONFIG")
+
+
+@pytest.fixture
+def prepared(stage, kubeconfig, builds):
+    """A namespace with the Secret."""
+    with contextlib.closing(Release(stage, kubeconfig, builds[0])) as release:
+        yield release
+
+
+@pytest.fixture
+def release(prepared):
+    prepared.install()
+    return prepared
+
+
+@pytest.fixture
+def holders(release):
+    return Holders(release)
+
+
+@pytest.fixture
+def holders_of_five(prepared):
+    prepared.install("--set replicas=5")
+    return Holders(prepared)
+
+
+def identities(status):
+    """The ID of each pod's node."""
+    return {node["peer_address"].split(".")[0]: node["id"] for node in status["nodes"]}
+
+
+def uids(release):
+    return {pod["metadata"]["uid"] for pod in release.pods().values()}
+
+
+def test_install_is_the_only_command(prepared):
+    prepared.install("--set backups.enabled=true,backups.every=5s")
+    assert prepared.status()["voters"] == 3
+    assert "Succeeded" in prepared.follow("helm test")
+    assert len({pod["spec"]["nodeName"] for pod in prepared.pods().values()}) == 3
+    assert [node["protection"] for node in prepared.wait_until_settled(3)["nodes"]] == ["tls"] * 3
+    with prepared.administrator():
+        prepared.follow("export LEASE_")
+        assert "\nleasehold_voters 3\n" in prepared.follow("cert client certs prometheus")
+    wait_for(lambda: "/backups/" in prepared.run(prepared.text("backup_saved"))[1], TIMEOUT, "a scheduled backup", 2)
+    assert "key_readable" not in prepared.shell("kubectl logs leasehold-0")
+
+
+def test_manifests_install_a_cluster(prepared):
+    (file,) = prepared.folder.glob("*-manifests.yaml")
+    file.write_text(file.read_text().replace("leasehold-system", prepared.namespace))
+    prepared.follow("-manifests.yaml", {"|registry.example.com/leasehold|": f":[0-9.]*|localhost/leasehold:{prepared.tag}|"})
+    assert len(prepared.ready_pods()) == 3
+    prepared.wait_until_settled(3)
+
+
+def test_upgrade_to_the_next_level_and_rollback(release, holders, next_tag):
+    def levels():
+        return [(node["level"], node["level_known"]) for node in release.wait_until_settled(3)["nodes"]]
+
+    release.follow("--reset-then-reuse-values --wait", {"--wait": f"--set image.tag={next_tag} --wait"})
+    assert levels() == [(1, 2)] * 3
+    release.follow("helm rollback")
+    assert levels() == [(1, 1)] * 3
+    holders.check()
+
+
+def test_drain_of_each_machine(release, holders):
+    before, members = uids(release), identities(release.status())
+    for pod in sorted(members):
+        # The next drain begins at once. Only the disruption budget makes it wait.
+        with release.drained(release.machine_of(pod)):
+            pass
+    assert identities(release.wait_until_settled(3)) == members
+    assert not uids(release) & before
+    holders.check()
+
+
+def test_lost_volume_is_replaced_before_a_drain_proceeds(release, holders):
+    before, machine = identities(release.status()), release.machine_of("leasehold-0")
+    release.follow("delete pvc")
+    with release.drained(machine) as output:
+        assert "disruption budget" in output
+        assert "leasehold-1" in release.ready_pods()
+    after = identities(release.wait_until_settled(3))
+    assert [pod for pod in before if before[pod] != after[pod]] == ["leasehold-1"]
+    holders.check()
+
+
+def test_upgrade_while_a_lost_volume_is_replaced(release, holders, next_tag):
+    """A StatefulSet ignores the disruption budget, and stops its last pod although another one is not ready."""
+    release.follow("delete pvc")
+    release.follow("--reset-then-reuse-values --wait", {"--wait": f"--set image.tag={next_tag} --wait"})
+    assert [node["level_known"] for node in release.wait_until_settled(3)["nodes"]] == [2] * 3
+    holders.check()
+
+
+def test_scaling_up_and_down_and_up_with_retained_volumes(release, holders):
+    first, statuses = uids(release), []
+    for size in (5, 3, 5):
+        release.scale(size)
+        statuses.append(release.wait_until_settled(size))
+        assert len(release.shell("kubectl get pvc -o name").split()) == 5
+    assert first <= uids(release), "scaling has restarted a pod"
+    assert identities(statuses[2])["leasehold-4"] > max(identities(statuses[0]).values())
+    holders.check()
+
+
+def test_scaling_down_with_an_immediate_drain(prepared, holders_of_five):
+    machine, before = prepared.machine_of("leasehold-0"), prepared.pods()["leasehold-0"]["metadata"]["uid"]
+    prepared.scale(3, "")
+    with prepared.drained(machine):
+        assert before not in uids(prepared)
+    prepared.wait_until_settled(3)
+    holders_of_five.check()
+
+
+def test_scaling_down_with_a_new_image(prepared, holders_of_five, next_tag):
+    prepared.scale(3, f"--set image.tag={next_tag} --wait")
+    assert [node["level_known"] for node in prepared.wait_until_settled(3)["nodes"]] == [2] * 3
+    holders_of_five.check()
+
+
+def test_renewed_certificates_need_no_restart(release, holders):
+    def renewed():
+        return [0 < (node["certificate_days"] or 0) <= 400 for node in release.status()["nodes"]]
+
+    before = uids(release)
+    assert renewed() == [False] * 3
+    release.follow("cert renew", {"renew certs": "renew certs --days 400"})
+    wait_for(lambda: all(renewed()), TIMEOUT, "the new certificate in all nodes", 5)
+    assert uids(release) == before
+    # The connections of a new pod use the new certificates.
+    release.shell("kubectl delete pod leasehold-1")
+    release.wait_until_settled(3)
+    holders.check()
+
+
+@pytest.mark.parametrize("flags", ["", "--grace-period=1"], ids=["stopped", "killed"])
+def test_cluster_returns_after_all_pods_are_deleted(release, holders, flags):
+    before = release.status()
+    release.shell(f"kubectl delete pods --selector {NODES} {flags}")
+    after = release.wait_until_settled(3)
+    assert (after["cluster"], identities(after)) == (before["cluster"], identities(before))
+    assert holders.run("acquire after --ttl 5s --timeout 60s")[0] == 0
+
+
+@pytest.mark.parametrize("lost", [(1, 2), (0, 1, 2)], ids=["two", "all"])
+def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holders, lost):
+    release.follow("expectCluster")
+    old = release.wait_until_settled(3)["cluster"]
+    with release.administrator():
+        release.follow("snapshot save leases.snapshot")
+    holders.check()
+
+    release.shell("kubectl delete pvc --wait=false " + " ".join(f"data-leasehold-{n}" for n in lost))
+    release.shell("kubectl delete pod --grace-period=1 " + " ".join(f"leasehold-{n}" for n in lost))
+    wait_for(lambda: [pod["status"]["phase"] for pod in release.pods().values()] == ["Running"] * 3, TIMEOUT, "new pods", 2)
+    # The Service leads to no pod now. A minute is longer than the DNS cache, and than any wait of the automation.
+    endpoints = ",".join(f"{pod['status']['podIP']}:7401" for pod in release.pods().values())
+    end = time.monotonic() + 60
+    while time.monotonic() < end:
+        assert holders.run(f"acquire during --ttl 5s --endpoints {endpoints}")[0] == 69
+    assert release.ready_pods() == []
+    assert holders.losses(), "the check of the other tests notices no loss"
+
+    commands = release.text("snapshot restore", {"--quarantine 2m": "--quarantine 15s"})
+    assert len(re.findall(r"^\S", commands, re.MULTILINE)) <= 3
+    release.shell(commands)
+    assert release.wait_until_settled(3)["cluster"] != old
+    holders.wait_for_tokens(above=max(holders.tokens))

@@ -1,0 +1,45 @@
+{{- with .Values.monitoring.serviceMonitor }}
+{{- if .enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata: {{- include "leasehold.metadata" (list $ "" .labels) | nindent 2 }}
+spec:
+  # The headless Service, which also lists the nodes that are not ready.
+  selector:
+    matchLabels: {{- include "leasehold.nodeLabels" $ | nindent 6 }}
+  endpoints:
+    - port: https
+      scheme: https
+      interval: {{ .interval | quote }}
+      tlsConfig:
+        serverName: localhost
+        ca: {secret: {name: {{ .secretName | quote }}, key: ca.crt}}
+        cert: {secret: {name: {{ .secretName | quote }}, key: tls.crt}}
+        keySecret: {name: {{ .secretName | quote }}, key: tls.key}
+      relabelings:
+        # The alerts expect one job for each cluster, with a name that begins with "leasehold".
+        - {action: replace, targetLabel: job, replacement: "leasehold/{{ $.Release.Namespace }}/{{ $.Release.Name }}"}
+        # The address of a pod changes with each restart.
+        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+{{- end }}
+{{- end }}
+{{- with .Values.monitoring.alerts }}
+{{- if .enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata: {{- include "leasehold.metadata" (list $ "" .labels) | nindent 2 }}
+spec: {{- $.Files.Get "files/alerts.yml" | trim | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- with .Values.monitoring.dashboard }}
+{{- if .enabled }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "leasehold.metadata" (list $ "-dashboard" .labels) | nindent 2 }}
+data:
+  leasehold.json: | {{- $.Files.Get "files/dashboard.json" | trim | nindent 4 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,91 @@
+{{- $backups := .Values.backups -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {{- include "leasehold.metadata" (list . "") | nindent 2 }}
+spec:
+  serviceName: {{ include "leasehold.name" . }}-nodes
+  replicas: {{ .Values.replicas }}
+  # No node is ready before a majority runs, and a new cluster needs all. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "leasehold.nodeLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "leasehold.nodeLabels" . | nindent 8 }}
+        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      {{- include "leasehold.pod" . | nindent 6 }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ . | quote }}
+      {{- end }}
+      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 30 }}
+      topologySpreadConstraints:
+        {{- range $key, $rule := dict "kubernetes.io/hostname" .Values.spread.machines "topology.kubernetes.io/zone" .Values.spread.zones }}
+        - topologyKey: {{ $key }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $rule }}
+          labelSelector:
+            matchLabels: {{- include "leasehold.nodeLabels" $ | nindent 14 }}
+        {{- end }}
+      containers:
+        - name: leasehold
+          {{- include "leasehold.container" . | nindent 10 }}
+          args: {{ prepend .Values.extraArgs "serve" | toJson }}
+          # With variables instead of flags, commands in `kubectl exec` have the node's settings too.
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: LEASE_NODE_NAME, value: "$(POD).{{ include "leasehold.domain" . }}"}
+            - {name: LEASE_CONFIG, value: /config/leasehold.conf}
+            - {name: LEASE_DATA, value: /data/node}
+            - {name: LEASE_TLS, value: /tls}
+            - {name: LEASE_ENDPOINTS, value: "127.0.0.1:7401"}
+            - {name: LEASE_STOP_WAIT, value: {{ .Values.stopWaitSeconds }}s}
+            {{- with .Values.expectCluster }}
+            - {name: LEASE_EXPECT_CLUSTER, value: {{ . | quote }}}
+            {{- end }}
+            {{- if $backups.enabled }}
+            - {name: LEASE_BACKUP_DIR, value: /backups}
+            - {name: LEASE_BACKUP_EVERY, value: {{ $backups.every | quote }}}
+            - {name: LEASE_BACKUP_KEEP, value: {{ $backups.keep | quote }}}
+            {{- end }}
+          ports:
+            - {name: client, containerPort: 7401}
+            - {name: peer, containerPort: 7501}
+            - {name: https, containerPort: 7601}
+          # A node without a majority is alive but not ready. It must keep running, so that the majority can return.
+          livenessProbe:
+            httpGet: {path: /livez, port: https, scheme: HTTPS}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: https, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 3
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: config, mountPath: /config, readOnly: true}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            {{- if $backups.enabled }}
+            - {name: backups, mountPath: /backups}
+            {{- end }}
+      volumes:
+        - name: config
+          configMap: {name: {{ include "leasehold.name" . }}}
+        - {{ include "leasehold.tlsVolume" . | indent 10 | trim }}
+        {{- if and $backups.enabled $backups.existingClaim }}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ $backups.existingClaim | quote }}}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec: {{- include "leasehold.claim" .Values.storage | nindent 8 }}
+    {{- if and $backups.enabled (not $backups.existingClaim) }}
+    - metadata: {name: backups}
+      spec: {{- include "leasehold.claim" $backups | nindent 8 }}
+    {{- end }}

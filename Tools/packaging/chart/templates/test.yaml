@@ -1,0 +1,21 @@
+# `helm test` reaches the cluster through its Service, and checks that a majority follows a leader.
+apiVersion: v1
+kind: Pod
+metadata: {{- include "leasehold.metadata" (list . "-test" (dict "app.kubernetes.io/component" "test")) | nindent 2 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-delete-policy: before-hook-creation
+spec:
+  {{- include "leasehold.pod" . | nindent 2 }}
+  restartPolicy: Never
+  containers:
+    - name: status
+      {{- include "leasehold.container" . | nindent 6 }}
+      args: [status, --check, --tls, /tls, --endpoints, "{{ include "leasehold.name" . }}:7401"]
+      resources:
+        requests: {cpu: 50m, memory: 64Mi}
+        limits: {memory: 128Mi}
+      volumeMounts:
+        - {name: tls, mountPath: /tls, readOnly: true}
+  volumes:
+    - {{ include "leasehold.tlsVolume" . | indent 6 | trim }}

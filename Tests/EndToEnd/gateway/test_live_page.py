@@ -8,6 +8,7 @@ import pytest
 from harness.access import new_token, set_rules
 from harness.gateway import API, Caller, SecureCluster, followers, start_http
 from harness.ports import free_base
+from harness.processes import next_level_program
 from harness.proxy import PREFIX, Proxy
 from harness.timing import Timeout, wait_for
 
@@ -104,12 +105,19 @@ def test_lease_can_be_found_with_the_keyboard_and_revoked_with_a_reason(page, cl
     assert client.get("jobs/nightly")["holders"] == [], "holders after revoke"
 
 
-def test_nodes_show_their_addresses_and_levels_and_the_server_its_version(cluster, page):
-    for node in cluster.running:
-        shows(page, f"#nodes li:nth-child({node.id})", node.client_address)
-        shows(page, f"#nodes li:nth-child({node.id})", "feature level 1")
+def test_nodes_show_their_addresses_versions_and_levels(cluster, node, page):
     version = wait_for(lambda: text(page, "#version"), 20, "the version")
     assert version in subprocess.check_output([cluster.binary, "--version"], text=True)
+    for member in cluster.running:
+        for words in (member.client_address, f"version {version}", "feature level 1"):
+            shows(page, f"#nodes li:nth-child({member.id})", words)
+    upgraded = next(other for other in followers(cluster) if other is not node)
+    upgraded.kill()
+    shows(page, "#events", f"Node {upgraded.id} does not answer")
+    cluster.binary = next_level_program(cluster.binary, cluster.directory)
+    upgraded.start()
+    shows(page, "#events", f"Node {upgraded.id} runs version {version} (test+next-level)")
+    shows(page, f"#nodes li:nth-child({upgraded.id})", "feature level 1, supports 2")
 
 
 def test_search_finds_any_part_of_a_name_or_holder(page, client):
@@ -147,6 +155,11 @@ def test_search_in_many_leases_reads_only_its_rows_again_and_can_load_the_rest(s
     # Playwright reports requests only during one of its calls.
     wait_for(lambda: text(page, "#rows") and sum("limit=1&" in url for url in requests) >= 4, 20, "two refreshes of both rows")
     assert any("after=between" in url for url in requests) and not any("limit=1000" in url for url in requests)
+    page.get_by_text("Load the next leases").click()
+    shows(page, "#shown", "1 of 1,153 further leases", seconds=60)
+    shows(page, "#rows", "last")
+    page.get_by_text("Load the first leases").click()
+    shows(page, "#shown", "2 of the first 50,000", seconds=60)
     page.fill("#search", "z/")
     page.get_by_text("Load names that begin with z/").click()
     shows(page, "#rows", "last")
@@ -159,7 +172,8 @@ def test_restricted_client_sees_its_own_prefixes(stage, browser):
         cluster.admin.value(None, "acquire", name, "--ttl", "10m")
     page = new_page(browser, ignore_https_errors=True)
     page.goto(f"https://{cluster.nodes[1].http_address}/")
-    page.fill("#secret", new_token(cluster.admin)[1])
+    _, secret = new_token(cluster.admin)
+    page.fill("#secret", secret)
     page.press("#secret", "Enter")
     shows(page, "#rows", "nightly")
     assert [name.strip() for name in page.locator("#folders button").all_inner_texts()] == ["jobs/", "services/"]
@@ -168,6 +182,12 @@ def test_restricted_client_sees_its_own_prefixes(stage, browser):
     cluster.admin.value(None, "acquire", "services/api", "--ttl", "10m")
     shows(page, "#events", "services/api")
     assert "secret/" not in text(page, "body")
+    # The address now names a readable prefix, so the list is not denied.
+    page.reload()
+    page.fill("#secret", secret)
+    page.press("#secret", "Enter")
+    shows(page, "#rows", "web")
+    shows(page, "#folders", "jobs/")
 
 
 def test_page_shows_a_lost_leader_a_lost_majority_and_their_return(cluster, node, page):

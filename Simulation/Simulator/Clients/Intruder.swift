@@ -144,7 +144,7 @@ extension World {
         guard let identities = plan.identities else { return .anonymous }
         let name: String
         switch process {
-        case let node as SimulatedNode: name = "node/\(node.id)"
+        case let node as SimulatedNode: return identities.principal(ofNode: node.id, at: node.listing.peerAddress)
         case let client as SimulatedClient: return identities.principal(ofClient: client.number)
         case let gateway as SimulatedGateway: return gateway.node.map { principal(of: $0) } ?? .anonymous
         case is LibraryClient: name = "admin/library"

@@ -12,6 +12,12 @@ package struct IdentityPlan: Codable, Hashable, Sendable {
     /// Mean time between two changes of bearer tokens in milliseconds. Some clients then identify themselves with them.
     /// Only if the rights change. Nil for no bearer tokens.
     package var bearerTokenInterval: Int?
+    /// What the certificates of nodes name. Nil: their IDs.
+    package var nodeCertificates: NodeCertificates?
+
+    package enum NodeCertificates: String, Codable, Sendable {
+        case names, any
+    }
 
     /// Creates a plan with three principals and an intruder.
     package init() {}
@@ -26,6 +32,15 @@ package struct IdentityPlan: Codable, Hashable, Sendable {
         }
         let group = number % max(1, principals)
         return group == 0 ? .anonymous : Principal("admin/\(group)") ?? .anonymous
+    }
+
+    /// The principal of a node.
+    func principal(ofNode id: NodeID, at peerAddress: String) -> Principal {
+        switch nodeCertificates {
+        case .names: Principal(nodeAt: peerAddress) ?? .anonymous
+        case .any: Principal("node") ?? .anonymous
+        case nil: Principal("node/\(id)") ?? .anonymous
+        }
     }
 
     /// The valid ranges in a replay file.
@@ -53,6 +68,14 @@ extension Plan {
             if random.chance(1, in: 2) { identities.bearerTokenInterval = random.integer(in: 200...5_000) }
         }
         self.identities = identities
+    }
+
+    /// Chooses the certificates of nodes. With a certificate for its name, a node can neither move nor join unlisted.
+    mutating func drawNodeCertificates() {
+        let keepsNames = founders == nil && !faults.contains { $0.kind == .relocation }
+        let kinds: [IdentityPlan.NodeCertificates?] = [nil, .any, keepsNames ? .names : nil]
+        let kind = kinds[Int(choices.below(3, .plan, 351))]
+        identities?.nodeCertificates = kind
     }
 
     /// If clients lack the rights of operators, the first one requests all changes of settings and members.

@@ -38,6 +38,7 @@ extension Plan {
         faults.sort { ($0.at, $0.kind.rawValue) < ($1.at, $1.kind.rawValue) }
         for position in faults.indices { faults[position].number = position + 1 }
         if profile == .http { drawHTTP() }
+        drawNodeCertificates()
     }
 
     /// Chooses what native clients and operators use beside leases.

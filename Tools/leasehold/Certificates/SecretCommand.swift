@@ -14,8 +14,10 @@ extension Subcommand {
             Pipe the output into kubectl apply -f -, and again after cert renew. The Secret contains ca.crt, tls.crt and
             tls.key of this identity, and never the key of the CA.
             """,
-        prerequisite: "after leasehold cert create certs --nodes any",
-        example: "leasehold cert secret certs/node-any --name leasehold-tls"
+        example: """
+            leasehold cert create pod-certs --nodes any
+            leasehold cert secret pod-certs/node-any --name leasehold-tls
+            """
     ) { (arguments) throws(CommandError) -> Int32 in
         var metadata = [("name", try arguments.required("name"))]
         if let namespace = arguments.text("namespace") { metadata.append(("namespace", namespace)) }

@@ -57,7 +57,10 @@ package struct Restoration: Sendable {
         segmentSeed = random.next()
         let member = Member(
             id: node.id, peerAddress: node.peerAddress, clientAddress: node.clientAddress, incarnation: incarnation)
-        guard let membership = Membership(clusterID: cluster, members: [member], voters: [node.id]) else {
+        guard
+            let membership = Membership(
+                clusterID: cluster, members: [member], voters: [node.id], predecessor: backup.header.cluster)
+        else {
             preconditionFailure("a node's ID is not zero")
         }
         var machine = backup.machine

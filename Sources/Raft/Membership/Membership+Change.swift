@@ -38,8 +38,7 @@ extension Membership {
     /// The final membership after a joint one: the incoming voters and the learners.
     var withoutOutgoingVoters: Membership {
         let kept = members.filter { voters.contains($0.id) || learners.contains($0.id) }
-        return Membership(
-            clusterID: clusterID, members: kept, voters: voters, learners: learners, highestID: highestID) ?? self
+        return (try? validated(kept, voters: voters, learners: learners)) ?? self
     }
 
     /// Whether every quorum of this membership overlaps with every quorum of the previous one. That holds if the voters
@@ -60,7 +59,9 @@ extension Membership {
         else { throw .invalidMember(member.id) }
         guard member.id > highestID else { throw .idUsed(highest: highestID) }
         guard member.id.rawValue - highestID.rawValue <= Self.idStepLimit else { throw .idTooHigh(highest: highestID) }
-        try checkAddresses(peer: member.peerAddress, client: member.clientAddress, of: member.id)
+        // The successor of a voter has the same addresses, for example after the loss of a volume.
+        let replaced = members.first { isVoter($0.id) && $0.hasAddresses((member.peerAddress, member.clientAddress)) }
+        try checkAddresses(peer: member.peerAddress, client: member.clientAddress, ignoring: replaced?.id ?? member.id)
         guard members.count < Self.memberLimit else { throw .tooManyMembers }
         return try validated(members + [member], voters: voters, learners: learners + [member.id])
     }
@@ -73,6 +74,11 @@ extension Membership {
         for (left, right) in zip(changed, changed.dropFirst()) where left == right { throw .namedTwice(left) }
         for id in changed where member(id) == nil { throw .unknownMember(id) }
         for id in promoted where isVoter(id) { throw .alreadyVoter(id) }
+        for member in members where promoted.contains(member.id) {
+            if let other = voter(sharingAddressWith: member), !removed.contains(other) {
+                throw .addressTaken(by: other)
+            }
+        }
         let incoming = (voters.filter { !removed.contains($0) } + promoted).sorted()
         guard !incoming.isEmpty else { throw .noVoters }
         let remainingLearners = learners.filter { !changed.contains($0) }
@@ -84,7 +90,7 @@ extension Membership {
     private func settingAddresses(of id: NodeID, peer: String, client: String) throws(MembershipRefusal) -> Membership {
         guard var member = member(id) else { throw .unknownMember(id) }
         guard !member.hasAddresses((peer, client)) else { throw .unchanged }
-        try checkAddresses(peer: peer, client: client, of: id)
+        try checkAddresses(peer: peer, client: client, ignoring: id)
         (member.peerAddress, member.clientAddress) = (peer, client)
         return try validated(members.filter { $0.id != id } + [member], voters: voters, learners: learners)
     }
@@ -115,7 +121,7 @@ extension Membership {
         throw .unchanged
     }
 
-    private func checkAddresses(peer: String, client: String, of id: NodeID) throws(MembershipRefusal) {
+    private func checkAddresses(peer: String, client: String, ignoring id: NodeID) throws(MembershipRefusal) {
         for address in [peer, client] where address.isEmpty || address.utf8.count > Self.addressBytesLimit {
             throw .invalidAddress
         }
@@ -130,7 +136,7 @@ extension Membership {
         guard
             let next = Membership(
                 clusterID: clusterID, members: members, voters: voters, outgoing: outgoing, learners: learners,
-                highestID: highestID)
+                highestID: highestID, predecessor: predecessor)
         else { throw .unchanged }
         return next
     }

@@ -4,12 +4,20 @@ extension Membership {
     /// The format that this build writes and reads. Formats 1 and 2 were never released.
     private static let format: UInt8 = 3
 
-    /// Appends the encoded membership: format, cluster ID, members, the three groups of IDs, and the highest ID.
+    /// The bit of the member count that says whether a predecessor follows.
+    private static let hasPredecessor: UInt8 = 0x80
+
+    /// Appends the encoded membership: format, cluster ID, member count, the predecessor if any, members, the three
+    /// groups of IDs, and the highest ID.
     public func encode(into bytes: inout [UInt8]) {
         bytes.append(Self.format)
         bytes.append(uint64: clusterID.high)
         bytes.append(uint64: clusterID.low)
-        bytes.append(UInt8(truncatingIfNeeded: members.count))
+        bytes.append(UInt8(truncatingIfNeeded: members.count) | (predecessor == nil ? 0 : Self.hasPredecessor))
+        if let predecessor {
+            bytes.append(uint64: predecessor.high)
+            bytes.append(uint64: predecessor.low)
+        }
         for member in members {
             bytes.append(uint64: member.id.rawValue)
             bytes.append(uint64: member.incarnation.rawValue)
@@ -35,8 +43,11 @@ extension Membership {
     public init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         guard try reader.byte() == Self.format else { throw .unsupported }
         let clusterID = ClusterID(high: try reader.uint64(), low: try reader.uint64())
+        let count = try reader.byte()
+        let predecessor =
+            count & Self.hasPredecessor == 0 ? nil : ClusterID(high: try reader.uint64(), low: try reader.uint64())
         var members: [Member] = []
-        for _ in 0..<Int(try reader.byte()) {
+        for _ in 0..<Int(count & ~Self.hasPredecessor) {
             let id = NodeID(try reader.uint64())
             let incarnation = Incarnation(try reader.uint64())
             let peerAddress = try Self.decodeAddress(&reader)
@@ -51,7 +62,7 @@ extension Membership {
         guard
             let membership = Membership(
                 clusterID: clusterID, members: members, voters: voters, outgoing: outgoing, learners: learners,
-                highestID: highestID), membership.highestID == highestID
+                highestID: highestID, predecessor: predecessor), membership.highestID == highestID
         else { throw .invalid }
         self = membership
     }

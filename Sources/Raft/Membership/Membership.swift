@@ -8,6 +8,8 @@ public import LeaseholdBase
 public struct Membership: Hashable, Sendable {
     /// The cluster's ID. Never changes.
     public var clusterID: ClusterID
+    /// The cluster from whose backup this one was restored, if any. Never changes.
+    public var predecessor: ClusterID?
     /// All members, ordered by ID.
     public private(set) var members: [Member]
     /// The members whose votes count, in order.
@@ -30,9 +32,10 @@ public struct Membership: Hashable, Sendable {
     /// - Parameter highestID: The greatest ID of earlier members, if it is greater than any current member's.
     public init?(
         clusterID: ClusterID, members: [Member], voters: [NodeID], outgoing: [NodeID] = [], learners: [NodeID] = [],
-        highestID: NodeID = NodeID(0)
+        highestID: NodeID = NodeID(0), predecessor: ClusterID? = nil
     ) {
         self.clusterID = clusterID
+        self.predecessor = predecessor
         self.members = members.sorted { $0.id < $1.id }
         self.voters = voters.sorted()
         self.outgoing = outgoing.sorted()
@@ -53,6 +56,11 @@ public struct Membership: Hashable, Sendable {
 
     /// The member with an ID, or nil.
     public func member(_ id: NodeID) -> Member? { members.first { $0.id == id } }
+
+    /// The voter that a learner is going to replace: the one with the same peer address.
+    public func voter(sharingAddressWith member: Member) -> NodeID? {
+        members.first { $0.id != member.id && $0.peerAddress == member.peerAddress && isVoter($0.id) }?.id
+    }
 
     /// Whether the node's vote counts, in either group.
     public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoing.contains(id) }

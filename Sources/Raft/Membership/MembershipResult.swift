@@ -38,7 +38,7 @@ public enum MembershipRefusal: Error, Hashable, Sendable {
     case idTooHigh(highest: NodeID)
     /// An address is empty or longer than ``Membership/addressBytesLimit``.
     case invalidAddress
-    /// Another member has the same address.
+    /// Another member has the same address. Only a voter and the learner that replaces it may share their addresses.
     case addressTaken(by: NodeID)
     /// The cluster already has ``Membership/memberLimit`` members.
     case tooManyMembers

@@ -1,4 +1,4 @@
-import LeaseholdBase
+package import LeaseholdBase
 
 /// Initializes data directories and identifies existing ones.
 package enum JournalDirectory {
@@ -54,17 +54,19 @@ package enum JournalDirectory {
     /// - Parameters:
     ///   - disk: The data directory. It must exist.
     ///   - identity: The owner. Its incarnation is a nonzero random number.
+    ///   - cluster: The cluster that has already added this directory as a member, if any.
     ///   - configuration: Determines the size of the first segment.
     ///   - seed: A random number, for the ID of the segment.
     package static func initialize(
-        on disk: inout some Disk, identity: DirectoryIdentity, configuration: JournalConfiguration, seed: UInt64
+        on disk: inout some Disk, identity: DirectoryIdentity, cluster: ClusterID = .uninitialized,
+        configuration: JournalConfiguration, seed: UInt64
     ) throws(JournalError) {
         guard try self.identity(on: &disk) == nil else { throw .alreadyInitialized }
         try removeLeftovers(&disk)
         var random = RandomSource(seed: seed)
         let header = SegmentHeader(
             identity: JournalIdentity(
-                group: identity.group, node: identity.node, incarnation: identity.incarnation),
+                group: identity.group, node: identity.node, incarnation: identity.incarnation, cluster: cluster),
             segmentID: random.next(), firstIndex: LogIndex(1), firstBatch: 1, previousTerm: .zero, term: .zero)
         try writeFirstSegmentAndIdentity(header, identity, configuration, on: &disk)
     }
@@ -129,9 +131,7 @@ package enum JournalDirectory {
 
     /// Creates the journal folder and removes the files of an interrupted initialization.
     private static func removeLeftovers(_ disk: inout some Disk) throws(JournalError) {
-        do { try disk.makeDirectory(SegmentName.directory) } catch {
-            throw .disk(error, call: "make", file: SegmentName.directory)
-        }
+        try disk.journalMakeDirectory(SegmentName.directory)
         try disk.journalSyncDirectory("")
         let files = try disk.journalFiles()
         for file in files.segments + files.temporary { try disk.journalRemove(file) }

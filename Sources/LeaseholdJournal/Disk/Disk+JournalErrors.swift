@@ -43,6 +43,10 @@ extension Disk {
         do { try remove(file) } catch { throw .disk(error, call: "remove", file: file) }
     }
 
+    mutating func journalMakeDirectory(_ directory: String) throws(JournalError) {
+        do { try makeDirectory(directory) } catch { throw .disk(error, call: "make", file: directory) }
+    }
+
     mutating func journalSyncDirectory(_ directory: String) throws(JournalError) {
         do { try syncDirectory(directory) } catch { throw .disk(error, call: "sync", file: directory) }
     }

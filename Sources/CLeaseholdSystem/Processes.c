@@ -140,6 +140,11 @@ int32_t leasehold_working_directory(char *buffer, size_t capacity) {
     return getcwd(buffer, capacity) == NULL ? -errno : 0;
 }
 
+int32_t leasehold_execute(const char *path, char *const *arguments) {
+    execv(path, arguments);
+    return -errno;
+}
+
 int32_t leasehold_host_name(char *buffer, size_t capacity) {
     int32_t result = (int32_t)checked(gethostname(buffer, capacity));
     buffer[capacity - 1] = 0;

@@ -16,12 +16,16 @@ extension Replica {
     /// Reports that a connection was accepted.
     /// - Parameter principal: Who is at the other end, as the driver has verified it: from a certificate, or
     ///   ``Principal/anonymous`` in plaintext. It is valid for the life of the connection.
+    /// - Parameter sourceHost: The IP address of another node, IPv6 in brackets.
     package mutating func accepted(
-        _ connection: ConnectionID, on listener: ListenerKind, as principal: Principal, now: TimeReading
+        _ connection: ConnectionID, on listener: ListenerKind, as principal: Principal, from sourceHost: String? = nil,
+        now: TimeReading
     ) {
         let role: Session.Role = listener == .client ? .newClient : .newPeer
         sessions.insert(
-            Session(connection: connection, role: role, principal: principal, openedAt: now.monotonic))
+            Session(
+                connection: connection, role: role, principal: principal, sourceHost: sourceHost,
+                openedAt: now.monotonic))
         if listener == .client, let reason = connectionLimitReason(for: principal) {
             refuseConnection(connection, .tooManyConnections, reason)
         }
@@ -113,7 +117,8 @@ extension Replica {
         guard let session = sessions.remove(connection) else { return }
         if session.hasBackpressure { reads.resume { $0 == connection } }
         switch session.role {
-        case .newClient, .newPeer: break
+        case .newClient, .newPeer, .discovery: break
+        case .discoveryLink: automation?.value.discovery.recordLoss(of: connection)
         case .client:
             snapshots.downloads.removeClient(connection)
             watches.removeConnection(connection)
@@ -153,6 +158,12 @@ extension Replica {
             case (.link(let node), .connectionError):
                 let refusal = try ConnectionErrorMessage(decoding: body)
                 handlePeerRefusal(refusal, from: node, session.connection, now: now.monotonic)
+            case (.newPeer, .nodeReport), (.discovery, .nodeReport): try handleReportRequest(body, session, now: now)
+            case (.discoveryLink, .nodeReport): try handleReportResponse(body, on: session.connection, now: now)
+            case (.discoveryLink, .connectionError):
+                let refusal = try ConnectionErrorMessage(decoding: body)
+                automation?.value.discovery.recordLoss(of: session.connection, refusal: refusal.message)
+                closeConnection(session.connection)
             case (_, .connectionError): closeConnection(session.connection)
             case (.newClient, _), (.newPeer, _):
                 refuseConnection(session.connection, .handshakeExpected, "a connection begins with a handshake")
@@ -182,6 +193,7 @@ extension Replica {
         output.append(.close(connection))
         // The driver does not report the end of a connection that was closed here.
         if case .peer = session?.role { forgetPeers(on: connection) }
+        if case .discoveryLink = session?.role { automation?.value.discovery.recordLoss(of: connection) }
     }
 
     /// Closes the connections whose handshake, frame or responses have taken too long.

@@ -39,6 +39,8 @@ extension Replica {
     package func peerConnection(to node: NodeID) -> ConnectionID? { peers.connection(to: node) }
     /// The nodes to which messages can be sent.
     package var connectedPeers: [NodeID] { peers.connected }
+    /// What a declared node does or waits for.
+    package var automationStatus: AutomationStatus? { automation?.value.status }
     /// The number of data directories whose newest batch is known.
     package var rememberedDirectoryCount: Int { peers.knownBatchCount }
     /// The number of nodes that are being sent a snapshot.

@@ -35,6 +35,8 @@ package struct ReplicaConfiguration: Sendable {
     /// Whether an empty data directory joins an existing cluster instead of bootstrapping a new one. Then ``listed``
     /// has only this node.
     package var joinsExistingCluster = false
+    /// The names from `--nodes`. If set, ``id`` and ``listed`` follow from the data directory when the node opens it.
+    package var declaration: Declaration?
     /// Whether a new cluster begins at index 1, and not at an index from the wall clock. It then reuses the tokens of
     /// earlier clusters, so this is for development and tests.
     package var hasSmallTokens = false
@@ -92,6 +94,12 @@ package struct ReplicaConfiguration: Sendable {
     package init(id: NodeID, listed: [ListedNode]) {
         self.id = id
         self.listed = listed
+    }
+
+    /// Creates the configuration of a node whose ID the cluster assigns.
+    package init(_ declaration: Declaration) {
+        self.init(id: declaration.provisionalID, listed: [declaration.own.listed(as: declaration.provisionalID)])
+        self.declaration = declaration
     }
 
     /// Takes a snapshot after every `bytes` of log, and sizes the journal's files accordingly.

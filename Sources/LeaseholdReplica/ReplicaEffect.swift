@@ -15,13 +15,28 @@ package enum ReplicaEffect: Sendable {
     /// number of lines.
     case logRefusal(ConnectionID, String)
     /// Connect to a node, and report the result with `dialed` or `dialFailed`.
-    case dial(NodeID, address: String)
+    case dial(DialTarget, address: String)
     /// Read or write the journal's files. Send what is queued for peers before a sync that blocks.
     case disk(DiskEffect)
     /// Write a line to the operator's log.
     case log(LogLine)
     /// Perform the effects before this one, then end the process.
     case stop(StopReason)
+}
+
+/// The node that a dial is meant for.
+package enum DialTarget: Hashable, Sendable, CustomStringConvertible {
+    /// The node with this ID, for consensus.
+    case member(NodeID)
+    /// The declared node with this peer address, whatever its ID is.
+    case declared(String)
+
+    package var description: String {
+        switch self {
+        case .member(let id): "node \(id)"
+        case .declared(let name): "node \(name)"
+        }
+    }
 }
 
 /// The severity of a log line.
@@ -52,6 +67,9 @@ package struct LogLine: Sendable {
 package enum StopReason: Error, Hashable, Sendable {
     /// A stop was requested, and the node has transferred its leadership and closed the journal.
     case requested
+    /// A declared node continues with another data directory. The driver calls ``Replica/stage(_:on:_:seed:)``, and
+    /// starts the node again.
+    case startOver(NextDirectory)
     /// The cluster knows this node by another data directory, or the directory belongs to another cluster.
     case wrongIdentity(String)
     /// A write or a sync failed. Nothing from this process can be trusted to be durable any more (trap 42).

@@ -16,6 +16,8 @@ package struct ServerConfiguration: Sendable {
     package var isUnprotected = false
     /// The file of the audit log. Nil: the node has none.
     package var auditFile: String?
+    /// Reads the current list of a declared node, once a second, on the node's thread. Nil if the list cannot change.
+    package var readNodeList: (@Sendable () -> NodeListWatch.Reading)?
     /// Peers that another thread discovers, if any.
     package var knownPeers: KnownPeers?
     /// File descriptors that other threads of the process need. Fewer clients can connect then.

@@ -20,7 +20,7 @@ struct NodeInMemory {
     private var isConnected = [Bool](repeating: false, count: slots)
     /// The incomplete frame at the end of what has arrived on each connection.
     private var unconsumed = [[UInt8]](repeating: [], count: slots)
-    private var dials: [NodeID] = []
+    private var dials: [DialTarget] = []
     private var correlation: UInt64 = 0
 
     /// The state does not depend on anything from outside, so that every run of an input is the same.

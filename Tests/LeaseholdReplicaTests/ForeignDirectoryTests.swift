@@ -26,7 +26,7 @@ struct ForeignDirectoryTests {
     private func refuse(_ node: UInt64, _ code: ConnectionErrorCode, _ replica: inout Replica) -> StopReason? {
         let connection = ConnectionID(slot: Int(node), generation: 1)
         replica.clearEffects()
-        replica.dialed(NodeID(node), connection, now: Self.now)
+        replica.dialed(.member(NodeID(node)), connection, now: Self.now)
         var bytes: [UInt8] = []
         ConnectionErrorMessage(code: code, message: "go away").encodeFrame(into: &bytes)
         _ = replica.received(connection, bytes.span.bytes, now: Self.now)

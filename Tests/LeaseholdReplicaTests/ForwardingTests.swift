@@ -31,7 +31,7 @@ struct ForwardingTests {
 
         /// Connects the follower to the leader.
         mutating func connect(_ link: ConnectionID) {
-            follower.node.replica.dialed(follower.leader.node, link, now: follower.node.now)
+            follower.node.replica.dialed(.member(follower.leader.node), link, now: follower.node.now)
             let replica = follower.node.replica
             let hello = PeerHello(
                 cluster: replica.cluster, sender: follower.leader, receiver: replica.identity,

@@ -29,7 +29,7 @@ struct MovedNodeTests {
     private func hello(of node: inout SingleNode) throws -> PeerHello {
         let connection = ConnectionID(slot: 8, generation: 1)
         node.replica.clearEffects()
-        node.replica.dialed(NodeID(2), connection, now: node.now)
+        node.replica.dialed(.member(NodeID(2)), connection, now: node.now)
         for effect in node.replica.effects {
             guard case .send(connection, let range) = effect else { continue }
             let sent = Array(node.replica.outgoing[range])
@@ -84,7 +84,7 @@ struct MovedNodeTests {
     /// The addresses that the node dials while every dial fails.
     private func dials(of node: inout SingleNode) -> Set<String> {
         // A dial may be in progress.
-        node.replica.dialFailed(NodeID(2), now: node.now)
+        node.replica.dialFailed(.member(NodeID(2)), now: node.now)
         node.dials = []
         var failed = 0
         for _ in 0..<100 {
@@ -92,7 +92,7 @@ struct MovedNodeTests {
             node.runTurn()
             guard node.dials.count > failed else { continue }
             failed = node.dials.count
-            node.replica.dialFailed(NodeID(2), now: node.now)
+            node.replica.dialFailed(.member(NodeID(2)), now: node.now)
         }
         return Set(node.dials.map(\.address))
     }

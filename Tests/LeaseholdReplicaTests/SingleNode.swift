@@ -18,7 +18,7 @@ struct SingleNode {
     /// The connection whose bytes are collected.
     var client = ConnectionID(slot: 0, generation: 1)
     /// The dials of the node.
-    var dials: [(node: NodeID, address: String)] = []
+    var dials: [(node: DialTarget, address: String)] = []
     /// The lines that the node has logged.
     var logged: [LogLine] = []
     /// Why the node has stopped, if it has.

@@ -73,7 +73,7 @@ struct UnknownPeerTests {
         var body: [UInt8] = []
         MembershipChangeRequest(.addLearner(member)).encode(into: &body)
         #expect(try node.request(.changeMembers, body)?.header.kind == .members)
-        node.replica.dialed(other.node, Self.connection, now: node.now)
+        node.replica.dialed(.member(other.node), Self.connection, now: node.now)
         let hello = PeerHello(
             cluster: node.replica.raft.membership.clusterID, sender: other,
             receiver: NodeIdentity(node: NodeID(1), incarnation: node.replica.journal.identity.incarnation),

@@ -115,6 +115,9 @@ package struct Arguments: Sendable {
     /// A flag's value; nil if the flag was not given.
     package func text(_ name: String) -> String? { values[text: name] }
 
+    /// Sets the value of a flag, for defaults that depend on other flags. Nil removes it.
+    package mutating func setText(_ name: String, to value: String?) { values[Array(name.utf8)] = value }
+
     /// The values of a repeatable flag, in their order.
     package func texts(_ name: String) -> [String] { repeatedValues[text: name] ?? [] }
 

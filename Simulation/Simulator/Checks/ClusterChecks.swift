@@ -21,6 +21,7 @@ final class ClusterChecks {
     private(set) var memberships: MembershipLedger
     var audit: AuditLedger
     var readiness: ReadinessCheck
+    var automation = AutomationCheck()
     /// True if every node is a member for the whole run.
     let hasFixedMembership: Bool
     private var logClocks: LogClockCheck
@@ -62,7 +63,7 @@ final class ClusterChecks {
         memberships = MembershipLedger(nodeCount: plan.nodes)
         audit = AuditLedger(nodeCount: plan.nodes)
         readiness = ReadinessCheck(nodeCount: plan.nodes)
-        hasFixedMembership = plan.members == nil && plan.founders == nil
+        hasFixedMembership = !plan.hasChangingVoters && plan.founders == nil
         claims = ClaimLedger()
         health = MajorityHealth(nodeCount: plan.nodes)
         clockEvidence = ClockEvidenceCheck(nodeCount: plan.nodes)
@@ -122,6 +123,9 @@ final class ClusterChecks {
     func checkTurn(of replica: Replica, on node: SimulatedNode, _ world: World) {
         let log = replica.raft.log
         for broken in replica.violations() { world.violate(0, by: node.label, broken, "") }
+        if world.plan.declared != nil {
+            automation.checkTurn(of: replica, on: node, before: memberships.newestMemberships[node.processIndex], world)
+        }
         let facts = NodeObservation(of: node, replica)
         if facts.term >= SimulatedNode.forgedTerm {
             world.violate(
@@ -140,7 +144,8 @@ final class ClusterChecks {
         )
         clockEvidence.check(
             replica.clockEvidence, of: node.processIndex, node.label,
-            clocks: { $0 < world.nodes.count ? world.nodes[$0].clock : nil }, &world.findings)
+            indexOf: { world.node($0)?.processIndex }, clocks: { $0 < world.nodes.count ? world.nodes[$0].clock : nil },
+            &world.findings)
         logTable.readNewEntries(
             node.processIndex, startCount: node.startCount, node.label, log, commit: facts.commitIndex, &world.findings)
         func termAt(_ index: LogIndex) -> Term? { log.term(at: index) }

@@ -123,7 +123,7 @@ final class BearerTokenClient: SimulatedProcess {
             handleFrames(world)
         case .writable(let connection): world.resumeWriting(processIndex, connection)
         case .closed(let connection): if connection == session?.connection { session = nil }
-        case .accepted, .disk, .stopRequested, .readingPaused: break
+        case .accepted, .disk, .listChanged, .stopRequested, .readingPaused: break
         }
     }
 

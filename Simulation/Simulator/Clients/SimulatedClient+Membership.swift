@@ -98,6 +98,7 @@ extension World {
 
     /// True if the node is a member. Until a membership is known, the founding nodes are.
     func isMember(_ node: SimulatedNode) -> Bool {
+        if plan.declared != nil { return node.declared.belongsToCluster && membership.member(node.id) != nil }
         guard plan.members != nil || plan.founders != nil else { return true }
         let membership = membership
         guard membership != .none else { return node.processIndex < plan.founders ?? plan.nodes }

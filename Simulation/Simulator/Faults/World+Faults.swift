@@ -257,7 +257,7 @@ extension World {
     }
 
     /// Removes one reason for the process to stay down.
-    private func removeDownHold(_ process: SimulatedProcess) {
+    func removeDownHold(_ process: SimulatedProcess) {
         process.downHoldCount = max(0, process.downHoldCount - 1)
         startWhenDown(process)
     }

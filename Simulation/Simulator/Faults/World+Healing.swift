@@ -47,7 +47,10 @@ extension World {
             if isOfCore || plan.faults[position].kind.category != "disks" { endFault(position) }
         }
         manualBlocks = []
-        for node in nodes { node.running?.replica.restoreAdmissionLimits() }
+        for node in nodes {
+            node.running?.replica.restoreAdmissionLimits()
+            node.declared.nameIsStaleUntil = 0
+        }
         for path in network.paths.indices { network.paths[path].cloggedUntil = 0 }
         updatePaths()
         let degradedDuration = DegradedPhase.duration(for: plan)

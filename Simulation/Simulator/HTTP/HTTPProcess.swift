@@ -141,7 +141,7 @@ class HTTPProcess: SimulatedProcess {
             idle.removeAll { $0.connection == connection }
             fail { $0.connection == connection }
         case .writable(let connection): world.resumeWriting(processIndex, connection)
-        case .accepted, .disk, .stopRequested, .readingPaused: break
+        case .accepted, .disk, .listChanged, .stopRequested, .readingPaused: break
         }
     }
 

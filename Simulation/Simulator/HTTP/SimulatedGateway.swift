@@ -174,7 +174,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
             connections.remove(at: position)
             clients[client].core.closed(id, now: now)
         case .writable(let id): world.resumeWriting(processIndex, id)
-        case .disk, .stopRequested, .readingPaused: break
+        case .disk, .listChanged, .stopRequested, .readingPaused: break
         }
         return true
     }

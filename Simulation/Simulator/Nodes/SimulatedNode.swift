@@ -7,8 +7,10 @@ import Raft
 
 /// A node's process: the production replica with a simulated disk, driven in turns like the server's event loop.
 package final class SimulatedNode: SimulatedProcess {
-    /// The node ID.
-    package let id: NodeID
+    /// The node ID. That of a declared node changes with its directory.
+    package private(set) var id: NodeID
+    /// What only a node that is declared by name has.
+    var declared = DeclaredProcess()
     /// The data directory.
     package internal(set) var disk: SimulatedDisk {
         didSet { diskVersion &+= 1 }
@@ -104,7 +106,9 @@ package final class SimulatedNode: SimulatedProcess {
         isInTurn = false
         syncedAt = .never
         if relocationCount > 0 { clusterList = world.nodes.map(\.listing) }
-        var configuration = ReplicaConfiguration(id: id, listed: clusterList)
+        var configuration =
+            world.declaration(of: self).map(ReplicaConfiguration.init)
+            ?? ReplicaConfiguration(id: id, listed: clusterList)
         configuration.journalBytesMax = UInt64(world.plan.disk.journalBytes)
         configuration.segmentBytes = world.plan.disk.segmentBytes
         configuration.logMemoryBytes = world.plan.disk.logMemoryBytes
@@ -134,6 +138,8 @@ package final class SimulatedNode: SimulatedProcess {
                 configuration, disk: &disk, seed: world.choices.bits(.seed, processIndex, choiceKey),
                 now: reading(at: world.now))
             running = RunningReplica(replica)
+            id = replica.configuration.id
+            if world.plan.declared != nil { world.recordDeclaredStart(of: self, replica) }
             world.checks.recordStart(of: self, world)
             if let damage {
                 world.violate(
@@ -169,7 +175,7 @@ package final class SimulatedNode: SimulatedProcess {
     }
 
     /// The supervisor of the process restarts it, even if the fault persists.
-    private func scheduleRestart(_ world: World) {
+    func scheduleRestart(_ world: World) {
         world.schedule(after: .seconds(1)) { [unowned world] in if self.downHoldCount == 0 { world.start(self) } }
     }
 
@@ -218,6 +224,7 @@ package final class SimulatedNode: SimulatedProcess {
     /// Ends the replica's turn and starts to carry out its effects.
     private func endTurn(_ now: TimeReading, _ world: World) {
         running?.replica.endTurn(now: now)
+        if isStopRequested, running?.inPlace({ $0.acceptsConnections }) == false { isListening = false }
         driver.turnsSincePoll += 1
         world.checks.checkTurn(of: self, world)
         driver.nextEffect = 0
@@ -256,7 +263,12 @@ package final class SimulatedNode: SimulatedProcess {
         checkBearerTokens(world)
         disturbMembers(world)
         isInTurn = false
-        if exitReason != nil { world.crash(self, losingPower: false) }
+        guard exitReason != nil else { return }
+        let configuration = running?.inPlace { $0.configuration }
+        world.crash(self, losingPower: false)
+        if let next = declared.nextDirectory.take(), let configuration {
+            world.startOver(self, with: next, configuration)
+        }
     }
 
     /// The next effect of the turn. Keeps no reference to the replica's effects, which would be copied when they are
@@ -271,11 +283,12 @@ package final class SimulatedNode: SimulatedProcess {
             unread.append(Unread(connection: connection, bytes: []))
             if world.plan.identities?.rightsInterval != nil { callers.append((connection, principal)) }
             if let flood = world.plan.flood, principal == Principal(flood.principal) { floodConnection = connection }
-            running?.replica.accepted(connection, on: kind, as: principal, now: now)
+            let source = declared.sourceHosts.removeValue(forKey: connection)
+            running?.replica.accepted(connection, on: kind, as: principal, from: source, now: now)
         case .dialed(let tag, let connection, let address):
             unread.append(Unread(connection: connection, bytes: []))
-            running?.replica.dialed(NodeID(tag), connection, at: address, now: now)
-        case .dialFailed(let tag): running?.replica.dialFailed(NodeID(tag), now: now)
+            running?.replica.dialed(declared.target(of: tag), connection, at: address, now: now)
+        case .dialFailed(let tag): running?.replica.dialFailed(declared.target(of: tag), now: now)
         case .received(let connection, let bytes): receive(connection, bytes, now, world)
         case .writable(let connection): world.resumeWriting(processIndex, connection)
         case .readingPaused(let connection, let isHeldBack):
@@ -285,8 +298,9 @@ package final class SimulatedNode: SimulatedProcess {
             callers.removeAll { $0.connection == connection }
             bearerTokens.removeAll { $0.connection == connection }
             running?.replica.closed(connection, now: now)
+        case .listChanged:
+            if let list = world.declaration(of: self)?.list { running?.replica.declare(list, now: now) }
         case .stopRequested:
-            isListening = false
             running?.replica.stop(now: now)
         case .disk(let completion):
             if completion.number == driver.threadedSync {
@@ -353,7 +367,7 @@ package final class SimulatedNode: SimulatedProcess {
                 if isOpen, let token = token ?? nil { bearerTokens.append((connection, token)) }
             }
         case .logRefusal: break
-        case .dial(let node, let address): world.dial(from: self, tag: node.rawValue, address: address)
+        case .dial(let node, let address): world.dial(from: self, tag: declared.tag(of: node), address: address)
         case .disk(let effect): submit(effect, world)
         case .log(let line): world.recordLogLine(self, line)
         case .stop(let reason):
@@ -400,6 +414,7 @@ package final class SimulatedNode: SimulatedProcess {
         case .diskFailed where disk.hasFailed:
             world.statistics.diskFailures += 1
             scheduleRestart(world)
+        case .startOver(let next): declared.nextDirectory = next
         case .directoryReplaced where isDirectoryReplaced: scheduleRestart(world)
         case .wrongIdentity where mayRefuseToStart: break
         // The node was removed before it had any part of the log.

@@ -76,6 +76,11 @@ extension Plan {
         let kinds: [IdentityPlan.NodeCertificates?] = [nil, .any, keepsNames ? .names : nil]
         let kind = kinds[Int(choices.below(3, .plan, 351))]
         identities?.nodeCertificates = kind
+        // Declared nodes have no certificates for IDs.
+        guard declared != nil, kind != nil else { return }
+        var identities = IdentityPlan()
+        (identities.attackInterval, identities.nodeCertificates) = (0, kind)
+        self.identities = identities
     }
 
     /// If clients lack the rights of operators, the first one requests all changes of settings and members.

@@ -21,20 +21,22 @@ extension Plan {
             switch profile {
             case .smoke: 8_000
             case .quiet, .http: 60_000
+            case .declared: 120_000
             default: random.chance(1, in: 8) ? random.integer(in: 60_000...180_000) : 60_000
             }
         self.faultDuration = faultDuration ?? drawn
         core = Self.drawCore(nodes, &random)
         if profile == .membership { drawMembers() }
         drawWork(&random)
+        if profile == .declared { drawDeclared() }
         drawContention()
         if choices.below(4, .plan, 120) > 0 { clocks.wallError = [0, 1, 3_600][Int(choices.below(3, .plan, 121))] }
         guard profile != .quiet else { return }
         drawConditions(&random)
         drawSnapshots()
-        if profile != .http { drawFeatures() }
+        if profile != .http, profile != .declared { drawFeatures() }
         rules = drawRules(&random)
-        faults = rules.flatMap { schedule($0) } + drawLastingRates() + drawLeaderCuts()
+        faults = rules.flatMap { schedule($0) } + drawLastingRates() + drawLeaderCuts() + drawLongOutages()
         faults.sort { ($0.at, $0.kind.rawValue) < ($1.at, $1.kind.rawValue) }
         for position in faults.indices { faults[position].number = position + 1 }
         if profile == .http { drawHTTP() }
@@ -115,7 +117,8 @@ extension Plan {
     }
 
     private func drawRules(_ random: inout RandomSource) -> [FaultRule] {
-        let often = random.integer(in: 3...25)
+        // A learner is promoted only after ten quiet seconds.
+        let often = random.integer(in: 3...25) / (profile == .declared ? 3 : 1)
         var rules: [FaultRule] = []
         for kind in FaultKind.allCases {
             // Draw values for every kind, so that a change of one rule does not affect the others.
@@ -139,6 +142,7 @@ extension Plan {
         }
         switch profile {
         case .clocks: return kind.category != "disks" || kind == .stalledDisk
+        case .declared: return kind != .relocation
         case .disks: return ["disks", "crashes", "clients"].contains(kind.category)
         default: return true
         }

@@ -23,6 +23,7 @@ extension Plan {
         for (index, change) in (members ?? []).enumerated() {
             if let message = validationError(of: change) { return "members[\(index)]: \(message)" }
         }
+        if let message = declared?.validationError(nodes: nodes) { return "declared: \(message)" }
         guard Set(faults.map(\.number)).count == faults.count else { return "two faults have the same number" }
         for fault in faults {
             if let message = validationError(of: fault) { return "fault #\(fault.number): \(message)" }

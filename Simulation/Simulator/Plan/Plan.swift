@@ -54,6 +54,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var flood: FloodPlan?
     /// Membership changes in order of time.
     package var members: [MemberChange]?
+    /// The lists of nodes that are declared by name. Nil means that nodes have fixed IDs.
+    package var declared: DeclaredPlan?
     /// Indices of the nodes that are healed at the end: a majority. The others stay broken.
     package var core: [Int] = []
     /// The rules that produced the faults, for information.
@@ -66,6 +68,9 @@ package struct Plan: Codable, Hashable, Sendable {
         self.seed = seed
         core = Array(0..<nodes)
     }
+
+    /// Whether the voters change during the run.
+    var hasChangingVoters: Bool { members != nil || declared != nil }
 
     /// The random choices of this run.
     package var choices: SeededChoices { SeededChoices(seed: seed) }

@@ -11,6 +11,8 @@ package enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case disks
     /// Membership changes.
     case membership
+    /// Nodes that manage their membership, with changing lists and lost disks.
+    case declared
     /// Gateways and the programs that use them: libraries, scripts, and clients of Kubernetes and Consul.
     case http
     /// A run of `swarm` or `http` with small limits and a principal that floods the nodes.

@@ -45,6 +45,9 @@ package enum Property {
         (40, "gateways respond when they should"),
         (41, "entries cost no more than estimated"),
         (42, "powerless principals cause no entry"),
+        (43, "declared nodes found one cluster"),
+        (44, "the automation keeps a live majority"),
+        (45, "members are not exchanged without cause"),
     ]
 
     /// The short name of a property.

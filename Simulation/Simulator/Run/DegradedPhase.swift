@@ -40,7 +40,7 @@ struct DegradedPhase {
     }
 
     private func leavesNoQuorum(_ lost: [SimulatedNode]) -> Bool {
-        world.plan.members != nil && !world.membership.isQuorum { voter in !lost.contains { $0.id == voter } }
+        world.plan.hasChangingVoters && !world.membership.isQuorum { voter in !lost.contains { $0.id == voter } }
     }
 
     private var committedCommands: Int { world.clients.reduce(0) { $0 + $1.counters.committed } }
@@ -79,7 +79,7 @@ struct DegradedPhase {
     private func isolateMinority() -> [SimulatedNode] {
         guard world.core.count == world.nodes.count else { return [] }
         // If operators change the voters, choose a minority of the current ones.
-        let isSettled = world.plan.members == nil
+        let isSettled = !world.plan.hasChangingVoters
         let voters = world.membership.voters.compactMap { world.node($0) }
         let nodes = isSettled ? world.nodes : voters
         guard nodes.count > 2, isSettled || !world.membership.isJoint else { return [] }

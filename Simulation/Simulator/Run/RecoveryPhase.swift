@@ -35,7 +35,10 @@ struct RecoveryPhase {
         guard world.isBootstrapped || world.atlas.entries.isEmpty else { return }
         let healed = healed
         // Nodes that are stopping may finish first.
-        expect("a node that was stopped, or whose disk failed, is still running", within: .seconds(30)) {
+        expect(
+            "a node that was stopped, or whose disk failed, is still running",
+            within: .seconds(30 + Int64(world.plan.declared?.stopWait ?? 0) / 1_000)
+        ) {
             !healed.contains { $0.isUp && $0.isExiting }
         }
         expect("a client that was stopped is still running", within: .seconds(30)) { [world] in
@@ -43,6 +46,7 @@ struct RecoveryPhase {
         }
         for node in healed { world.start(node) }
         for client in world.clients { world.start(client) }
+        if let declared = world.plan.declared { settle(declared) }
         // A leader with a stalled disk may continue while there is nothing to write. The requests of clients show that
         // it does not.
         expect("no leader") { [world] in world.nodes.contains { $0.running?.replica.isLeader == true } }
@@ -119,6 +123,33 @@ struct RecoveryPhase {
             for violation in node.replica?.machine.violations() ?? [] {
                 livenessFailures.append("\(node.label): \(violation)")
             }
+        }
+    }
+
+    /// With the same list on all nodes, its nodes become the voters. Before that, different lists must not make leaders
+    /// add and remove the same node in turn (property 45).
+    private mutating func settle(_ declared: DeclaredPlan) {
+        if declared.keepsLists, world.isBootstrapped {
+            let before = world.checks.automation.additions
+            for _ in 0..<8 {
+                world.run(for: .seconds(12))
+                guard let leader = world.nodes.first(where: { $0.running?.replica.isLeader == true }) else { continue }
+                world.checks.recordDisturbance(of: [leader.processIndex], at: world.now)
+                world.pause(leader, for: .seconds(2))
+            }
+            for name in world.nodes.map(\.listing.peerAddress) {
+                let count = world.checks.automation.additions[name, default: 0] - before[name, default: 0]
+                if count > 2 {
+                    world.violate(
+                        45, by: "the cluster", "has added \(name) \(count) times", "no list or disk has changed")
+                }
+            }
+        }
+        for node in world.nodes { world.declare(declared.finalList, on: node) }
+        // A lost learner is removed after 30 s, and its successor replaces a lost voter after another 10 s. A new leader
+        // begins these times again.
+        expect("the declared nodes are not the voters", within: .seconds(150)) { [world] in
+            world.hasVoters(declared.finalList)
         }
     }
 

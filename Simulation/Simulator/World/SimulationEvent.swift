@@ -10,6 +10,8 @@ enum ProcessInput {
     case dialed(tag: UInt64, ConnectionID, address: String)
     /// A connection attempt failed.
     case dialFailed(tag: UInt64)
+    /// The list in the configuration file of a declared node has changed.
+    case listChanged
     /// Received bytes.
     case received(ConnectionID, [UInt8])
     /// The connection accepts more output.

@@ -16,6 +16,11 @@ extension World {
 
     /// The address that a connection request is routed to.
     func destination(of address: String, from process: SimulatedProcess) -> String {
+        if process is SimulatedNode,
+            nodes.contains(where: { $0.declared.nameIsStaleUntil > now && $0.listing.peerAddress == address })
+        {
+            return Self.silentAddress
+        }
         guard let client = process as? SimulatedClient, isBalanced(client) else { return address }
         if address == Self.balancerAddress {
             client.balancedDialCount += 1

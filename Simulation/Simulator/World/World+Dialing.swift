@@ -67,6 +67,9 @@ extension World {
         let link = connect(dialer, server, FlowControl(limits: limits(listener.kind)))
         network.links[link].isHTTP = listener.isHTTP
         let connection = network.links[link].sides[1].connection
+        if let (source, target) = (dialer, server) as? (SimulatedNode, SimulatedNode), let host = source.declared.host {
+            target.declared.sourceHosts[connection] = host
+        }
         deliver(.accepted(connection, listener.kind, as: principal(of: dialer)), to: server)
         network.links[link].sides[0].lastArrival = now + delay
         eventQueue.schedule(.dialAnswer(link: link, dial: number), at: now + delay)

@@ -33,7 +33,7 @@ package final class World {
     var eventQueue = EventQueue<SimulationEvent>()
     var processes: [SimulatedProcess] = []
     var network = SimulatedNetwork()
-    /// The nodes. The node with ID n has index n − 1.
+    /// The nodes. Unless they are declared by name, the node with ID n has index n − 1.
     package internal(set) var nodes: [SimulatedNode] = []
     /// The clients in the order in which they were added.
     package internal(set) var clients: [SimulatedClient] = []
@@ -74,6 +74,8 @@ package final class World {
     /// What clients have learned about rights.
     var rightsObservations: [LogReplayChecker.RightsObservation] = []
     var fencedResources = FencedResources()
+    /// The last contents of the directories that declared nodes have lost or set aside.
+    var retiredImages: [NodeID: DurableImage] = [:]
     /// Where the run ends early, or nil.
     var abort: Run.Abort?
     /// Coverage marks of processes that have ended.
@@ -113,6 +115,7 @@ package final class World {
         for (position, fault) in plan.faults.enumerated() {
             eventQueue.schedule(.faultBegins(position), at: UInt64(max(0, fault.at)) * 1_000_000)
         }
+        if let declared = plan.declared { schedule(declared) }
     }
 
     package internal(set) var upgrade = UpgradeProgress()
@@ -122,7 +125,8 @@ package final class World {
 
     /// The node with an ID.
     func node(_ id: NodeID) -> SimulatedNode? {
-        id > NodeID(0) && id.rawValue <= UInt64(nodes.count) ? nodes[Int(id.rawValue) - 1] : nil
+        guard plan.declared == nil else { return nodes.first { $0.id == id && $0.declared.belongsToCluster } }
+        return id > NodeID(0) && id.rawValue <= UInt64(nodes.count) ? nodes[Int(id.rawValue) - 1] : nil
     }
 
     /// Adds a process that does not run yet.
@@ -230,6 +234,8 @@ package final class World {
             return
         }
         node.isUp = false
+        node.declared.endedAt = now
+        node.declared.hints = node.running?.inPlace { $0.addressHints } ?? []
         record(.ended, node.processIndex) { node.exitReason ?? (losingPower ? "lost its power" : "crashed") }
         endedProcessCoverage.add(node)
         node.terminate()
@@ -251,7 +257,8 @@ package final class World {
         guard node.isUp, !node.isStopRequested else { return }
         node.isStopRequested = true
         deliver(.stopRequested, to: node)
-        expectEnd(of: node, startCount: node.startCount, within: 5_000_000_000)
+        let wait = UInt64(plan.declared?.stopWait ?? 0) * 1_010_000
+        expectEnd(of: node, startCount: node.startCount, within: 5_000_000_000 + wait)
     }
 
     /// Expects a node to stop within a time, not counting pauses of the process and its disk.

@@ -390,6 +390,18 @@ extension PlantedBug {
             Trial([42], "flood", seeds: 100, "commands of a principal without rights and claims are logged")
         case .readBeforeApply:
             Trial([17, 18], "flood", seeds: 1000, "a read is answered before its read index is applied")
+        case .bootstrapWithoutUnreachable:
+            Trial([43], "declared", seeds: 200, "a bootstrap does not wait for declared nodes that do not answer")
+        case .laggingMembershipProvesRemoval:
+            Trial([45], "declared", seeds: 500, "an old membership without a new member counts as proof of its removal")
+        case .liveMemberReplaced:
+            Trial([45], "declared", seeds: 100, "a learner replaces the voter of its name without waiting for silence")
+        case .removalByOwnList:
+            Trial([45], "declared", seeds: 500, "a leader removes members without comparing the lists of the others")
+        case .removalWithoutMajority:
+            Trial([44], "declared", seeds: 1000, "members are removed although most remaining voters are down")
+        case .stoppingVoterCounted:
+            Trial([44], "declared", seeds: 200, "a voter exits because others answer that are stopping too")
         case .auditedAtProposal:
             Trial([34], "swarm", seeds: 50, "audit lines are written when a command is proposed")
         }

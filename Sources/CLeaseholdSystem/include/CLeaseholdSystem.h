@@ -221,6 +221,8 @@ int32_t leasehold_kill(int32_t pid, int32_t signal);
 int32_t leasehold_process_id(void);
 long leasehold_executable_path(char *buffer, size_t capacity);
 int32_t leasehold_working_directory(char *buffer, size_t capacity);
+// Replaces the program of this process. Returns only if that fails.
+int32_t leasehold_execute(const char *path, char *const *arguments);
 int32_t leasehold_host_name(char *buffer, size_t capacity);
 const char *leasehold_environment(const char *name);
 void leasehold_exit(int32_t code) __attribute__((noreturn));

@@ -38,12 +38,14 @@ package struct Settings: Hashable, Sendable {
     package var tenures: UInt64
     /// The maximum total size of all claims' values in bytes, and separately of all records (trap 51).
     package var valueBytes: UInt64
+    /// 1 if the leader changes the membership to match the declared nodes, 0 if that is paused.
+    package var automation: UInt64
 
     package static let initial = Settings(
         level: 1, expirationsPerEntry: 500, ttlMinimum: .milliseconds(500), ttlMaximum: .seconds(86_400),
         retention: .seconds(600), pulse: .milliseconds(500), claims: 16_000_000, instances: 1_000_000,
         requestsPerInstance: 16_384, requests: 8_000_000, endedClaims: 262_144, claimsPerLease: 20_000,
-        claimsPerPrincipal: 16_000_000, tenuresPerLease: 16, tenures: 100_000, valueBytes: 1 << 30)
+        claimsPerPrincipal: 16_000_000, tenuresPerLease: 16, tenures: 100_000, valueBytes: 1 << 30, automation: 1)
 }
 
 /// The number of a setting in encoded commands and snapshots. Numbers are never reused.
@@ -64,6 +66,7 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
     case tenures = 14
     case requests = 15
     case valueBytes = 16
+    case automation = 17
 
     /// The name on the command line and in the audit log.
     package var name: String {
@@ -84,6 +87,7 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
         case .tenuresPerLease: "tenures-per-lease"
         case .tenures: "tenures"
         case .valueBytes: "value-bytes"
+        case .automation: "automation"
         }
     }
 
@@ -114,6 +118,7 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
         case .tenuresPerLease: 0...1_000
         case .tenures: 0...10_000_000
         case .valueBytes: 1...1 << 40
+        case .automation: 0...1
         }
     }
 }
@@ -139,6 +144,7 @@ extension Settings {
             case .tenuresPerLease: tenuresPerLease
             case .tenures: tenures
             case .valueBytes: valueBytes
+            case .automation: automation
             }
         }
         set {
@@ -160,6 +166,7 @@ extension Settings {
             case .tenuresPerLease: tenuresPerLease = newValue
             case .tenures: tenures = newValue
             case .valueBytes: valueBytes = newValue
+            case .automation: automation = newValue
             }
         }
     }

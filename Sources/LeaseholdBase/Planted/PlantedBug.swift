@@ -190,6 +190,14 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case powerlessCommandLogged = "powerless-command-logged"
     case readBeforeApply = "read-before-apply"
 
+    // MARK: Declared nodes
+    case bootstrapWithoutUnreachable = "bootstrap-without-unreachable"
+    case laggingMembershipProvesRemoval = "lagging-membership-proves-removal"
+    case liveMemberReplaced = "live-member-replaced"
+    case removalByOwnList = "removal-by-own-list"
+    case removalWithoutMajority = "removal-without-majority"
+    case stoppingVoterCounted = "stopping-voter-counted"
+
     // MARK: Audit
     case auditedAtProposal = "audited-at-proposal"
 }

@@ -34,7 +34,9 @@ extension Replica {
             protocolVersion: handshake.protocolVersion,
             // A power loss may undo a bootstrap that is not durable. A client that had learned the cluster ID would be
             // refused by the cluster that is bootstrapped next.
-            cluster: isInitialized ? cluster : .uninitialized, node: configuration.id,
+            cluster: isInitialized ? cluster : .uninitialized,
+            // The provisional ID of an empty declared node may be that of the leader, which clients look for.
+            node: isInitialized || automation == nil ? configuration.id : NodeID(0),
             validityRule: ValidityRule(
                 driftPartsPerMillion: configuration.clockDriftPartsPerMillion, margin: configuration.validityMargin),
             limits: AdvertisedLimits(
@@ -152,7 +154,7 @@ extension Replica {
         var protectionStatus = protection.status
         protectionStatus.certificateRemaining = protection.certificateEnds.map { $0 - now.wall }
         protectionStatus.plaintextConnections = UInt32(sessions.anonymousCount)
-        let status = NodeStatus(
+        var status = NodeStatus(
             cluster: cluster, identity: identity, role: role, term: raft.term, leader: raft.leader,
             last: raft.lastIndex, commit: raft.commitIndex, applied: appliedIndex,
             process: UInt64(UInt32(bitPattern: configuration.processID)),
@@ -167,6 +169,7 @@ extension Replica {
                     node: $0.id, isVoter: membership.isVoter($0.id), peerAddress: $0.peerAddress,
                     clientAddress: $0.clientAddress)
             })
+        status.automation = automationStatus
         let header = responseHeader(for: requester, .status)
         output.send(to: requester.connection) { bytes in
             let start = header.begin(in: &bytes)

@@ -14,6 +14,10 @@ struct Session: Sendable {
         case peer(NodeIdentity)
         /// Another node that this one has dialed. This node sends over the connection, and receives responses.
         case link(NodeID)
+        /// A declared node that asks for this node's report.
+        case discovery
+        /// A declared node that this one asks for its report.
+        case discoveryLink
     }
 
     /// What proves the principal of a client.
@@ -47,6 +51,8 @@ struct Session: Sendable {
     var identityProblem: String?
     /// The handshake, while the client's credentials are being checked.
     var pendingHandshake: PendingHandshake?
+    /// The IP address from which another node has connected, IPv6 in brackets.
+    var sourceHost: String?
     /// When the connection was accepted or dialed.
     let openedAt: MonotonicTime
     /// Whether requests of this client were forwarded. Then the leader has no connection to tell it about grants.
@@ -72,7 +78,7 @@ struct Session: Sendable {
     var isClient: Bool {
         switch role {
         case .newClient, .client: true
-        case .newPeer, .peer, .link: false
+        case .newPeer, .peer, .link, .discovery, .discoveryLink: false
         }
     }
 
@@ -80,7 +86,7 @@ struct Session: Sendable {
     var awaitsHello: Bool {
         switch role {
         case .newClient, .newPeer: true
-        case .client, .peer, .link: false
+        case .client, .peer, .link, .discovery, .discoveryLink: false
         }
     }
 
@@ -89,15 +95,27 @@ struct Session: Sendable {
 
     /// Whether the other end has connected to this node without an identity.
     var isAnonymous: Bool {
-        if case .link = role { return false }
-        return principal == .anonymous && identityProblem == nil
+        switch role {
+        case .link, .discoveryLink: false
+        default: principal == .anonymous && identityProblem == nil
+        }
+    }
+
+    /// Where the other node probably listens, if it advertises a host name. After a move, that name resolves to the old
+    /// address for as long as DNS caches keep it.
+    func sourceAddress(ofPeerAt advertised: String) -> String? {
+        guard let sourceHost, let (host, port) = advertised.split(atLast: ":"), !advertised.hasPrefix("unix:"),
+            !host.hasPrefix("["), !host.utf8.allSatisfy({ $0.isDigit || $0 == UInt8(ascii: ".") })
+        else { return nil }
+        return "\(sourceHost):\(port)"
     }
 
     /// When the handshake or the current frame times out.
     var deadline: MonotonicTime {
         switch role {
         case .newClient, .newPeer: openedAt + ReplicaLimits.handshakeTimeout
-        case .client, .peer, .link: frameStartedAt.map { $0 + ReplicaLimits.frameTimeout } ?? .never
+        case .client, .peer, .link, .discovery, .discoveryLink:
+            frameStartedAt.map { $0 + ReplicaLimits.frameTimeout } ?? .never
         }
     }
 }
@@ -237,7 +255,7 @@ struct SessionTable: Sendable {
             // The node could not find out in time whether the client's bearer token is new.
             case .newClient where session.pendingHandshake != nil: late.append((session.connection, .notReady))
             case .newClient, .newPeer: late.append((session.connection, .handshakeTimeout))
-            case .client, .peer, .link: late.append((session.connection, .frameTimeout))
+            case .client, .peer, .link, .discovery, .discoveryLink: late.append((session.connection, .frameTimeout))
             }
         }
         return late

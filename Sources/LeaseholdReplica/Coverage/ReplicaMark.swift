@@ -19,6 +19,29 @@ package enum ReplicaMark: UInt8, CoverageMark {
     /// A handshake was refused as rolled back only because a later one had overtaken it.
     case staleHandshakeIgnored
 
+    // MARK: Declared nodes
+
+    /// A declared node stored the first entry of a new cluster.
+    case declaredClusterFounded
+    /// A leader added a declared node as a learner.
+    case declaredNodeAdded
+    /// A leader promoted a declared learner.
+    case declaredNodePromoted
+    /// A leader replaced a silent voter with the learner of the same name.
+    case declaredNodeReplaced
+    /// A leader removed members that are no longer declared, or a learner whose directory is gone.
+    case undeclaredNodeRemoved
+    /// An empty node started over with the ID that it was given.
+    case emptyDirectoryReplaced
+    /// A node with data started over as a new member.
+    case directorySetAside
+    /// A voter that was asked to stop found its exit safe.
+    case stopWaitEnded
+    /// A voter that was asked to stop exited because there was no majority with it either.
+    case stopWaitWithoutMajority
+    /// A voter that was asked to stop exited because its time was up.
+    case stopWaitExpired
+
     // MARK: Links
 
     /// A handshake with another node got no response.

@@ -116,9 +116,11 @@ extension Replica {
             && raft.membershipChangeInProgress == nil
         guard operations.shouldLogRemoval(isRemoved: isRemoved) else { return }
         output.hit(.removalDetected)
-        log(
-            .warning, "removed",
-            "this node was removed from the cluster; stop it, and delete its data directory if it is no longer needed")
+        let advice =
+            automation == nil
+            ? "stop it, and delete its data directory if it is no longer needed"
+            : "it joins again as a new member if the leader declares it; otherwise stop it"
+        log(.warning, "removed", "this node was removed from the cluster; \(advice)")
     }
 }
 

@@ -1,6 +1,7 @@
 internal import LeaseStateMachine
 package import LeaseholdBase
 internal import LeaseholdJournal
+internal import LeaseholdWire
 internal import Raft
 
 extension Replica {
@@ -19,6 +20,7 @@ extension Replica {
         page.addGauge(
             "leasehold_raft_commit_index", "The last log entry known as committed.", raft.commitIndex.rawValue)
         page.addGauge("leasehold_raft_applied_index", "The last log entry applied.", appliedIndex.rawValue)
+        writeMembershipMetrics(to: &page)
         page.addGauge("leasehold_client_connections", "Open connections at the client port.", sessions.clientCount)
         page.addGauge("leasehold_watchers", "Watches that this node serves.", watches.count)
         page.addGauge(
@@ -27,5 +29,21 @@ extension Replica {
             let age: Nanoseconds = now - snapshot.header.wallTime
             page.addGauge("leasehold_snapshot_age_seconds", "The age of the newest snapshot.", age.milliseconds / 1_000)
         }
+    }
+
+    private func writeMembershipMetrics(to page: inout MetricsPage) {
+        let (voters, reached) = (raft.membership.voters, peers.connected + [configuration.id])
+        let spare = voters.count { reached.contains($0) } - (voters.count / 2 + 1)
+        page.addGauge("leasehold_voters", "Members whose votes count.", voters.count)
+        page.addGauge("leasehold_learners", "Members that do not vote.", raft.membership.learners.count)
+        page.addGauge(
+            "leasehold_failures_tolerated", "How many of the connected voters may fail without an outage.",
+            max(0, spare))
+        guard let status = automationStatus else { return }
+        page.addGauge("leasehold_nodes_declared", "The nodes in this node's --nodes list.", status.declared.count)
+        page.addGauge(
+            "leasehold_automation_pending", "Whether the automation has something to do or to wait for.",
+            status.state == .working || status.state == .waiting ? 1 : 0)
+        page.addGauge("leasehold_automation_paused", "Whether the setting automation is 0.", isAutomationPaused ? 1 : 0)
     }
 }

@@ -7,6 +7,8 @@ struct PeerAddresses: Sendable {
     var primary: String
     /// The addresses that the node itself advertises, if the membership has others. The node has moved.
     var advertised: (peer: String, client: String)?
+    /// The IP address from which the node has connected last, with its peer port, if it advertises a host name.
+    var source: String?
     /// Other peer addresses, from the `--cluster` list of this start or learned from other nodes.
     var alternatives: [String] = []
 

@@ -42,15 +42,19 @@ extension Peers {
 
     /// Whether the name in a certificate may have a new ID: a member has the name, or the operator has listed it.
     func isExpected(_ principal: Principal, in membership: Membership) -> Bool {
-        (membership.members.map(\.peerAddress) + listed.map(\.peerAddress)).contains(where: principal.mayBeNode)
+        (membership.members.map(\.peerAddress) + listed.map(\.peerAddress) + declaredNames).contains(
+            where: principal.mayBeNode)
     }
 }
 
 extension Replica {
     /// The node that must answer a dial. Its name is that in the membership, also if a learned address is dialed.
-    package func expectedNode(_ node: NodeID) -> ExpectedNode {
+    package func expectedNode(_ target: DialTarget) -> ExpectedNode {
+        switch target {
         // Without a link, the empty address matches no name.
-        ExpectedNode(id: node, peerAddress: peers[node]?.addresses.primary ?? "")
+        case .member(let node): ExpectedNode(id: node, peerAddress: peers[node]?.addresses.primary ?? "")
+        case .declared(let name): ExpectedNode(peerAddress: name)
+        }
     }
 
     /// The newest member that a certificate identifies. A voter and its successor share a name, and the successor stays.

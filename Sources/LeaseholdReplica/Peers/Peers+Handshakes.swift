@@ -164,6 +164,7 @@ extension Peers {
         // A node that was paused may read a handshake after a later one from the same directory. That says nothing
         // about the disk. If the disk was rolled back, the other node reports that when it stops.
         if refusal.code == .diskRolledBack, isConnected(with: sender, sessions) { return }
+        if refusal.code == .wrongNode, isDeclared { return }
         guard let suppressed = sentRefusals.recordRefusal(of: sender.node, refusal.code, now: now) else { return }
         let note = RefusalLogLimiter.suppressionNote(suppressed)
         output.log(.warning, "peer_refused", "refused node \(sender.node): \(refusal.message)\(note)")
@@ -194,7 +195,8 @@ extension Peers {
             // The cluster knows this node by another data directory. An empty one has forgotten its votes.
             output.hit(.emptiedDirectoryStopped)
             throw output.logWrongIdentity("node \(node) refuses this empty data directory: \(error.message)")
-        case _ where isOtherCluster:
+        case .wrongNode where isDeclared: break
+        case _ where isOtherCluster && !isDeclared:
             let message = "node \(node): \(error.message)"
             if !wasInOtherCluster { output.log(.warning, "refused_by_peer", message) }
             guard !hasQuorumInOwnCluster(context.raft.membership) else { return }

@@ -31,7 +31,7 @@ extension Peers {
             }
             if self[index].isDialDue(now: now) {
                 let address = self[index].beginDial(now: now)
-                output.append(.dial(self[index].id, address: address))
+                output.append(.dial(.member(self[index].id), address: address))
             }
         }
     }

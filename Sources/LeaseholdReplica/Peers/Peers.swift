@@ -51,6 +51,11 @@ struct Peers: Sendable {
     let own: NodeIdentity
     let listed: [ListedNode]
     let expectedCluster: ClusterID?
+    /// The peer addresses in `--nodes`. Empty without that flag.
+    var declaredNames: [String]
+    /// Whether this node was started with `--nodes`. Then an address outlives the directories and clusters behind it, and
+    /// meeting another one there is no error.
+    var isDeclared: Bool { !declaredNames.isEmpty }
     let driftPartsPerMillion: UInt32
     let electionTimeout: Nanoseconds
     private let timeouts: LinkTimeouts
@@ -85,7 +90,9 @@ struct Peers: Sendable {
     init(configuration: ReplicaConfiguration, incarnation: Incarnation) {
         own = NodeIdentity(node: configuration.id, incarnation: incarnation)
         listed = configuration.listed
-        expectedCluster = configuration.expectedCluster
+        declaredNames = configuration.declaration?.list.names ?? []
+        // A declared node has a cluster before it accepts any handshake.
+        expectedCluster = configuration.declaration == nil ? configuration.expectedCluster : nil
         driftPartsPerMillion = configuration.clockDriftPartsPerMillion
         electionTimeout = configuration.electionTimeout
         timeouts = LinkTimeouts(electionTimeout: configuration.electionTimeout)
@@ -247,6 +254,16 @@ struct Peers: Sendable {
         output.hit(.addressLearned)
     }
 
+    /// Records the address from which a node has connected, so that this node and the others can dial it there.
+    mutating func recordSourceAddress(
+        _ address: String, of node: NodeID, now: MonotonicTime, _ output: inout TurnOutput
+    ) {
+        guard let index = index(of: node), links[index].addresses.source != address else { return }
+        links[index].addresses.source = address
+        advertisedAddressesVersion += 1
+        if learnAddress(address, of: index, now: now) { output.hit(.addressLearned) }
+    }
+
     /// The members that have moved, with their new addresses.
     ///
     /// A typing error of an operator must not get into the membership. So each address needs a proof: this leader has
@@ -294,7 +311,9 @@ struct Peers: Sendable {
         links[index].sentAddressesVersion = advertisedAddressesVersion
         let receiver = links[index].id
         return links.compactMap { link in
-            guard link.id != receiver, let advertised = link.addresses.advertised else { return nil }
+            guard link.id != receiver,
+                let advertised = link.addresses.advertised ?? link.addresses.source.map({ ($0, "") })
+            else { return nil }
             return Member(
                 id: link.id, peerAddress: advertised.peer, clientAddress: advertised.client,
                 incarnation: link.incarnation)

@@ -17,18 +17,25 @@ extension Replica {
     /// Reports that a dial succeeded.
     /// - Parameter address: The address that was dialed. By default the last one.
     package mutating func dialed(
-        _ node: NodeID, _ connection: ConnectionID, at address: String? = nil, now: TimeReading
+        _ target: DialTarget, _ connection: ConnectionID, at address: String? = nil, now: TimeReading
     ) {
-        peers.beginHandshake(
-            with: node, on: connection, at: address, peerContext, &sessions, now: now.monotonic, &output)
+        switch target {
+        case .declared(let name): beginDiscovery(of: name, on: connection, now: now.monotonic)
+        case .member(let node):
+            peers.beginHandshake(
+                with: node, on: connection, at: address, peerContext, &sessions, now: now.monotonic, &output)
+        }
     }
 
     /// Reports that a dial failed: it was refused, timed out, or the host is unreachable.
-    package mutating func dialFailed(_ node: NodeID, now: TimeReading) {
-        guard let index = peers.index(of: node),
-            peers[index].recordDialFailure(now: now.monotonic, random: &random)
-        else { return }
-        reportLostConnection(to: node, now: now)
+    package mutating func dialFailed(_ target: DialTarget, now: TimeReading) {
+        switch target {
+        case .declared(let name): _ = automation?.value.discovery.recordDial(of: name, nil)
+        case .member(let node):
+            guard let index = peers.index(of: node), peers[index].recordDialFailure(now: now.monotonic, random: &random)
+            else { return }
+            reportLostConnection(to: node, now: now)
+        }
     }
 
     /// Handles the end of a connection that this node had dialed.
@@ -55,6 +62,8 @@ extension Replica {
             return refuseConnection(session.connection, .protocolUnsupported, reason)
         }
         let hello = try PeerHello(decoding: body)
+        // The ID of an empty declared node means nothing yet.
+        guard isInitialized || automation == nil else { return closeConnection(session.connection) }
         do throws(StopReason) {
             guard try peers.accept(hello, on: session, peerContext, &sessions, now: now.monotonic, &output) else {
                 return
@@ -64,6 +73,9 @@ extension Replica {
             output.hit(.unknownPeerConnected)
             adoptClusterID(from: hello)
             updateLinks()
+        }
+        if let address = session.sourceAddress(ofPeerAt: hello.peerAddress) {
+            peers.recordSourceAddress(address, of: hello.sender.node, now: now.monotonic, &output)
         }
         var response = peers.hello(to: hello.sender, peerContext)
         response.protocols = ProtocolRange(oldest: version, newest: version)

@@ -11,7 +11,7 @@ struct StalenessTracker: Sendable {
     static let maxContactGap: Nanoseconds = .milliseconds(500)
 
     /// The last contact with a leader, or the last time a quorum confirmed this node as one.
-    private var lastContact: MonotonicTime
+    private(set) var lastContact: MonotonicTime
     /// The beginning of the current series of contacts without a gap.
     private var contactSince: MonotonicTime
     /// Since when this node may lack entries that others have. `nil` while it keeps up.

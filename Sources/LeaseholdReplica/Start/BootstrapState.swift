@@ -11,7 +11,9 @@ struct ExistingCluster: Sendable {
 
 /// How this node becomes part of a cluster: it bootstraps a new one with the listed nodes, or joins an existing one.
 struct BootstrapState: Sendable {
-    /// The bootstrap in progress. `nil` once the node takes part in consensus.
+    /// Whether the node takes no part in consensus yet.
+    private(set) var isPending: Bool
+    /// The bootstrap in progress among the listed nodes. Declared nodes use ``Enrollment`` instead.
     var process: Boxed<Bootstrap>?
     /// Whether an empty data directory waits until an existing cluster adds it.
     private(set) var isJoining: Bool
@@ -25,18 +27,19 @@ struct BootstrapState: Sendable {
     var existingCluster: ExistingCluster?
     private var nextLog: MonotonicTime?
 
-    init(process: Bootstrap?, isJoining: Bool, payload: [UInt8]?) {
+    init(isPending: Bool, process: Bootstrap?, isJoining: Bool, payload: [UInt8]?) {
+        self.isPending = isPending
         self.process = process.map { Boxed($0) }
         self.isJoining = isJoining
         self.payload = payload
     }
 
     /// Ends the bootstrap, because an existing cluster has added this node.
-    mutating func joinExistingCluster() { (process, isJoining) = (nil, true) }
+    mutating func joinExistingCluster() { (isPending, process, isJoining) = (false, nil, true) }
 
     /// Ends the bootstrap, because the cluster's first entry is durable.
     mutating func complete(payload: [UInt8]) {
-        process = nil
+        (isPending, process) = (false, nil)
         self.payload = payload
         persistNumberOffset = 1
     }

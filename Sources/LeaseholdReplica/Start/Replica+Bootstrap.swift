@@ -71,7 +71,7 @@ extension Replica {
         bootstrap.persist = nil
         // A node that is stopping takes no further part. Its next start finds the entry.
         guard stopState == .running else { return }
-        stepBootstrap(.stored, now: now)
+        if automation == nil { stepBootstrap(.stored, now: now) } else { handleFirstEntryStored(now: now) }
     }
 
     private mutating func stepBootstrap(_ event: BootstrapEvent, now: TimeReading) {
@@ -109,7 +109,7 @@ extension Replica {
         }
     }
 
-    private mutating func storeBootstrapEntry(_ entry: BootstrapEntry) {
+    mutating func storeBootstrapEntry(_ entry: BootstrapEntry) {
         let number = PersistNumber(1)
         bootstrap.persist = number
         journal.setCluster(entry.membership.clusterID)
@@ -120,7 +120,7 @@ extension Replica {
     }
 
     /// Starts consensus. The cluster's first entry is durable on this node.
-    private mutating func startConsensus(with entry: BootstrapEntry, now: TimeReading) {
+    mutating func startConsensus(with entry: BootstrapEntry, now: TimeReading) {
         do throws(UnsupportedCommandError) { try unsafe machine.begin(with: entry.payload.span.bytes) } catch {
             return terminate(output.logTooOld("entry \(entry.header.index) \(error)"))
         }

@@ -23,10 +23,16 @@ extension Replica {
         _ configuration: ReplicaConfiguration, disk: inout some Disk, seed: UInt64, now: TimeReading
     ) throws(JournalError) -> Replica {
         var random = RandomSource(seed: seed)
-        if try JournalDirectory.identity(on: &disk) == nil {
+        let wasReplaced = try DirectoryReplacement.complete(on: &disk)
+        let owner = try JournalDirectory.identity(on: &disk)
+        var configuration = configuration
+        if let own = configuration.declaration?.own, let owner {
+            (configuration.id, configuration.listed) = (owner.node, [own.listed(as: owner.node)])
+        }
+        if owner == nil {
             // Nobody could give this node a cluster. The directory stays empty, so that a backup can be restored into it.
             if let expected = configuration.expectedCluster, configuration.listed.count == 1,
-                !configuration.joinsExistingCluster
+                !configuration.joinsExistingCluster, configuration.declaration == nil
             {
                 throw .wrongIdentity(
                     file: "the data directory", expected: "cluster \(expected): \(lostClusterAdvice)",
@@ -52,18 +58,25 @@ extension Replica {
         if let failure = visitor.failure { throw .rejected(index: visitor.recovery.log.lastIndex, reason: failure) }
         var replica = Replica(configuration, journal: journal, recovered: visitor, random: random, now: now)
         try replica.checkCluster()
+        if wasReplaced { replica.log(.info, "directory_replaced", "this node begins with a new data directory") }
         replica.logStart()
         return replica
     }
 
     /// Refuses a data directory of another cluster.
     private mutating func checkCluster() throws(JournalError) {
-        if let expected = configuration.expectedCluster, cluster != .uninitialized, cluster != expected {
+        // A declared node follows a restore. One without a log has checked its cluster when it applied.
+        let mayBeRestored =
+            automation != nil && (bootstrap.isJoining || raft.membership.predecessor == configuration.expectedCluster)
+        if let expected = configuration.expectedCluster, cluster != .uninitialized, cluster != expected, !mayBeRestored
+        {
             throw .wrongIdentity(
                 file: "the data directory", expected: "cluster \(expected): check --data and --expect-cluster",
                 found: "cluster \(cluster)")
         }
-        if !bootstrap.isJoining, let relocated = raft.membership.relocatedNode(of: configuration.listed) {
+        if !bootstrap.isJoining, automation == nil,
+            let relocated = raft.membership.relocatedNode(of: configuration.listed)
+        {
             if peers.awaitClusterConfirmation(peerContext, &sessions, &output) { return }
             throw .wrongIdentity(
                 file: "the data directory",
@@ -81,7 +94,7 @@ extension Replica {
 
     private mutating func logStart() {
         guard !peers.awaitsClusterConfirmation else { return }
-        if bootstrap.isJoining, !configuration.joinsExistingCluster {
+        if bootstrap.isJoining, !configuration.joinsExistingCluster, automation == nil {
             log(
                 .warning, "joining",
                 "this data directory was to join cluster \(cluster): waiting for its leader. A new cluster needs empty "
@@ -118,18 +131,26 @@ extension Replica {
 
         // A listed node that an existing cluster has added has a cluster ID, but no log yet.
         let wasAdded =
-            configuration.listed.count > 1 && journal.identity.cluster != .uninitialized
-            && recovered.recovery.log.lastIndex == .zero
+            (configuration.listed.count > 1 || configuration.declaration != nil)
+            && journal.identity.cluster != .uninitialized && recovered.recovery.log.lastIndex == .zero
         let isJoining = configuration.joinsExistingCluster || wasAdded
         var process: Bootstrap?
-        if recovered.recovery.log.lastIndex == .zero, !isJoining {
+        let isEmpty = recovered.recovery.log.lastIndex == .zero && !isJoining
+        if let declaration = configuration.declaration {
+            automation = Boxed(
+                Automation(
+                    declaration, process: Incarnation(max(1, self.random.next())),
+                    electionTimeout: configuration.electionTimeout, now: now.monotonic))
+        } else if isEmpty {
             process = Bootstrap(
                 configuration: BootstrapConfiguration(
                     id: configuration.id, incarnation: incarnation, listed: configuration.listed.map(\.member),
                     hasSmallTokens: configuration.hasSmallTokens, expectedCluster: configuration.expectedCluster),
                 seed: self.random.next(), now: now)
         }
-        bootstrap = BootstrapState(process: process, isJoining: isJoining, payload: recovered.bootstrapPayload)
+        bootstrap = BootstrapState(
+            isPending: process != nil || isEmpty && automation != nil, process: process, isJoining: isJoining,
+            payload: recovered.bootstrapPayload)
 
         raft = RaftNode(
             configuration: configuration.raftConfiguration(incarnation: incarnation), recovery: recovered.recovery,
@@ -143,6 +164,10 @@ extension Replica {
         audit = recovered.audit
         audit?.finishRecovery(applied: applied.index, lastIndex: raft.log.lastIndex)
         updateLinks()
+        updateDiscoveryLinks()
+        for hint in configuration.declaration?.hints ?? [] {
+            automation?.value.discovery.learnAddress(hint.address, of: hint.name)
+        }
     }
 }
 

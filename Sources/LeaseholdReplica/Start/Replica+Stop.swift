@@ -4,12 +4,19 @@ internal import Raft
 
 extension Replica {
     /// Stops the node gracefully: transfers its leadership, closes the journal, and then asks the driver to stop with
-    /// the reason `requested`. Takes at most an election timeout and a sync.
+    /// the reason `requested`. Takes at most an election timeout and a sync, after ``Declaration/stopWait``.
     package mutating func stop(now: TimeReading) {
         guard stopState == .running else { return }
         #if PLANTED_BUGS
         if planted(.stopIgnored) { return }
         #endif
+        if !beginStopWait(now: now) { beginStop(now: now) }
+    }
+
+    /// Whether the driver should accept connections. False once a stop has begun.
+    package var acceptsConnections: Bool { stopState == .running }
+
+    mutating func beginStop(now: TimeReading) {
         log(.info, "stopping", "transferring leadership and closing the journal")
         stopState = .transferringLeadership(until: now.monotonic + configuration.electionTimeout)
         if isInitialized, raft.isLeader {

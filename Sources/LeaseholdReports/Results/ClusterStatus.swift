@@ -9,6 +9,7 @@ package struct ClusterStatus: Sendable {
         package let peerAddress: String
         /// Its own report; nil if it did not answer.
         package let status: NodeStatus?
+        package var isVoter = false
     }
 
     package let cluster: ClusterID
@@ -34,6 +35,9 @@ package struct ClusterStatus: Sendable {
                 Node(
                     id: member.node, clientAddress: member.clientAddress, peerAddress: member.peerAddress, status: nil))
         }
+        for index in nodes.indices {
+            nodes[index].isVoter = newest.members.contains { $0.node == nodes[index].id && $0.isVoter }
+        }
         self.nodes = nodes.sorted { $0.id < $1.id }
     }
 
@@ -58,6 +62,18 @@ package struct ClusterStatus: Sendable {
         return supported > level ? supported : nil
     }
 
+    package var voterCount: Int { nodes.count(where: \.isVoter) }
+
+    /// How many more voters may fail before the cluster stops. Only voters that answer and are ready count.
+    package var failuresTolerated: Int {
+        max(0, nodes.count { $0.isVoter && $0.status?.readiness == .ready } - (voterCount / 2 + 1))
+    }
+
+    /// The report of the leader, which makes the changes, or else of another node. Nil without `--nodes`.
+    package var automation: AutomationStatus? {
+        nodes.first { $0.id == leader }?.status?.automation ?? nodes.lazy.compactMap { $0.status?.automation }.first
+    }
+
     /// How many nodes follow the leader, including itself.
     package var nodesFollowingLeader: Int {
         guard let leader else { return 0 }
@@ -72,6 +88,14 @@ package struct ClusterStatus: Sendable {
             ("cluster", .string(cluster.description)),
             ("quorum", .bool(hasQuorum)),
             ("leader", .nullable(leader.map { .number($0.rawValue) })),
+            ("voters", .number(voterCount)),
+            ("failures_tolerated", .number(failuresTolerated)),
+            ("declared", .nullable(automation.map { .number($0.declared.count) })),
+            (
+                "automation",
+                .nullable(
+                    automation.map { .object([("state", .string($0.state.name)), ("message", .string($0.message))]) })
+            ),
             ("level_available", .nullable(availableLevel.map { .number($0) })),
             ("nodes", .array(nodes.map(Self.json))),
             ("quarantine_ms", .number(quarantineRemaining.milliseconds)),

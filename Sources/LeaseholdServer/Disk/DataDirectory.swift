@@ -93,6 +93,13 @@ package struct DataDirectory: Disk {
         try withDirectory { (parent) throws(SystemError) in try parent.synchronize(directory) }
     }
 
+    /// Keeps other processes from staging a ``DirectoryReplacement`` while the returned file is open.
+    package static func lockReplacement(in path: String) throws(SystemError) -> File {
+        let file = try File("\(path)/replacement.lock", .openOrCreate)
+        try file.lock()
+        return file
+    }
+
     /// Returns the space for the directory in bytes: the current size of the journal plus the free space of the volume.
     /// Nil if it cannot be determined.
     mutating func availableBytes() -> Int? {

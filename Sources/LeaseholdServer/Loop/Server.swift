@@ -14,11 +14,11 @@ package struct Server: ~Copyable {
     var disk: DiskDriver
     let signals: SignalQueue
     /// Outgoing connections that are not established yet, with their nodes.
-    var dialing: [(connection: ConnectionID, node: NodeID, address: String)] = []
+    var dialing: [(connection: ConnectionID, node: DialTarget, address: String)] = []
     /// Peers that another thread has discovered.
     let knownPeers: KnownPeers?
     /// Nodes for which no connection attempt could be started.
-    var failedDials: [NodeID] = []
+    var failedDials: [DialTarget] = []
     /// The node's certificates. Nil without TLS.
     var certificates: CertificateStore?
     let publishHTTPCredentials: (@Sendable (HTTPCredentials) -> Void)?
@@ -36,6 +36,9 @@ package struct Server: ~Copyable {
     private let metricsReceiver: (@Sendable (MetricsPage) -> Void)?
     /// When the metrics are published next.
     private var nextMetrics = MonotonicTime.zero
+    /// Nil unless the node was started with `--nodes`.
+    var declared: DeclaredFiles?
+    private var isListening = true
     var stopReason: StopReason?
     var stopRequestCount = 0
     let signalPolicy: SignalPolicy
@@ -79,8 +82,10 @@ package struct Server: ~Copyable {
         readinessReceiver = configuration.publishReadiness
         metricsReceiver = configuration.publishMetrics
         takeRefusedCallers = configuration.takeRefusedCallers
+        declared = DeclaredFiles(configuration)
         signalPolicy = SignalPolicy(
-            hasTerminal: SignalPolicy.dependsOnTerminal, canReload: certificates != nil || audit != nil)
+            hasTerminal: SignalPolicy.dependsOnTerminal,
+            canReload: certificates != nil || audit != nil || declared != nil)
     }
 
     private static func open(_ configuration: ServerConfiguration) throws(ServerError) -> Server {
@@ -101,6 +106,7 @@ package struct Server: ~Copyable {
         configuration.replica.maxClientConnections = min(maxClients, ReplicaLimits.clientConnections)
         let audit = try auditFile(configuration.auditFile)
         let replica = try recover(configuration, lock.directory, audit?.position)
+        let id = replica.configuration.id
         let isDirectoryLocked = lock.isDirectoryLocked
         do throws(SystemError) {
             let disk = try DiskDriver(lock, electionTimeout: configuration.replica.electionTimeout)
@@ -120,7 +126,7 @@ package struct Server: ~Copyable {
             server.log.write(
                 LogLine(
                     .info, "serving",
-                    "node \(configuration.replica.id) clients \(configuration.clientEndpoint) peers "
+                    "node \(id) clients \(configuration.clientEndpoint) peers "
                         + "\(configuration.peerEndpoint) data \(configuration.directory)\(tlsNote(certificates))"))
             if maxClients < ReplicaLimits.clientConnections {
                 let message = "at most \(maxClients) clients can connect, because the limit for open files is too low"
@@ -147,6 +153,7 @@ package struct Server: ~Copyable {
         var directory = DataDirectory(locked)
         var replica = configuration.replica
         replica.auditPosition = auditPosition
+        replica.declaration?.hints = DeclaredFiles.readHints(in: locked.path)
         // Use the size of the volume, not its free space: a disk that is full now may have space again in a minute.
         if let bytes = try? FileSystem.size(ofVolumeAt: locked.path) { replica.fitDisk(bytes: bytes) }
         let inUse: String
@@ -188,7 +195,7 @@ package struct Server: ~Copyable {
         }
     }
 
-    private static func seed() throws(JournalError) -> UInt64 {
+    static func seed() throws(JournalError) -> UInt64 {
         do throws(SystemError) { return try SystemRandom.next() } catch {
             throw .disk(DiskError(error), call: "getrandom", file: "")
         }
@@ -218,13 +225,22 @@ package struct Server: ~Copyable {
             deliverDiskCompletions(now)
             if now.monotonic >= nextMetrics { reportRefusedCallers(now) }
             if let notice = loop.takeHeldBackNotice(now: now.monotonic) { log.write(.connectionsHeldBack(notice)) }
+            try checkDeclaredFiles(now)
             replica.endTurn(now: now)
+            stopListeningIfStopping()
             performEffects()
             publishReadiness()
             if now.monotonic >= nextMetrics { publishMetrics(now) }
         }
         loop.flush()
+        if stopReason == .requested { declared?.save(replica.addressHints) }
         try throwStopReason()
+    }
+
+    private mutating func stopListeningIfStopping() {
+        guard isListening, stopRequestCount > 0, !replica.acceptsConnections else { return }
+        isListening = false
+        loop.stopListening()
     }
 
     private mutating func publishReadiness() {
@@ -249,6 +265,7 @@ package struct Server: ~Copyable {
     private func throwStopReason() throws(ServerError) {
         switch stopReason {
         case nil, .requested: return
+        case .startOver(let next): try startOver(with: next)
         case .wrongIdentity(let message): throw .wrongIdentity(message)
         case .diskFailed(let message): throw .ioError(message)
         case .directoryReplaced(let message): throw .directoryReplaced(message)

@@ -28,15 +28,16 @@ extension Server {
     /// none.
     mutating func handleAccepted(_ connection: ConnectionID, on listener: Int, _ now: TimeReading) {
         let kind: ListenerKind = listener == Tag.clients ? .client : .peer
+        let source = kind == .peer ? loop.remoteAddress(of: connection).split(atLast: ":")?.0 : nil
         switch loop.identity(of: connection) {
-        case .unencrypted: replica.accepted(connection, on: kind, as: .anonymous, now: now)
+        case .unencrypted: replica.accepted(connection, on: kind, as: .anonymous, from: source, now: now)
         case .verified(let principal):
             if kind == .peer, !principal.kind.isNode {
                 return refuse(
                     connection, .authentication, "this port is for nodes, and the certificate is that of \(principal)",
                     now)
             }
-            replica.accepted(connection, on: kind, as: principal, now: now)
+            replica.accepted(connection, on: kind, as: principal, from: source, now: now)
         case .unproved(let reason) where kind == .client:
             replica.acceptedClient(connection, withoutIdentity: reason, now: now)
         case .unproved(let reason): refuse(connection, .authentication, reason, now)
@@ -118,7 +119,7 @@ extension Server {
             {
                 return dialing.append((again, dial.node, dial.address))
             }
-            logRefusal("no connection to node \(dial.node) at \(dial.address): \(reason)", now)
+            logRefusal("no connection to \(dial.node) at \(dial.address): \(reason)", now)
         }
         replica.dialFailed(dial.node, now: now)
     }

@@ -43,6 +43,11 @@ extension FileSystem {
         return nil
     }
 
+    /// Whether a directory belongs to the user of this process.
+    package static func isOwn(_ directory: String) throws(SystemError) -> Bool {
+        try ownership(of: directory + "/.")?.is_own ?? false
+    }
+
     /// Nil if the entry does not exist. Does not follow a link.
     private static func ownership(of path: String) throws(SystemError) -> leasehold_ownership? {
         var entry = leasehold_ownership()

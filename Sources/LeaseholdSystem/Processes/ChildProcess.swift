@@ -116,7 +116,7 @@ package struct ChildProcess: Hashable, Sendable {
 }
 
 /// A null-terminated array of C strings.
-@safe private struct CStringArray: ~Copyable {
+@safe struct CStringArray: ~Copyable {
     let pointer: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
     private let count: Int
 

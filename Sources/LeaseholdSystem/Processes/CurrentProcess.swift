@@ -19,6 +19,17 @@ package enum CurrentProcess {
         #endif
     }
 
+    /// Runs the program again in this process, with the same arguments. Returns only if that fails.
+    package static func restart() -> Errno {
+        let words = CStringArray(arguments)
+        var result: Int32 = 0
+        // The second path also works after an upgrade has replaced the file, but changes the name of the process.
+        for path in [try? executablePath(), try? respawnPath()].compactMap(\.self) {
+            result = unsafe leasehold_execute(path, words.pointer)
+        }
+        return Errno(rawValue: -result)
+    }
+
     /// The arguments as bytes, starting with the name of the program. They need not be valid UTF-8.
     package static var arguments: [[UInt8]] {
         let count = Int(CommandLine.argc)

@@ -122,6 +122,8 @@ package struct NodeStatus: Hashable, Sendable {
     package var readiness: NodeReadiness?
     /// All members, ordered by ID. At most ``WireLimits/statusMembers`` are sent.
     package var members: [MemberStatus]
+    /// Nil unless the node was started with `--nodes`.
+    package var automation: AutomationStatus?
 
     package init(
         cluster: ClusterID, identity: NodeIdentity, role: NodeRole, term: Term, leader: NodeID?, last: LogIndex,
@@ -201,6 +203,8 @@ package struct NodeStatus: Hashable, Sendable {
         protection.encode(into: &bytes)
         bytes.append(flag: isDiskLow)
         bytes.append(readiness?.rawValue ?? 0)
+        bytes.append(flag: automation != nil)
+        automation?.encode(into: &bytes)
         bytes.appendNoOptionalFields()
     }
 
@@ -241,6 +245,7 @@ package struct NodeStatus: Hashable, Sendable {
         protection = try ProtectionStatus(decoding: &reader)
         isDiskLow = try reader.flag()
         readiness = NodeReadiness(rawValue: try reader.byte())
+        if try reader.flag() { automation = try AutomationStatus(decoding: &reader) }
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

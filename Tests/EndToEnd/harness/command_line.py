@@ -18,7 +18,18 @@ UPDATE = ["name", "claim"]
 CANCEL = ["name", "cancelled"]
 LEASE = ["name", "capacity", "holders", "waiter_count", "record_version", "index"]
 HOLDER = ["claim", "token", "holder", "value", "remaining_ms"]
-STATUS = ["cluster", "quorum", "leader", "level_available", "nodes", "quarantine_ms"]
+STATUS = [
+    "cluster",
+    "quorum",
+    "leader",
+    "voters",
+    "failures_tolerated",
+    "declared",
+    "automation",
+    "level_available",
+    "nodes",
+    "quarantine_ms",
+]
 NODE = [
     "id",
     "role",

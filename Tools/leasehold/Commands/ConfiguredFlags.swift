@@ -104,7 +104,19 @@ package struct ConfiguredFlags: Sendable {
 extension ConfiguredFlags {
     /// Reads the environment of this process, and the file.
     init(of command: Subcommand, given: Arguments) throws(CommandError) {
-        try self.init(command.flags, given: given, environment: CurrentProcess.environment, readFile: Self.text(at:))
+        // A restore for a declared node reads the settings of that node.
+        let isRestore = command.name == Subcommand.snapshotRestore.name
+        try self.init(
+            isRestore ? Subcommand.serve.flags : command.flags, given: given, environment: CurrentProcess.environment,
+            readFile: Self.text(at:))
+        guard isRestore else { return }
+        let shared = given.text("id") == nil ? [Flag.nodes.name, Flag.nodeName.name, "data", "tls"] : []
+        settings.removeAll { !shared.contains($0.flag.name) }
+    }
+
+    /// The value that a configuration file has for a flag now.
+    static func value(of flag: Flag, inFile path: String, _ flags: [Flag]) throws(CommandError) -> String? {
+        try parse(try text(at: path), path: path, flags).first { $0.flag.name == flag.name }?.value
     }
 
     private static func text(at path: String) throws(CommandError) -> String {

@@ -39,7 +39,9 @@ extension Subcommand {
         var session = try ClientSession(arguments)
         let timeout = try arguments.timeout()
         session.verificationCommand = "leasehold member list"
+        let automation = AutomationNotice(&session)
         let list = try NodeAdmission.admit(nodeAt: address, by: &session, within: timeout)
+        automation?.write(after: list)
         try MemberReport.write(list, done: "the node at \(address) is a member", to: arguments.output)
         return 0
     }
@@ -92,11 +94,13 @@ extension Subcommand {
         var session = try ClientSession(arguments)
         session.verificationCommand = "leasehold member list"
         let request = MembershipChangeRequest(change, isForced: arguments.has("force"))
+        let automation = AutomationNotice(&session)
         let answer = try session.perform { (core, now) throws(SubmissionError) in
             try core.changeMembers(request, now: now)
         }
-        try MemberReport.write(
-            try NodeAdmission.memberList(in: answer), done: "the membership is changed", to: arguments.output)
+        let list = try NodeAdmission.memberList(in: answer)
+        automation?.write(after: list)
+        try MemberReport.write(list, done: "the membership is changed", to: arguments.output)
         return 0
     }
 }

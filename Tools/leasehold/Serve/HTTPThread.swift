@@ -107,10 +107,15 @@ extension Subcommand {
             }
             return nil
         }
-        let listed = node.replica.listed.flatMap { [$0.clientAddress, $0.peerAddress] }.compactMap { Endpoint($0) }
+        let nodes =
+            node.replica.listed
+            + (node.replica.declaration?.list.nodes.map { $0.listed(as: NodeID(0)) } ?? []).filter {
+                $0.peerAddress != node.replica.declaration?.own.peerAddress
+            }
+        let listed = nodes.flatMap { [$0.clientAddress, $0.peerAddress] }.compactMap { Endpoint($0) }
         // With port 0, only the system knows the port.
         let own = node.clientEndpoint.port == 0 && !node.clientEndpoint.isUnixSocket ? nil : node.clientEndpoint
-        let others = node.replica.listed.compactMap { Endpoint($0.clientAddress) }.filter { $0 != own }
+        let others = nodes.compactMap { Endpoint($0.clientAddress) }.filter { $0 != own }
         var http = GatewayConfiguration(
             endpoint: endpoint, cluster: [own].compactMap { $0 } + others, version: Dispatcher.version)
         http.trustedOrigin = try trustedOrigin(arguments)

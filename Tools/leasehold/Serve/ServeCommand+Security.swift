@@ -29,7 +29,9 @@ extension Subcommand {
         let advertised = listed.flatMap { Endpoint($0.clientAddress) }
         let httpAddresses = http.map { [$0.isAdvertisable ? $0 : advertised].compactMap { $0 } }
         configuration.certificates = try loadCertificates(
-            node: ExpectedNode(id: id, peerAddress: listed?.peerAddress), httpAddresses: httpAddresses, arguments)
+            node: ExpectedNode(
+                id: configuration.replica.declaration == nil ? id : nil, peerAddress: listed?.peerAddress),
+            httpAddresses: httpAddresses, arguments)
         guard configuration.certificates == nil else { return }
         configuration.isUnprotected = try isUnprotected(
             [configuration.clientEndpoint, configuration.peerEndpoint, http].compactMap { $0 }, arguments)

@@ -8,13 +8,17 @@ extension Subcommand {
     static let serve = Subcommand(
         name: "serve",
         flags: [
-            .config, .value("id", "N", "the node's ID, at least 1"),
-            .value("data", "DIR", "the data directory; created if it does not exist"),
+            .config, .nodes, .nodeName,
+            .value(
+                "stop-wait", "TIME", "with --nodes: serve this long after SIGTERM if a majority needs it (default 0)"),
+            .value("data", "DIR", "the data directory (default with --nodes: /var/lib/leasehold)"),
+            .value("id", "N", "without --nodes: the node's ID, at least 1"),
             .value("listen-client", "ADDRESS", "the address for clients"),
             .value("listen-peer", "ADDRESS", "the address for other nodes"),
-            .value("listen-http", "ADDRESS", "the address for HTTP clients (default: no HTTP)"), .httpHost, .httpCORS,
+            .value("listen-http", "ADDRESS", "the address for HTTP clients, or off (default without --nodes: off)"),
+            .httpHost, .httpCORS,
             .httpDirect, .httpTLS,
-            .value("cluster", "1=PEER/CLIENT,2=…", "all nodes of a new cluster, including this one"),
+            .value("cluster", "1=PEER/CLIENT,2=…", "with --id: all nodes of a new cluster, including this one"),
             .value("join", "ADDRESS", "instead of --cluster: join the cluster with this client address"),
             .value("expect-cluster", "ID", "belong only to the cluster with this ID, and never bootstrap a new one"),
             .boolean("small-tokens", "for tests: a new cluster counts from 1, and reuses the tokens of earlier ones"),
@@ -35,9 +39,12 @@ extension Subcommand {
         ],
         summary: "Run one node of a cluster.",
         details: """
-            A cluster is bootstrapped once, when every node in --cluster has been started with an empty directory. From
-            then on the data directory knows the members, and --cluster only helps to find nodes that have moved. To add
-            a node, append it to the list with a higher ID and start it with an empty directory: it joins as a learner.
+            Run the same line on every machine: leasehold serve --nodes a.example,b.example,c.example --tls DIR. A name is
+            HOST or HOST:PORT. Clients connect to that port (default 7401), other nodes to the port 100 higher, and HTTP
+            clients to the port 200 higher. The cluster begins once all nodes run with empty directories. From then on, it
+            adds and removes members to match the list, and replaces a node that has lost its data. If the list is in the
+            file of --config, a running node notices changes. leasehold status shows what the cluster does or waits for.
+
             SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.
 
             Every flag can also come from the file in --config, or from the environment: --listen-peer is LEASE_LISTEN_PEER.
@@ -47,6 +54,10 @@ extension Subcommand {
             the tokens of earlier clusters. That node waits while its clock is before 2020 or after 2106. Once the cluster
             runs, add --expect-cluster with the ID from leasehold status. If all volumes are lost, the nodes then refuse
             to start, instead of granting leases that old holders still have.
+
+            With --id instead of --nodes, operators change the members. The cluster begins when every node in --cluster has
+            been started with an empty directory. Later, the list only helps to find nodes that have moved. To add a node,
+            append it to the list with a higher ID and start it with an empty directory: it joins as a learner.
 
             With --join and an empty directory, the node asks the cluster at that address to add it. Its ID must never
             have been used before. The node receives all data, but does not vote before leasehold member promote. The
@@ -81,7 +92,10 @@ extension Subcommand {
             + "--listen-peer 127.0.0.1:7901 --cluster 1=127.0.0.1:7901/127.0.0.1:7801"
     ) { (arguments) throws(CommandError) -> Int32 in
         SignalPolicy.blockReloadSignal()
-        var configuration = try configuration(arguments)
+        var arguments = arguments
+        let declaration = try arguments.takeDeclaration()
+        if arguments.text("listen-http") == "off" { arguments.setText("listen-http", to: nil) }
+        var configuration = try configuration(arguments, declaration)
         let backups = try BackupThread(arguments, for: configuration)
         if let text = arguments.text("join") {
             guard let cluster = parseEndpoints(text) else {
@@ -110,18 +124,23 @@ extension Subcommand {
         return 0
     }
 
-    private static func configuration(_ arguments: Arguments) throws(CommandError) -> ServerConfiguration {
-        guard let number = try arguments.integer("id", in: 1...Int(Int32.max)) else {
-            throw CommandError(.usage, "--id is missing")
+    private static func configuration(
+        _ arguments: Arguments, _ declaration: Declaration?
+    ) throws(CommandError) -> ServerConfiguration {
+        let number = try arguments.integer("id", in: 1...Int(Int32.max))
+        guard let id = declaration?.provisionalID ?? number.map({ NodeID(UInt64($0)) }) else {
+            throw CommandError(.usage, "--nodes or --id is missing")
         }
-        let id = NodeID(UInt64(number))
         guard let client = try arguments.endpoint("listen-client") else {
             throw CommandError(.usage, "--listen-client is missing")
         }
         guard let peer = try arguments.endpoint("listen-peer") else {
             throw CommandError(.usage, "--listen-peer is missing")
         }
-        var replica = ReplicaConfiguration(id: id, listed: try listed(arguments, id))
+        var replica =
+            if let declaration { ReplicaConfiguration(declaration) } else {
+                ReplicaConfiguration(id: id, listed: try listed(arguments, id))
+            }
         replica.joinsExistingCluster = arguments.text("join") != nil
         replica.hasSmallTokens = arguments.has("small-tokens")
         if let text = arguments.text("expect-cluster") {
@@ -142,6 +161,7 @@ extension Subcommand {
             replica: replica, directory: try DevClusterLayout.directory(try arguments.required("data")),
             clientEndpoint: client,
             peerEndpoint: peer)
+        if declaration != nil { configuration.readNodeList = arguments.nodeListReader }
         configuration.auditFile = arguments.text("audit")
         try setSecurity(of: &configuration, arguments)
         return configuration

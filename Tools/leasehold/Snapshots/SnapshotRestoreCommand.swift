@@ -6,15 +6,18 @@ package import LeaseholdJournal
 package import LeaseholdReplica
 internal import LeaseholdServer
 internal import LeaseholdSystem
+internal import LeaseholdWire
 
 extension Subcommand {
     static let snapshotRestore = Subcommand(
         name: "snapshot restore",
         parameters: [.required("FILE")],
         flags: [
-            .value("data", "DIR", "the data directory of the new node; must be empty or not exist"),
-            .value("id", "N", "the ID of the new node; nodes that join need higher ones, so use 1"),
-            .value("cluster", "N=PEER/CLIENT", "the addresses of the new node"),
+            .value("config", "FILE", "the configuration file of the node (default LEASE_CONFIG)"), .nodes, .nodeName,
+            .boolean("force", "with --nodes: restore although this node's cluster has a leader"),
+            .value("data", "DIR", "the node's data directory; with --id it must be empty or not exist"),
+            .value("id", "N", "without --nodes: the ID of the new node; nodes that join need higher ones, so use 1"),
+            .value("cluster", "N=PEER/CLIENT", "with --id: the addresses of the new node"),
             .value(
                 "quarantine", "TIME",
                 "grant no leases for this long (default 24h; snapshot inspect proposes a shorter time)"),
@@ -26,9 +29,15 @@ extension Subcommand {
         ],
         summary: "Create the first node of a new cluster from a backup.",
         details: """
-            Creates the data directory of one node, without starting it. Start the node, then let the others join with
-            empty directories and higher IDs (leasehold serve --join). Restore only once: each restore creates a
-            separate cluster. If FILE is -, the command reads standard input.
+            Restore only once, on one node: each restore creates a separate cluster. If FILE is -, the command reads
+            standard input.
+
+            For a node with --nodes, give the same settings as to leasehold serve, and run the command as the node's user.
+            It replaces the data directory atomically, and keeps the old data in its folder previous. A running node
+            restarts by itself. The other nodes join; those with data do so once they have had no leader for 30s.
+
+            With --id, the command creates a new data directory. Start the node, then let the others join with empty
+            directories and higher IDs (leasehold serve --join).
 
             New tokens are higher than all tokens of the old cluster and of earlier restores, whichever backup is used.
             Stop all nodes of the old cluster first. Its clients learn that their leases have ended (restored). The
@@ -51,7 +60,10 @@ extension Subcommand {
             --cluster 1=127.0.0.1:7901/127.0.0.1:7801
             """
     ) { (arguments) throws(CommandError) -> Int32 in
-        let node = try node(arguments)
+        var arguments = arguments
+        let declared = try arguments.takeDeclaration()?.own
+        let node = if let declared { declared.listed(as: NodeID(1)) } else { try node(arguments) }
+        if let declared, !arguments.has("force") { try requireNoLeader(at: declared) }
         let directory = try DevClusterLayout.directory(try arguments.required("data"))
         var rights = RestoredRights(
             usesTLS: DialCredentials.folder != nil, dropsRules: arguments.has("drop-rights"),
@@ -59,10 +71,21 @@ extension Subcommand {
         for principal in arguments.texts("block") { rights.blocked.append(try parsePrincipal(principal)) }
         let restored = try RestoredNode(
             arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall,
-            quarantine: try quarantine(arguments), rights: rights)
+            quarantine: try quarantine(arguments), rights: rights, isDeclared: declared != nil)
         let done = "\(directory) was created for node \(node.id) of the new cluster"
         try arguments.output.write(.object(restored.jsonFields), done: done) { restored.table }
         return 0
+    }
+
+    /// A restore would take a voter from a working cluster, and start a second one beside it.
+    private static func requireNoLeader(at node: DeclaredNode) throws(CommandError) {
+        guard let address = Endpoint(node.clientAddress),
+            let status = try? ClusterProbe.status(at: address, within: .seconds(2)), status.isUpToDate
+        else { return }
+        throw CommandError(
+            .usage,
+            "nothing was restored: the node at \(address) belongs to cluster \(status.cluster), which has a leader. "
+                + "With --force this node leaves it, and the others stay unless they lose their majority")
     }
 
     private static func quarantine(_ arguments: Arguments) throws(CommandError) -> Nanoseconds {
@@ -77,7 +100,7 @@ extension Subcommand {
 
     private static func node(_ arguments: Arguments) throws(CommandError) -> ListedNode {
         guard let number = try arguments.integer("id", in: 1...Int(Int32.max)) else {
-            throw CommandError(.usage, "--id is missing")
+            throw CommandError(.usage, "--config, --nodes or --id is missing")
         }
         let listed = try parseClusterList(try arguments.required("cluster"))
         guard listed.count == 1, listed[0].id == NodeID(UInt64(number)) else {
@@ -123,13 +146,19 @@ package struct RestoredNode {
     private let node: ListedNode
     private let backup: Backup
     private let rights: RestoredRights
+    private let isDeclared: Bool
 
-    /// Creates the directory.
+    /// How long a running node may take to notice a restore and to restart.
+    private static var adoptionTimeout: Nanoseconds { .seconds(30) }
+
+    /// Creates the directory, or replaces that of a declared node.
     package init(
         _ path: String, as node: ListedNode, in directory: String, at clock: WallTime, quarantine: Nanoseconds,
-        rights: RestoredRights = RestoredRights(), journal: JournalConfiguration = JournalConfiguration()
+        rights: RestoredRights = RestoredRights(), journal: JournalConfiguration = JournalConfiguration(),
+        isDeclared: Bool = false
     ) throws(CommandError) {
-        try Self.checkIsEmpty(directory)
+        self.isDeclared = isDeclared
+        if !isDeclared { try Self.checkIsEmpty(directory) }
         backup = try BackupFile.read(path).backup
         self.rights = rights
         let ruleCount = backup.machine.rights.rules.count
@@ -155,7 +184,11 @@ package struct RestoredNode {
                 backup, as: node, at: clock, quarantine: quarantine, seed: seed, droppingRules: rights.dropsRules,
                 droppingTokens: rights.dropsTokens, blocking: rights.blocked)
         } catch { throw CommandError(error, restoring: path) }
-        try Self.make(plan, in: directory, journal)
+        if isDeclared {
+            try Self.replace(directory, with: plan, journal)
+        } else {
+            try Self.make(plan, in: directory, journal)
+        }
         (self.path, self.directory, self.plan, self.node) = (path, directory, plan, node)
     }
 
@@ -194,6 +227,63 @@ package struct RestoredNode {
                 throw CommandError(error, making: directory)
             }
         }
+    }
+
+    /// Stages the restored directory, and waits until it is in place.
+    private static func replace(
+        _ directory: String, with plan: Restoration, _ journal: JournalConfiguration
+    ) throws(CommandError) {
+        let lock: File
+        let isOwn: Bool
+        do throws(SystemError) {
+            try makeDurably(directory)
+            isOwn = try FileSystem.isOwn(directory)
+        } catch { throw CommandError(.ioError, "\(directory): \(error)") }
+        guard isOwn else {
+            throw CommandError(
+                .usage, "\(directory) belongs to another user, who could not read the new files; run this as that user")
+        }
+        do throws(SystemError) { lock = try DataDirectory.lockReplacement(in: directory) } catch {
+            throw CommandError(.directoryLocked, "\(directory) is being replaced by another process: \(error)")
+        }
+        // An earlier replacement may have been interrupted.
+        try completeReplacement(in: directory)
+        var (made, disk) = (plan, ProgressReportingDisk(DataDirectory(directory), ProgressLine("writing \(directory)")))
+        do throws(JournalError) {
+            defer { disk.progress.end() }
+            let hasData = (try? JournalDirectory.segmentNames(on: &disk).isEmpty) != true
+            try DirectoryReplacement.stage(on: &disk, keepsCurrent: hasData) { (staged) throws(JournalError) in
+                try made.make(on: &staged, configuration: journal)
+            }
+        } catch { throw CommandError(error, making: directory) }
+        try completeReplacement(in: directory)
+        withExtendedLifetime(lock) {}
+    }
+
+    /// Waits until a running node has completed a pending replacement, or completes it for a stopped one.
+    private static func completeReplacement(in directory: String) throws(CommandError) {
+        var disk = DataDirectory(directory)
+        let start = SystemClocks.monotonic
+        // A node that restarts releases its lock for a moment, and must not find it taken.
+        var wasLocked = false
+        do throws(JournalError) {
+            while try DirectoryReplacement.isPending(on: &disk) {
+                let isLate = SystemClocks.monotonic - start >= adoptionTimeout
+                if !wasLocked || isLate, let lock = try? DirectoryLock(directory) {
+                    try DirectoryReplacement.complete(on: &disk)
+                    withExtendedLifetime(lock) {}
+                } else if isLate {
+                    break
+                } else {
+                    wasLocked = true
+                    SystemClocks.sleep(.milliseconds(100))
+                }
+            }
+            guard try DirectoryReplacement.isPending(on: &disk) else { return }
+        } catch { throw CommandError(error, making: directory) }
+        throw CommandError(
+            .directoryLocked,
+            "a restored directory is ready in \(directory), but the running node has not taken it; restart that node")
     }
 
     /// Creates a directory and synchronizes its parents first. After a crash, a half-restored directory must not be
@@ -257,7 +347,16 @@ package struct RestoredNode {
         let advice =
             proposal.duration < plan.quarantine
             ? "\n\(proposal.advice)\n" : proposal.duration > plan.quarantine ? "\n\(proposal.warning)\n" : ""
-        return fieldTable(rows.map { (key: $0.0, value: $0.1) }) + advice + rightsText + """
+        return fieldTable(rows.map { (key: $0.0, value: $0.1) }) + advice + rightsText + nextSteps
+    }
+
+    private var nextSteps: String {
+        guard !isDeclared else {
+            return
+                "\nStart this node if it is stopped. The other declared nodes join by themselves, those with data after "
+                + "30s without a leader.\nleasehold status shows the progress.\n"
+        }
+        return """
 
             Start the node:
               \(serve)

@@ -12,6 +12,7 @@ extension Subcommand {
         flags: Flag.client + [
             .value("node", "NODE", "the ID of the node to download from (default: a follower)"),
             .value("data", "DIR", "back up the data directory of a stopped node instead"),
+            .boolean("running", "with --data: read the directory although its node runs, for lack of a majority"),
             .boolean("uncommitted", "with --data: include log entries that may not be committed"),
         ],
         summary:
@@ -26,12 +27,12 @@ extension Subcommand {
             If FILE is -, the backup goes to standard output and the report to standard error. Check the exit status: after
             a failure the output is incomplete, and inspect and restore refuse it.
 
-            With --data, the node must be stopped. Its directory is not changed: keep it until a restore has worked, or
-            for the return of the node. If several nodes are left, save a backup from each, and restore the one whose
-            last entry has the highest term and, within that term, the highest index. Entries that the node did not know
-            to be committed are counted and left out. The last acknowledged changes may be among them, because a node
-            learns of a commit slightly later. --uncommitted includes them, together with entries that may never have
-            been committed.
+            With --data, the node must be stopped, unless you add --running. Its directory is not changed: keep it until a
+            restore has worked, or for the return of the node. If several nodes are left, save a backup from each,
+            and restore the one whose last entry has the highest term and, within that term, the highest index. Entries
+            that the node did not know to be committed are counted and left out. The last acknowledged changes may be
+            among them, because a node learns of a commit slightly later. --uncommitted includes them, together with
+            entries that may never have been committed.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold snapshot save /tmp/leases.snapshot"
@@ -52,11 +53,12 @@ extension Subcommand {
                     .usage,
                     "--\(other) is for a running cluster and --data for a stopped node: give one of them")
             }
-            let saved = try StoppedNodeBackup(data, to: path, takesUncommitted: arguments.has("uncommitted"))
+            let saved = try StoppedNodeBackup(
+                data, to: path, takesUncommitted: arguments.has("uncommitted"), isRunning: arguments.has("running"))
             try output.write(.object(saved.jsonFields), done: "\(path) is saved") { saved.table }
         } else {
-            if arguments.has("uncommitted") {
-                throw CommandError(.usage, "--uncommitted needs --data DIR, the data directory of a stopped node")
+            for flag in ["uncommitted", "running"] where arguments.has(flag) {
+                throw CommandError(.usage, "--\(flag) needs --data DIR, the data directory of a stopped node")
             }
             if isStream {
                 try ClusterBackup.stream(arguments, reportingTo: output)
@@ -78,10 +80,11 @@ package struct StoppedNodeBackup {
     private let warning: JournalError?
 
     /// Saves the backup.
-    package init(_ data: String, to path: String, takesUncommitted: Bool) throws(CommandError) {
+    package init(_ data: String, to path: String, takesUncommitted: Bool, isRunning: Bool = false) throws(CommandError)
+    {
         let isStream = path == BackupFile.standardStream
         if !isStream { try BackupFile.requireAbsent(path) }
-        let found = try Self.recover(data, takesUncommitted)
+        let found = try Self.recover(data, takesUncommitted, isRunning: isRunning)
         self.takesUncommitted = takesUncommitted
         let id: SnapshotID
         if isStream {
@@ -96,16 +99,18 @@ package struct StoppedNodeBackup {
         (node, uncommittedCount, warning) = (found.owner.node, found.uncommittedCount, found.warning)
     }
 
-    /// Recovers the state from the directory, and locks the directory meanwhile.
-    private static func recover(_ data: String, _ takesUncommitted: Bool) throws(CommandError) -> StoppedNode {
+    /// Recovers the state from the directory, and locks the directory of a stopped node meanwhile.
+    ///
+    /// Batches are numbered and have checksums, so a read beside a running node that succeeds has seen a prefix of the
+    /// journal.
+    private static func recover(_ data: String, _ takesUncommitted: Bool, isRunning: Bool) throws(CommandError)
+        -> StoppedNode
+    {
         let directory = try DevClusterLayout.directory(data)
         // Checked before the lock creates a file, in case this is not a node's directory.
         guard try BackupFile.kind(of: "\(directory)/identity") == .file else { throw .notDataDirectory(directory) }
         let seed = try CommandError.randomBits()
-        return try withDirectoryLock(
-            in: directory, ifLocked: "stop its node first",
-            ifFailed: "if the directory is read-only, save from a copy of it"
-        ) { () throws(CommandError) in
+        func read() throws(CommandError) -> StoppedNode {
             var disk = ProgressReportingDisk(DataDirectory(directory), ProgressLine("reading \(directory)"))
             defer { disk.progress.end() }
             do throws(BackupError) {
@@ -114,6 +119,10 @@ package struct StoppedNodeBackup {
                     knownLevel: Dispatcher.knownLevel)
             } catch { throw CommandError(error, inDirectory: directory) }
         }
+        guard !isRunning else { return try read() }
+        return try withDirectoryLock(
+            in: directory, ifLocked: "stop its node first, or add --running if its cluster has no majority",
+            ifFailed: "if the directory is read-only, save from a copy of it", read)
     }
 
     package var jsonFields: [JSON.Member] {

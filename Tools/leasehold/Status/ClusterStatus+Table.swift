@@ -26,7 +26,26 @@ extension ClusterStatus {
         let rejections = nodes.compactMap { node in
             node.status?.protection.certificateRejection.map { "\nnode \(node.id) keeps its old certificate: \($0)\n" }
         }
-        return "cluster \(cluster)\n\n" + table.text + notice + levelReminder + rejections.joined()
+        return "cluster \(cluster)\n\n" + table.text + summary + notice + levelReminder + rejections.joined()
+    }
+
+    /// The size of the cluster, and what the automation does.
+    private var summary: String {
+        func counted(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
+        let learners = nodes.count - voterCount
+        let sizes = [
+            automation.map { counted($0.declared.count, "node") + " declared" }, counted(voterCount, "voter"),
+            learners > 0 ? counted(learners, "learner") : nil,
+        ]
+        let tolerance =
+            !hasQuorum
+            ? "no majority"
+            : failuresTolerated == 0 ? "tolerates no failure" : "tolerates \(counted(failuresTolerated, "failure"))"
+        let text = "\n\(sizes.compactMap(\.self).joined(separator: ", ")); \(tolerance)\n"
+        guard let automation else { return text }
+        let others = nodes.filter { $0.status?.automation.map { $0.declared != automation.declared } ?? false }
+        return text + "automation \(automation.state.name): \(automation.message)\n"
+            + others.map { "node \($0.id) has another list of nodes\n" }.joined()
     }
 
     private var levelReminder: String {

@@ -25,6 +25,8 @@ struct BackupCheck {
     init?(_ world: World) {
         guard world.isBootstrapped, !world.nodes.isEmpty else { return nil }
         let node = world.nodes[Int(world.plan.seed % UInt64(world.nodes.count))]
+        // The directory may be in the middle of its replacement.
+        guard world.plan.declared == nil || node.declared.belongsToCluster else { return nil }
         label = node.label
         var disk = node.disk.durableCopy(repaired: true)
         let stopped: StoppedNode

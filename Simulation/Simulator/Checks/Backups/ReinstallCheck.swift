@@ -5,7 +5,8 @@ import Raft
 enum ReinstallCheck {
     /// Bootstraps a new cluster with the clock of the node that has bootstrapped the old one.
     static func checkAtEnd(of world: World) {
-        guard !world.hasWallJumps, let node = world.nodes.first else { return }
+        guard !world.hasWallJumps, !world.nodes.isEmpty else { return }
+        let node = world.nodes[world.checks.automation.creator]
         let now = node.reading(at: world.now)
         let member = Member(id: node.id, peerAddress: "new:7501", clientAddress: "new:7401", incarnation: .unknown)
         var bootstrap = Bootstrap(

@@ -21,10 +21,11 @@ struct ClockEvidenceCheck {
     /// Checks the evidence that a node has after a turn.
     mutating func check(
         _ evidence: [(node: NodeID, evidence: ClockComparison.Evidence)], of nodeIndex: Int, _ label: String,
-        clocks: (Int) -> SimulatedClock?, _ findings: inout Findings
+        indexOf: (NodeID) -> Int? = { Int($0.rawValue) - 1 }, clocks: (Int) -> SimulatedClock?,
+        _ findings: inout Findings
     ) {
         for (node, proof) in evidence {
-            let other = Int(node.rawValue) - 1
+            let other = indexOf(node) ?? -1
             guard checkedEvidence[nodeIndex].indices.contains(other), checkedEvidence[nodeIndex][other] != proof else {
                 continue
             }

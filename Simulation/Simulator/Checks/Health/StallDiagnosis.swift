@@ -1,5 +1,6 @@
 import LeaseholdBase
 import LeaseholdReplica
+import LeaseholdWire
 import Raft
 
 /// Explains why a cluster makes no progress, from the disks and the state of each node (property 22).
@@ -23,6 +24,7 @@ enum StallDiagnosis {
                 line += "; \(raft.currentRole) of term \(raft.term) leader \(raft.leader?.description ?? "none") "
                 line += "last \(raft.lastIndex) durable \(raft.durableIndex) commit \(raft.commitIndex) "
                 line += "applied \(replica.appliedIndex) links \(replica.connectedPeers.map(\.description))"
+                if let status = replica.automationStatus { line += " as node \(node.id): \(status.message)" }
                 if !replica.isInitialized { line += " not bootstrapped" }
             }
             lines.append(line)

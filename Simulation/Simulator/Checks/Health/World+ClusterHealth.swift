@@ -26,7 +26,10 @@ extension World {
             if let running = node.running, running.inPlace({ $0.raft.membershipRole != .nonMember }) {
                 let membership = running.inPlace { $0.raft.membership }
                 for group in [membership.voters, membership.outgoing] where !group.isEmpty {
-                    let bits = group.reduce(0) { $0 | 1 << (Int($1.rawValue) - 1) }
+                    // A voter whose directory is gone counts as a node that is never healthy.
+                    let bits = group.reduce(0) {
+                        $0 | 1 << (self.node($1)?.processIndex ?? nodes.count + $0.nonzeroBitCount)
+                    }
                     if !health.voterGroups.contains(bits) { health.voterGroups.append(bits) }
                 }
             }
@@ -64,6 +67,7 @@ extension World {
     private func isHealthy(_ node: SimulatedNode, as member: Member?) -> Bool {
         // A node with an emptied data directory has the ID of a member, but the others refuse it.
         if let member, member.incarnation != node.running?.inPlace({ $0.journal.identity.incarnation }) { return false }
+        guard node.declared.nameIsStaleUntil <= now else { return false }
         // A node that ran out of disk space retries only after a while, even if space is available again.
         guard !(node.running?.inPlace { $0.journal.isDiskLow } ?? true) else { return false }
         return node.isUp && !node.isExiting && node.slowness == 0 && !node.isPaused(at: now) && !node.clock.hasFaultRate

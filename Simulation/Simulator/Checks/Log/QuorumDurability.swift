@@ -7,14 +7,10 @@ import Raft
 /// A damaged disk counts with its original contents. A wiped directory counts with what it held when it was wiped:
 /// promises made before were correct, later ones are impossible.
 enum QuorumDurability {
-    /// The current contents of a node's disk, and those of each directory that was wiped.
-    private static func images(of node: SimulatedNode, _ world: World) -> [DurableImage] {
-        [node.durableImage(world.plan)] + node.wipedImages
-    }
-
-    /// True if the disk holds the entry, or held it when it was wiped.
-    static func holds(_ node: SimulatedNode, _ index: LogIndex, _ term: Term, _ world: World) -> Bool {
-        images(of: node, world).contains { $0.holds(index, term) }
+    /// The current contents of a node's disk, and those of each directory that was wiped or set aside.
+    private static func images(of id: NodeID, _ world: World) -> [DurableImage] {
+        let current = world.node(id).map { [$0.durableImage(world.plan)] + $0.wipedImages } ?? []
+        return current + [world.retiredImages[id]].compactMap(\.self)
     }
 
     /// Whether a quorum's disks hold an entry, with the count for the group that has the fewest.
@@ -24,7 +20,7 @@ enum QuorumDurability {
         var known: [NodeID: Bool] = [:]
         return memberships.checkQuorum { id in
             if let known = known[id] { return known }
-            let isHolding = world.node(id).map { holds($0, index, term, world) } ?? false
+            let isHolding = images(of: id, world).contains { $0.holds(index, term) }
             known[id] = isHolding
             return isHolding
         }
@@ -35,8 +31,7 @@ enum QuorumDurability {
         for leader: NodeID, in term: Term, by memberships: [Membership], _ world: World
     ) -> (holds: Bool, count: Int, of: Int) {
         memberships.checkQuorum { id in
-            guard let node = world.node(id) else { return false }
-            return images(of: node, world).contains { $0.term > term || $0.term == term && $0.votedFor == leader }
+            images(of: id, world).contains { $0.term > term || $0.term == term && $0.votedFor == leader }
         }
     }
 }

@@ -12,13 +12,13 @@ struct MembershipLedger {
     /// Number of committed memberships.
     private(set) var changeCount = 0
     /// The membership in effect after each node's last turn.
-    private var effectiveMemberships: [Membership]
+    private(set) var newestMemberships: [Membership]
     /// The previous membership of each node.
     private var formerMemberships: [Membership]
 
     init(nodeCount: Int) {
-        effectiveMemberships = [Membership](repeating: .none, count: nodeCount)
-        formerMemberships = effectiveMemberships
+        newestMemberships = [Membership](repeating: .none, count: nodeCount)
+        formerMemberships = newestMemberships
     }
 
     /// Records a committed membership entry, in log order.
@@ -66,15 +66,15 @@ struct MembershipLedger {
         if let header = raft.header(at: newest), header.kind != .membership {
             findings.add(21, by: label, "uses a membership of entry \(newest)", "that entry does not contain one")
         }
-        guard effectiveMemberships[nodeIndex] != raft.membershipInLog else { return }
-        formerMemberships[nodeIndex] = effectiveMemberships[nodeIndex]
-        effectiveMemberships[nodeIndex] = raft.membershipInLog
+        guard newestMemberships[nodeIndex] != raft.membershipInLog else { return }
+        formerMemberships[nodeIndex] = newestMemberships[nodeIndex]
+        newestMemberships[nodeIndex] = raft.membershipInLog
     }
 
     /// The memberships by which a node may have made decisions during its last turn: those before and after it.
     func decidingMemberships(of nodeIndex: Int, now: Membership) -> [Membership] {
-        effectiveMemberships[nodeIndex] == now || effectiveMemberships[nodeIndex] == .none
-            ? [now] : [effectiveMemberships[nodeIndex], now]
+        newestMemberships[nodeIndex] == now || newestMemberships[nodeIndex] == .none
+            ? [now] : [newestMemberships[nodeIndex], now]
     }
 
     /// The memberships by which a node may have committed what it sends now. A leader that commits an entry can append

@@ -1,0 +1,163 @@
+import LeaseholdBase
+import LeaseholdJournal
+import LeaseholdReplica
+import LeaseholdWire
+import Raft
+
+/// The state of a simulated machine whose node is declared by name.
+struct DeclaredProcess {
+    /// The list in its configuration file.
+    var list: [Int] = []
+    /// The incarnation of the directory that it has opened last.
+    var incarnation = Incarnation.unknown
+    /// Whether that directory still exists and has a cluster. Otherwise the node's ID means nothing.
+    var belongsToCluster = false
+    /// The directory that the node has asked for, until its process has ended.
+    var nextDirectory: NextDirectory?
+    /// When its process ended last.
+    var endedAt: UInt64 = 0
+    /// Its IP address, if DNS is simulated.
+    var host: String?
+    var nameIsStaleUntil: UInt64 = 0
+    /// Where it had seen the others when its process ended.
+    var hints: [AddressHint] = []
+    /// The IP addresses of connections that it has not seen yet. Never iterated.
+    var sourceHosts: [ConnectionID: String] = [:]
+    /// The names that it has dialed. Their tags follow all node IDs.
+    private var names: [String] = []
+    private static let firstNameTag: UInt64 = 1 << 32
+
+    mutating func tag(of target: DialTarget) -> UInt64 {
+        switch target {
+        case .member(let id): return id.rawValue
+        case .declared(let name):
+            if !names.contains(name) { names.append(name) }
+            return Self.firstNameTag + UInt64(names.firstIndex(of: name) ?? 0)
+        }
+    }
+
+    func target(of tag: UInt64) -> DialTarget {
+        tag < Self.firstNameTag ? .member(NodeID(tag)) : .declared(names[Int(tag - Self.firstNameTag)])
+    }
+}
+
+/// What operators and machines do to declared nodes.
+extension World {
+    func schedule(_ plan: DeclaredPlan) {
+        for node in nodes { node.declared.list = plan.lists[node.processIndex] }
+        for change in plan.changes {
+            schedule(after: .milliseconds(Int64(change.at))) { [unowned self] in
+                // Before the bootstrap, lists without a node with data could found two clusters.
+                let isHarmless = change.at < 5_000 || areFoundersInitialized
+                if !faultEngine.hasStopped, isHarmless { declare(change.list, on: nodes[change.node]) }
+            }
+        }
+        for loss in plan.diskLosses {
+            schedule(after: .milliseconds(Int64(loss.at))) { [unowned self] in
+                let node = nodes[loss.node]
+                guard !faultEngine.hasStopped, mayLoseDisk(node) else { return }
+                loseDisk(of: node)
+                node.downHoldCount += 1
+                schedule(after: .milliseconds(Int64(loss.lasts))) { [unowned self] in
+                    if !faultEngine.hasStopped { removeDownHold(node) }
+                }
+            }
+        }
+    }
+
+    /// Changes the list in a node's configuration file.
+    package func declare(_ list: [Int], on node: SimulatedNode) {
+        node.declared.list = list
+        record(.log, node.processIndex) { "\(node.label) gets the list \(list.map { $0 + 1 })" }
+        guard node.isUp else { return }
+        deliver(.listChanged, to: node)
+    }
+
+    func declaration(of node: SimulatedNode) -> Declaration? {
+        func declared(_ node: SimulatedNode) -> DeclaredNode {
+            DeclaredNode(peerAddress: node.listing.peerAddress, clientAddress: node.listing.clientAddress)
+        }
+        guard let plan = plan.declared, let list = NodeList(node.declared.list.map { declared(nodes[$0]) }) else {
+            return nil
+        }
+        var declaration = Declaration(own: declared(node), list: list)
+        declaration.stopWait = .milliseconds(Int64(plan.stopWait))
+        declaration.hints = node.declared.hints
+        return declaration
+    }
+
+    // MARK: Directories
+
+    /// Whether each founder has stored the first entry.
+    private var areFoundersInitialized: Bool {
+        checks.memberships.changeCount > 1 || checks.memberships.committed?.voters.allSatisfy(isIntact) == true
+    }
+
+    private func isIntact(_ id: NodeID) -> Bool { node(id).map { $0.durableImage(plan).lastIndex > .zero } ?? false }
+
+    /// Whether the cluster survives the loss: no other name lacks the data of its member. A leader may count on a node
+    /// that it has just heard from, so two losses at once can end any cluster.
+    private func mayLoseDisk(_ victim: SimulatedNode) -> Bool {
+        guard let committed = checks.memberships.committed else { return false }
+        let memberships = [committed] + checks.memberships.newestMemberships
+        return memberships.flatMap(\.members).allSatisfy { member in
+            let wasRemoved = member.id <= committed.highestID && committed.member(member.id) == nil
+            return wasRemoved || member.peerAddress == victim.listing.peerAddress || isIntact(member.id)
+        }
+    }
+
+    /// Stops a node, and gives it an empty disk.
+    package func loseDisk(of node: SimulatedNode) {
+        record(.log, node.processIndex) { "\(node.label) loses its disk" }
+        crash(node, losingPower: true)
+        retireDirectory(of: node)
+        node.disk.wipe()
+        node.declared.hints = []
+        checks.recordDisturbance(of: [node.processIndex], at: now)
+    }
+
+    private func retireDirectory(of node: SimulatedNode) {
+        guard node.declared.belongsToCluster else { return }
+        retiredImages[node.id] = DurableImage(of: node, plan)
+        node.declared.belongsToCluster = false
+    }
+
+    /// Does what the server does when a node starts over. The disk may fail at each step.
+    func startOver(_ node: SimulatedNode, with next: NextDirectory, _ configuration: ReplicaConfiguration) {
+        checks.automation.checkStartOver(of: node, self)
+        retireDirectory(of: node)
+        do throws(JournalError) {
+            try Replica.stage(next, on: &node.disk, configuration, seed: next.identity.incarnation.rawValue)
+        } catch {
+            if node.disk.isPowerLossDue { losePower(node) } else { node.disk.endProcess() }
+            return node.scheduleRestart(self)
+        }
+        // A signal stays pending across the restart.
+        if node.isStopRequested { node.scheduleRestart(self) } else { start(node) }
+    }
+
+    func recordDeclaredStart(of node: SimulatedNode, _ replica: Replica) {
+        let incarnation = replica.directory.incarnation
+        if incarnation != node.declared.incarnation { checks.recordWipe(of: node) }
+        node.declared.incarnation = incarnation
+        node.declared.belongsToCluster = replica.isInitialized
+        node.declared.sourceHosts = [:]
+        guard let cache = plan.declared?.dnsCache, cache > 0 else { return }
+        let host = "10.\(node.processIndex).0.\(node.startCount)"
+        if let old = node.declared.host {
+            network.listeners.removeAll { $0.address == "\(old):7501" }
+            if !faultEngine.hasStopped { node.declared.nameIsStaleUntil = now + UInt64(cache) * 1_000_000 }
+        }
+        node.declared.host = host
+        network.listeners.append(.init(address: "\(host):7501", process: node.processIndex, kind: .peer))
+    }
+
+    /// Whether the committed voters are these nodes with their present directories, and there is no other member.
+    package func hasVoters(_ list: [Int]) -> Bool {
+        guard let committed = checks.memberships.committed, !committed.isJoint, committed == membership else {
+            return false
+        }
+        return committed.members.count == list.count
+            && committed.voters.compactMap { node($0)?.processIndex }.sorted() == list.sorted()
+    }
+}

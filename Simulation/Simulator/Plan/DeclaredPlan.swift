@@ -1,0 +1,117 @@
+import LeaseholdBase
+
+/// Nodes that are declared by name, and what happens to their lists and disks. Nodes are indices, times milliseconds.
+package struct DeclaredPlan: Codable, Hashable, Sendable {
+    /// An operator gives one node another list.
+    package struct ListChange: Codable, Hashable, Sendable {
+        package var at: Int
+        package var node: Int
+        package var list: [Int]
+    }
+
+    /// A node loses its disk, and returns with an empty one. Skipped if a majority could be lost with it.
+    package struct DiskLoss: Codable, Hashable, Sendable {
+        package var at: Int
+        package var node: Int
+        /// How long the node is down.
+        package var lasts: Int
+    }
+
+    /// The list that each node starts with.
+    package var lists: [[Int]]
+    package var changes: [ListChange] = []
+    package var diskLosses: [DiskLoss] = []
+    /// The list that all nodes get after healing.
+    package var finalList: [Int]
+    /// Whether the healed nodes first keep their lists for a while, under changing leaders.
+    package var keepsLists = false
+    /// The value of `--stop-wait`.
+    package var stopWait = 0
+    /// A restarted node has a new IP address, and its name resolves to the old one for this long.
+    package var dnsCache = 0
+
+    /// Creates a plan in which all nodes have the same list.
+    package init(list: [Int], nodes: Int) { (lists, finalList) = (Array(repeating: list, count: nodes), list) }
+
+    func validationError(nodes: Int) -> String? {
+        guard lists.count == nodes else { return "there must be one list for each node" }
+        for list in lists + changes.map(\.list) + [finalList]
+        where list.isEmpty || Set(list).count < list.count || !list.allSatisfy((0..<nodes).contains) {
+            return "\(list) is not a list of nodes"
+        }
+        let times = changes.map(\.at) + diskLosses.flatMap { [$0.at, $0.lasts] } + [stopWait, dnsCache]
+        guard times.allSatisfy((0...Plan.maxTime).contains) else { return "a time is not within 0 to \(Plan.maxTime)" }
+        return (changes.map(\.node) + diskLosses.map(\.node)).allSatisfy((0..<nodes).contains) ? nil : "unknown node"
+    }
+}
+
+extension Plan {
+    /// Five machines, of which three to five are declared at a time.
+    ///
+    /// One node is in every list and keeps its disk, so that each list names a node with data. All nodes agree on the
+    /// first list within four seconds.
+    mutating func drawDeclared() {
+        var random = choices.randomSource(.plan, 130)
+        (nodes, core, clients) = (5, Array(0..<5), 2)
+        work.restAtMost = max(work.restAtMost, 1_500)
+        let anchor = random.integer(in: 0...4)
+        func drawList() -> [Int] {
+            var list = Array(0..<5)
+            for _ in 0..<[0, 1, 2, 2][random.integer(in: 0...3)] {
+                let others = list.filter { $0 != anchor }
+                let dropped = others[random.integer(in: 0...others.count - 1)]
+                list.removeAll { $0 == dropped }
+            }
+            return list
+        }
+        let first = drawList()
+        var plan = DeclaredPlan(list: first, nodes: nodes)
+        plan.finalList = drawList()
+        for node in 0..<nodes where node != anchor && random.chance(1, in: 4) {
+            plan.lists[node] = drawList()
+            if first.contains(node) {
+                plan.changes.append(.init(at: random.integer(in: 0...4_000), node: node, list: first))
+            }
+        }
+        for _ in 0..<random.integer(in: 0...4) {
+            let (at, list) = (random.integer(in: 5_000...faultDuration), drawList())
+            let spread = random.chance(1, in: 2) ? 500 : 20_000
+            // In half of the changes, some nodes are forgotten.
+            let isComplete = random.chance(1, in: 2)
+            for node in 0..<nodes where isComplete || random.chance(2, in: 3) {
+                plan.changes.append(.init(at: at + random.integer(in: 0...spread), node: node, list: list))
+            }
+        }
+        for _ in 0..<random.integer(in: 0...4) {
+            let node = (anchor + random.integer(in: 1...4)) % nodes
+            let at = random.integer(in: 5_000...faultDuration)
+            plan.diskLosses.append(.init(at: at, node: node, lasts: random.integer(in: 1...10_000)))
+            // The successor loses its disk too.
+            if random.chance(1, in: 4) { plan.diskLosses.append(.init(at: at + 15_000, node: node, lasts: 100)) }
+        }
+        plan.keepsLists = random.chance(1, in: 4)
+        if random.chance(1, in: 2) { plan.stopWait = random.integer(in: 1_000...20_000) }
+        if random.chance(1, in: 3) { plan.dnsCache = random.integer(in: 1_000...30_000) }
+        declared = plan
+    }
+
+    /// Failures that outlast the automation's delays, and requests to stop that reach several nodes at once.
+    func drawLongOutages() -> [Fault] {
+        guard let declared else { return [] }
+        var random = choices.randomSource(.plan, 131)
+        return (0..<random.integer(in: 0...5)).map { _ in
+            // Often just before a list changes.
+            let change =
+                declared.changes.isEmpty ? nil : declared.changes[random.integer(in: 0...declared.changes.count - 1)]
+            let near = random.chance(1, in: 2) ? change.map { max(0, $0.at - random.integer(in: 0...15_000)) } : nil
+            let at = near ?? random.integer(in: 0...faultDuration)
+            let first = random.integer(in: 0...nodes - 1)
+            let kind = [FaultKind.crash, .powerLoss, .split, .gracefulStop][random.integer(in: 0...3)]
+            let targets = (0..<random.integer(in: 1...(kind == .gracefulStop ? nodes : 2))).map { (first + $0) % nodes }
+            return Fault(
+                number: 0, kind: kind, at: at, lasts: random.integer(in: 1_000...45_000),
+                target: .processIndices(targets),
+                others: kind == .split ? (0..<nodes).filter { !targets.contains($0) } : [])
+        }
+    }
+}

@@ -1,0 +1,113 @@
+package import LeaseholdBase
+package import LeaseholdWire
+package import Raft
+
+/// What a declared node says about itself. Nodes exchange it by name, whatever their IDs and clusters are.
+///
+///     | protocols | peer address | client address | process u64 | sequence u64 | identity | cluster | levels |
+///     | count u8 | declared addresses | application | 3 flags | stop stage u8 | newest membership u64 |
+///     | has membership u8 | membership | length u32 | first entry | optional fields |
+package struct NodeReport: Hashable, Sendable {
+    /// How far a node is in stopping.
+    package enum StopStage: UInt8, Sendable {
+        case running
+        /// It was asked to stop, and serves until its exit is safe.
+        case waiting
+        /// It no longer waits.
+        case exiting
+    }
+
+    /// The most nodes that can be declared.
+    package static let maxDeclaredNodes = 9
+
+    /// Where other nodes reach the sender. This is its name.
+    package var peerAddress: String
+    /// Where clients reach the sender.
+    package var clientAddress: String
+    /// Random for each start of the sender. If it joins a cluster, this becomes the incarnation of its new directory. So
+    /// no incarnation is used twice, whatever happens to the disk.
+    package var process: Incarnation
+    /// Counts the reports of that process. They arrive over two connections, in any order.
+    package var sequence: UInt64 = 0
+    /// The sender's data directory.
+    package var identity: NodeIdentity
+    /// The cluster of that directory, or uninitialized.
+    package var cluster = ClusterID.uninitialized
+    package var levels = CommandLevels.first
+    /// The peer addresses in the sender's list, in order.
+    package var declared: [String] = []
+    /// The cluster that the sender asks to add it as a new member, or uninitialized.
+    package var application = ClusterID.uninitialized
+    /// Whether the sender's directory is empty, and it agrees to found a cluster.
+    package var mayBootstrap = false
+    /// Whether the sender leads, or has just heard from a leader.
+    package var hasLeader = false
+    /// Whether the sender is a voter that keeps up with a leader.
+    package var isReady = false
+    package var stopStage = StopStage.running
+    /// The index of the newest membership in the sender's log, committed or not.
+    package var newestMembershipIndex = LogIndex.zero
+    /// The newest committed membership that the sender knows. Nil in the first frame of a connection, which is small.
+    package var membership: Membership?
+    /// The payload of the cluster's first entry, for a founder that may not have it yet. Otherwise empty.
+    package var firstEntry: [UInt8] = []
+
+    package init(peerAddress: String, clientAddress: String, process: Incarnation, identity: NodeIdentity) {
+        self.peerAddress = peerAddress
+        self.clientAddress = clientAddress
+        self.process = process
+        self.identity = identity
+    }
+
+    package func encodeFrame(into bytes: inout [UInt8]) {
+        let start = FrameWriter.begin(.nodeReport, in: &bytes)
+        ProtocolRange.current.encode(into: &bytes)
+        bytes.append(shortText: peerAddress)
+        bytes.append(shortText: clientAddress)
+        bytes.append(uint64: process.rawValue)
+        bytes.append(uint64: sequence)
+        identity.encode(into: &bytes)
+        bytes.append(cluster: cluster)
+        levels.encode(into: &bytes)
+        let names = declared.prefix(Self.maxDeclaredNodes)
+        bytes.append(UInt8(names.count))
+        for name in names { bytes.append(shortText: name) }
+        bytes.append(cluster: application)
+        for flag in [mayBootstrap, hasLeader, isReady] { bytes.append(flag: flag) }
+        bytes.append(stopStage.rawValue)
+        bytes.append(uint64: newestMembershipIndex.rawValue)
+        bytes.append(flag: membership != nil)
+        membership?.encode(into: &bytes)
+        bytes.append(uint32: UInt32(firstEntry.count))
+        bytes.append(contentsOf: firstEntry)
+        bytes.appendNoOptionalFields()
+        FrameWriter.finish(at: start, in: &bytes)
+    }
+
+    package init(decoding body: RawSpan) throws(ByteDecodingError) {
+        var reader = ByteReader(body)
+        guard try ProtocolRange(decoding: &reader).newestCommonVersion(with: .current) != nil else {
+            throw .unsupported
+        }
+        peerAddress = try reader.shortText(upTo: WireLimits.addressBytes)
+        clientAddress = try reader.shortText(upTo: WireLimits.addressBytes)
+        process = Incarnation(try reader.uint64())
+        sequence = try reader.uint64()
+        identity = try NodeIdentity(decoding: &reader)
+        cluster = try reader.cluster()
+        levels = try CommandLevels(decoding: &reader)
+        let count = Int(try reader.byte())
+        guard count <= Self.maxDeclaredNodes, process != .unknown else { throw .invalid }
+        for _ in 0..<count { declared.append(try reader.shortText(upTo: WireLimits.addressBytes)) }
+        application = try reader.cluster()
+        (mayBootstrap, hasLeader, isReady) = (try reader.flag(), try reader.flag(), try reader.flag())
+        guard let stopStage = StopStage(rawValue: try reader.byte()) else { throw .unsupported }
+        self.stopStage = stopStage
+        newestMembershipIndex = LogIndex(try reader.uint64())
+        if try reader.flag() { membership = try Membership(decoding: &reader) }
+        guard membership?.clusterID ?? cluster == cluster else { throw .invalid }
+        firstEntry.append(bytes: try reader.slice(Int(try reader.uint32())))
+        try reader.skipOptionalFields()
+        try reader.expectEnd()
+    }
+}

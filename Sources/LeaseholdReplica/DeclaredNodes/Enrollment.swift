@@ -1,0 +1,187 @@
+internal import LeaseholdBase
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+internal import Raft
+
+/// Decides how a declared node becomes a member: as a founder, or by applying to the leader of a cluster.
+///
+/// Three kinds of nodes apply: one with an empty directory, one that was removed, and one whose cluster was replaced by
+/// a restore. A node touches its directory only when a committed membership contains the next one. So a node that no
+/// leader declares keeps its data, and the next directory belongs to a cluster from its first byte on.
+struct Enrollment {
+    enum Decision: Hashable {
+        /// The node stays what it is.
+        case stay
+        /// All declared nodes are empty and agree. The first one creates the first entry.
+        case bootstrap
+        /// This node is a founder, and stores the first entry.
+        case found(BootstrapEntry)
+        /// It asks the leader of this cluster to add it.
+        case apply(to: ClusterID)
+        case startOver(NextDirectory)
+        /// It cannot become a member now, for this reason.
+        case wait(String)
+    }
+
+    let declaration: Declaration
+    let expectedCluster: ClusterID?
+    /// This node's own report.
+    let own: NodeReport
+    /// For how long this node has not heard from a leader.
+    let leaderless: Nanoseconds
+    let discovery: Discovery
+    let now: MonotonicTime
+
+    /// How old the responses may be from which a cluster is founded. A directory may be wiped at any time.
+    static let maxConfirmationAge = Nanoseconds.seconds(2)
+
+    /// The page for operators whose cluster has lost a majority.
+    static let restoreAdvice =
+        "if a majority has lost its data, restore a backup (manual: operate/backup-and-restore.md)"
+
+    var decision: Decision { own.cluster == .uninitialized ? decideAsEmpty() : decideWithData() }
+
+    /// The reports of nodes that belong to a cluster. Undeclared nodes only count if no declared one does.
+    private var clusterReports: [NodeReport] {
+        let all = discovery.contacts.map(\.report).filter { $0.cluster != .uninitialized }
+        let declared = all.filter { declaration.list.contains($0.peerAddress) }
+        return declared.isEmpty ? all : declared
+    }
+
+    /// Whether this node may take part in a bootstrap. It does not while it knows a node with data.
+    var mayBootstrap: Bool {
+        own.cluster == .uninitialized && expectedCluster == nil && declaration.list.contains(own.peerAddress)
+            && clusterReports.isEmpty
+    }
+
+    // MARK: Empty directories
+
+    private func decideAsEmpty() -> Decision {
+        let reports = clusterReports
+        let acceptable = reports.filter(isExpected)
+        for report in acceptable {
+            if let entry = unsafe try? BootstrapEntry(payload: report.firstEntry.span.bytes),
+                entry.membership.clusterID == report.cluster,
+                entry.membership.member(own.identity.node)?.incarnation == own.identity.incarnation
+            {
+                return .found(entry)
+            }
+        }
+        let working = Self.workingClusters(in: acceptable)
+        if working.count == 1 { return join(working[0], acceptable) }
+        if working.count > 1 {
+            let ids = working.map(\.description).joined(separator: " and ")
+            return .wait(
+                "the declared nodes belong to clusters \(ids); correct the list, or choose with --expect-cluster")
+        }
+        if let report = acceptable.first {
+            return .wait(
+                "this node is empty, and waits for a leader of cluster \(report.cluster), to which \(report.peerAddress) "
+                    + "belongs; \(Self.restoreAdvice)")
+        }
+        if let expectedCluster {
+            return .wait(
+                "this node is empty, no node of cluster \(expectedCluster) answers, and --expect-cluster forbids a "
+                    + "bootstrap; \(Self.restoreAdvice)")
+        }
+        return decideBootstrap()
+    }
+
+    private func decideBootstrap() -> Decision {
+        guard let id = declaration.list.founderID(of: own.peerAddress) else {
+            return .wait("\(own.peerAddress) is not in this node's list, and no cluster has declared it")
+        }
+        var obstacles: [String] = []
+        var isConfirmed = true
+        for name in declaration.list.names where name != own.peerAddress {
+            guard let contact = discovery.contact(named: name), let answered = contact.answered else {
+                #if PLANTED_BUGS
+                if planted(.bootstrapWithoutUnreachable) { continue }
+                #endif
+                obstacles.append(discovery.describeSilence(of: name))
+                continue
+            }
+            if contact.report.declared != declaration.list.names {
+                obstacles.append("\(name) has another list")
+            } else if !contact.report.mayBootstrap {
+                obstacles.append("\(name) knows or expects an existing cluster")
+            } else if contact.report.identity.node != declaration.list.founderID(of: name)
+                || now - answered.sentAt > Self.maxConfirmationAge
+            {
+                isConfirmed = false
+            }
+        }
+        guard obstacles.isEmpty else {
+            return .wait("a new cluster needs every declared node empty: \(obstacles.joined(separator: ", "))")
+        }
+        // The list has changed since the directory was created.
+        guard id == own.identity.node else {
+            let identity = NodeIdentity(node: id, incarnation: own.process)
+            return .startOver(NextDirectory(identity: identity, cluster: .uninitialized, keepsCurrent: false))
+        }
+        return isConfirmed ? .bootstrap : .wait("a new cluster begins once all declared nodes have confirmed it")
+    }
+
+    // MARK: Directories with data
+
+    private func decideWithData() -> Decision {
+        let reports = clusterReports
+        let mayFollowRestore = leaderless >= AutomationTimes.restoreDelay
+        let related = reports.filter {
+            $0.cluster == own.cluster || $0.membership?.predecessor == own.cluster && mayFollowRestore && isExpected($0)
+        }
+        let working = Self.workingClusters(in: related)
+        if working.count == 1, working[0] != own.cluster { return join(working[0], related) }
+        guard isRemoved(by: related) else { return .stay }
+        guard working == [own.cluster] else {
+            return .wait("this node was removed from cluster \(own.cluster), and reaches no node of it with a leader")
+        }
+        return join(own.cluster, related)
+    }
+
+    /// Whether a committed membership proves that this directory was removed. IDs are never reused, so that is final.
+    private func isRemoved(by reports: [NodeReport]) -> Bool {
+        let id = own.identity.node
+        func proves(_ report: NodeReport) -> Bool {
+            guard report.cluster == own.cluster, let membership = report.membership else { return false }
+            #if PLANTED_BUGS
+            if planted(.laggingMembershipProvesRemoval) { return membership.member(id) == nil }
+            #endif
+            return id <= membership.highestID && membership.member(id) == nil
+        }
+        // No other node can make a member give up its directory while a leader replicates to it.
+        return proves(own) || !own.hasLeader && reports.contains(where: proves)
+    }
+
+    // MARK: Joining
+
+    private func isExpected(_ report: NodeReport) -> Bool {
+        guard let expectedCluster else { return true }
+        return report.cluster == expectedCluster || report.membership?.predecessor == expectedCluster
+    }
+
+    /// The clusters with a leader. A restored one does not count while its predecessor works: that restore was a mistake.
+    private static func workingClusters(in reports: [NodeReport]) -> [ClusterID] {
+        let working = reports.filter(\.hasLeader)
+        var clusters: [ClusterID] = []
+        for report in working where !clusters.contains(report.cluster) {
+            guard let membership = report.membership, !working.contains(where: { $0.cluster == membership.predecessor })
+            else { continue }
+            clusters.append(report.cluster)
+        }
+        return clusters
+    }
+
+    /// Applies to a cluster, until one of its committed memberships contains the next directory.
+    private func join(_ cluster: ClusterID, _ reports: [NodeReport]) -> Decision {
+        for report in reports where report.cluster == cluster {
+            guard let member = report.membership?.members.first(where: { $0.incarnation == own.process }) else {
+                continue
+            }
+            let identity = NodeIdentity(node: member.id, incarnation: member.incarnation)
+            return .startOver(
+                NextDirectory(identity: identity, cluster: cluster, keepsCurrent: own.cluster != .uninitialized))
+        }
+        return .apply(to: cluster)
+    }
+}

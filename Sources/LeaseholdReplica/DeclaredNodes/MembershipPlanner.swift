@@ -1,0 +1,197 @@
+internal import LeaseholdBase
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+internal import Raft
+
+/// For how long a leader has seen each member silent, and each one caught up. A new leader begins at zero.
+struct MemberTimers: Sendable {
+    struct Timer: Sendable {
+        let id: NodeID
+        var lastContactAt: MonotonicTime?
+        var silent = Nanoseconds.zero
+        var caughtUp = Nanoseconds.zero
+    }
+
+    /// The most that one sample adds. A leader that was paused has observed nothing.
+    private static let maxStep = Nanoseconds.seconds(1)
+
+    private var term = Term.zero
+    private var sampledAt = MonotonicTime.zero
+    private var timers: [Timer] = []
+
+    /// The timer of a member. That of the leader itself is zero.
+    subscript(id: NodeID) -> Timer { timers.first { $0.id == id } ?? Timer(id: id) }
+
+    mutating func sample(_ peers: [PeerProgress], in term: Term, now: MonotonicTime) {
+        if term != self.term { (self.term, timers) = (term, []) }
+        let step = min(now - sampledAt, Self.maxStep)
+        sampledAt = now
+        timers = peers.map { peer in
+            guard var timer = timers.first(where: { $0.id == peer.id }) else {
+                return Timer(id: peer.id, lastContactAt: peer.lastContactAt)
+            }
+            timer.silent = peer.lastContactAt == timer.lastContactAt ? timer.silent + step : .zero
+            timer.caughtUp = peer.isCaughtUp ? timer.caughtUp + step : .zero
+            timer.lastContactAt = peer.lastContactAt
+            return timer
+        }
+    }
+}
+
+/// Decides a leader's next step towards a membership whose voters are the declared nodes.
+///
+/// Adding a learner changes no quorum, so the leader's own list suffices. Removing a member needs the lists of the
+/// others too. Otherwise leaders with different lists would remove and add the same nodes without end.
+struct MembershipPlanner {
+    /// One thing that differs from the list.
+    enum Step: Hashable {
+        /// A change that can be made now, and why.
+        case change(MembershipChange, reason: String)
+        /// A change that follows after a fixed time.
+        case later(String)
+        /// A change that needs another node or an operator.
+        case blocked(String)
+    }
+
+    /// The fewest voters that a removal leaves.
+    static let minVoters = 3
+
+    let list: NodeList
+    /// The leader's own report.
+    let own: NodeReport
+    /// Committed, and not joint.
+    let membership: Membership
+    let timers: MemberTimers
+    let discovery: Discovery
+    /// A member that has been silent for this long is unreachable.
+    let maxSilence: Nanoseconds
+    let now: MonotonicTime
+
+    /// Everything that differs from the list, the most urgent first.
+    var steps: [Step] {
+        let learners = membership.members.filter { !membership.isVoter($0.id) && isDeclared($0) }
+        return learners.map(step(forLearner:)) + list.names.compactMap(step(forName:)) + [removal].compactMap(\.self)
+    }
+
+    /// The newest report from a member's directory.
+    private func report(of member: Member) -> NodeReport? {
+        ([own] + discovery.contacts.map(\.report)).first {
+            $0.cluster == own.cluster && $0.identity == NodeIdentity(node: member.id, incarnation: member.incarnation)
+        }
+    }
+
+    /// A member that was renamed counts by its new name, which the membership is about to get.
+    private func isDeclared(_ member: Member) -> Bool {
+        list.contains(member.peerAddress) || report(of: member).map { list.contains($0.peerAddress) } ?? false
+    }
+
+    /// Whether a member may be replaced: neither consensus nor discovery has heard from its directory.
+    private func isGone(_ id: NodeID) -> Bool {
+        #if PLANTED_BUGS
+        if planted(.liveMemberReplaced) { return true }
+        #endif
+        return timers[id].silent >= AutomationTimes.replacementDelay && membership.member(id).flatMap(report) == nil
+    }
+
+    private func describe(_ member: Member) -> String { "node \(member.id) at \(member.peerAddress)" }
+
+    // MARK: Learners
+
+    private func step(forLearner learner: Member) -> Step {
+        let (delay, silence) = (AutomationTimes.promotionDelay, AutomationTimes.replacementDelay)
+        if let other = discovery.contact(named: learner.peerAddress)?.report, other.process != learner.incarnation,
+            other.identity.incarnation != learner.incarnation
+        {
+            let reason = "another data directory answers for \(describe(learner))"
+            guard isGone(learner.id) else { return .later("\(reason), which is removed after \(silence) of silence") }
+            return .change(.remove(learner.id), reason: "\(reason), which has been silent for \(silence)")
+        }
+        guard timers[learner.id].silent < maxSilence else { return .blocked("\(describe(learner)) does not answer") }
+        guard timers[learner.id].caughtUp >= delay, report(of: learner)?.stopStage ?? .running == .running else {
+            return .later("\(describe(learner)) votes once it has been caught up for \(delay)")
+        }
+        guard let voter = membership.voter(sharingAddressWith: learner) else {
+            return .change(.promote(learner.id), reason: "\(describe(learner)) has been caught up for \(delay)")
+        }
+        if isGone(voter) {
+            return .change(
+                .replace(voter, with: learner.id),
+                reason: "\(describe(learner)) has the name of node \(voter), which has been silent for \(silence)")
+        }
+        guard timers[voter].silent >= maxSilence else {
+            return .blocked("\(describe(learner)) has the name of node \(voter), which is alive; stop one of them")
+        }
+        return .later("\(describe(learner)) replaces node \(voter) once that has been silent for \(silence)")
+    }
+
+    // MARK: New members
+
+    private func step(forName name: String) -> Step? {
+        let members = membership.members.filter { $0.peerAddress == name }
+        guard name != own.peerAddress, members.allSatisfy({ membership.isVoter($0.id) }) else { return nil }
+        guard let report = discovery.contact(named: name)?.report else {
+            return members.isEmpty
+                ? .blocked("a declared node is no member: \(discovery.describeSilence(of: name))") : nil
+        }
+        if report.cluster == own.cluster, membership.member(report.identity.node) != nil { return nil }
+        guard report.application == own.cluster else {
+            if report.cluster == .uninitialized || report.cluster == own.cluster {
+                return .blocked("\(name) does not ask to join; its log says why")
+            }
+            guard report.cluster == membership.predecessor else {
+                return .blocked("\(name) has the data of another cluster, \(report.cluster); empty its data directory")
+            }
+            return report.hasLeader
+                ? .blocked("\(name) stays in cluster \(report.cluster), which still works although it was restored")
+                : .later("\(name) follows the restore once it has had no leader for \(AutomationTimes.restoreDelay)")
+        }
+        let member = Member(
+            id: membership.highestID.next, peerAddress: name, clientAddress: report.clientAddress,
+            incarnation: report.process)
+        if let conflict = own.levels.conflict(with: report.levels.supported, of: member.id) {
+            return .blocked("\(name) cannot join: \(conflict)")
+        }
+        return .change(.addLearner(member), reason: "it is declared, and asks to join")
+    }
+
+    // MARK: Removal
+
+    /// Whether a node has completed a round trip recently. A message alone may have been on its way for long.
+    private func hasAnswered(_ report: NodeReport) -> Bool {
+        report.process == own.process
+            || discovery.contact(named: report.peerAddress)?.answered.map { now - $0.sentAt < maxSilence } ?? false
+    }
+
+    /// Removes all undeclared members in one step.
+    private var removal: Step? {
+        let undeclared = membership.members.filter { !isDeclared($0) }
+        guard !undeclared.isEmpty else { return nil }
+        let subject = "removing \(undeclared.map(describe).joined(separator: ", "))"
+        let remaining = membership.members.filter { membership.isVoter($0.id) && isDeclared($0) }
+        guard remaining.count >= Self.minVoters else {
+            return .blocked("\(subject) would leave fewer than \(Self.minVoters) voters")
+        }
+        var agreeing = 0
+        for voter in remaining {
+            let (report, isReachable) = (report(of: voter), timers[voter.id].silent < maxSilence)
+            guard isReachable || report != nil else { continue }
+            #if PLANTED_BUGS
+            if planted(.removalByOwnList) { agreeing += 1; continue }
+            #endif
+            guard let report, report.declared == list.names else {
+                return .blocked("\(subject) waits until \(describe(voter)) reports the same list")
+            }
+            // A voter that is stopping may have decided by the current membership that its exit is safe.
+            if isReachable, report.stopStage == .running, hasAnswered(report) { agreeing += 1 }
+        }
+        #if PLANTED_BUGS
+        if planted(.removalWithoutMajority) { agreeing = remaining.count }
+        #endif
+        guard agreeing > remaining.count / 2 else {
+            return .blocked("\(subject) waits until a majority of the remaining voters is running")
+        }
+        return .change(
+            .reconfigure(promote: [], remove: undeclared.map(\.id)),
+            reason: "the list no longer has \(undeclared.map(\.peerAddress).joined(separator: ", "))")
+    }
+}

@@ -1,0 +1,132 @@
+package import CommandLineToolkit
+internal import LeaseholdBase
+package import LeaseholdReplica
+internal import LeaseholdServer
+internal import LeaseholdSystem
+
+/// A name in `--nodes`: `HOST` or `HOST:PORT`, with the port for clients. The other ports follow from it.
+package struct NodeName: Hashable, Sendable, CustomStringConvertible {
+    package let host: String
+    package let port: UInt16
+
+    private static let defaultPort: UInt16 = 7_401
+    private static let peerOffset: UInt16 = 100
+    private static let httpOffset: UInt16 = 200
+    /// With brackets and a port, an address has at most 255 bytes.
+    private static let maxHostBytes = 247
+
+    package init(_ text: String, flag: String) throws(CommandError) {
+        let text = text.asciiLowercased
+        guard let endpoint = Endpoint(text) ?? Endpoint("\(text):\(Self.defaultPort)"), endpoint.isAdvertisable,
+            case .internet(let host, let port) = endpoint, port <= UInt16.max - Self.httpOffset,
+            host.utf8.count <= Self.maxHostBytes, host.isAlphanumeric(or: ".-_:"), UInt32(host) == nil
+        else {
+            throw CommandError(
+                .usage, "--\(flag) takes names such as a.example, 10.0.0.1 or [fd00::1]:7401, not '\(text)'")
+        }
+        (self.host, self.port) = (host, port)
+    }
+
+    package var description: String { port == Self.defaultPort && !host.contains(":") ? host : address(host) }
+
+    package var node: DeclaredNode {
+        DeclaredNode(peerAddress: address(host, offset: Self.peerOffset), clientAddress: address(host))
+    }
+
+    private func address(_ host: String, offset: UInt16 = 0) -> String {
+        Endpoint.internet(host: host, port: port + offset).description
+    }
+
+    private var isNumeric: Bool { host.contains(":") || host.utf8.allSatisfy { $0.isDigit || $0 == UInt8(ascii: ".") } }
+
+    /// The default listen addresses. A host name is not resolved, because Debian maps a machine's own to loopback.
+    package var listenAddresses: [(flag: String, address: String)] {
+        let isLoopback = ["localhost", "::1"].contains(host) || isNumeric && host.hasPrefix("127.")
+        let listen = isLoopback ? host : host.contains(":") ? "::" : "0.0.0.0"
+        return [("client", 0), ("peer", Self.peerOffset), ("http", Self.httpOffset)].map {
+            ("listen-\($0)", address(listen, offset: $1))
+        }
+    }
+
+    /// Parses the value of `--nodes`.
+    package static func parseList(_ text: String) throws(CommandError) -> (names: [NodeName], list: NodeList) {
+        var names: [NodeName] = []
+        for part in text.replacingEach(" ", with: "").split(at: ",", omittingEmptySubsequences: false) {
+            names.append(try NodeName(part, flag: "nodes"))
+        }
+        guard let list = NodeList(names.map(\.node)) else {
+            throw CommandError(.usage, "--nodes takes 1 to \(NodeList.maxCount) different names")
+        }
+        return (names, list)
+    }
+
+    /// The name of this machine in a list. A host name without a domain matches a name with any domain.
+    /// - Parameter hasAddress: Whether an IP address belongs to this machine.
+    package static func own(
+        among names: [NodeName], hostName: String, hasAddress: (String) -> Bool
+    ) throws(CommandError) -> NodeName {
+        let machine = hostName.asciiLowercased
+        let exact = names.filter { $0.isNumeric ? hasAddress($0.host) : $0.host == machine || $0.host == "localhost" }
+        let short = names.filter { $0.host.hasPrefix(machine + ".") || machine.hasPrefix($0.host + ".") }
+        let found = exact.isEmpty ? short : exact
+        guard found.count == 1 else {
+            let problem = found.isEmpty ? "no name in --nodes matches" : "several names in --nodes match"
+            throw CommandError(.usage, "\(problem) this machine, \(hostName); give this node's name with --node-name")
+        }
+        return found[0]
+    }
+}
+
+extension Flag {
+    static let nodes = Flag.value("nodes", "A,B,C", "the names of all nodes; the cluster then manages its members")
+    static let nodeName = Flag.value("node-name", "NAME", "with --nodes: this node's name (default: the machine's)")
+}
+
+extension Arguments {
+    /// Reads `--nodes` and `--node-name`, and sets the flags that have defaults with them. Nil without `--nodes`.
+    mutating func takeDeclaration() throws(CommandError) -> Declaration? {
+        guard let nodes = text(Flag.nodes.name) else {
+            for flag in [Flag.nodeName.name, "stop-wait"] where text(flag) != nil {
+                throw CommandError(.usage, "--\(flag) needs --nodes")
+            }
+            return nil
+        }
+        for flag in ["id", "cluster", "join", "advertise-client", "advertise-peer"] where text(flag) != nil {
+            throw CommandError(
+                .usage, "--\(flag) is for nodes with explicit IDs; with --nodes, the cluster assigns them")
+        }
+        let (names, list) = try NodeName.parseList(nodes)
+        let own =
+            if let name = text(Flag.nodeName.name) { try NodeName(name, flag: Flag.nodeName.name) } else {
+                try NodeName.own(among: names, hostName: CurrentProcess.hostName) { host in
+                    (try? Listener(at: .internet(host: host, port: 0)).endpoint) != nil
+                }
+            }
+        for (flag, value) in own.listenAddresses + [("data", "/var/lib/leasehold")] where text(flag) == nil {
+            setText(flag, to: value)
+        }
+        var declaration = Declaration(own: own.node, list: list)
+        declaration.stopWait = try duration("stop-wait") ?? .zero
+        guard declaration.stopWait <= .seconds(3_600) else { throw CommandError(.usage, "--stop-wait takes up to 1h") }
+        return declaration
+    }
+
+    /// Reads the list from the configuration file. Nil unless the list comes from there.
+    var nodeListReader: (@Sendable () -> NodeListWatch.Reading)? {
+        func variable(_ flag: Flag) -> String? {
+            CurrentProcess.environment(flag.variable).flatMap { $0.isEmpty ? nil : $0 }
+        }
+        let words = CurrentProcess.arguments.map { String(decoding: $0, as: UTF8.self).prefix(before: "=") }
+        guard let path = text(Flag.config.name) ?? variable(.config), variable(.nodes) == nil,
+            !words.contains("--nodes")
+        else { return nil }
+        return {
+            do throws(CommandError) {
+                guard let text = try ConfiguredFlags.value(of: .nodes, inFile: path, Subcommand.serve.flags) else {
+                    return .invalid("\(path) no longer sets nodes")
+                }
+                return .list(try NodeName.parseList(text).list)
+            } catch { return .invalid(error.message) }
+        }
+    }
+}

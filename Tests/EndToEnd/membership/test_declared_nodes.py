@@ -1,0 +1,192 @@
+"""`serve --nodes`: the cluster makes its members match the list."""
+
+import json
+import os
+import signal
+
+import pytest
+
+from harness import processes
+from harness.declared import DeclaredCluster
+from harness.timing import boot_time
+
+
+@pytest.fixture
+def declared(stage):
+    return DeclaredCluster(stage)
+
+
+def ids(report):
+    return [node["id"] for node in report["nodes"]]
+
+
+def test_bootstrap_waits_for_all_nodes_and_equal_lists(declared):
+    first, second, third = declared.declared
+    first.start()
+    second.start()
+    first.await_log(f"{third.peer_address} does not answer")
+    # With this list, the third machine would be node 2.
+    third.declare(2, 3, 4)
+    third.start()
+    first.await_log(f"{third.peer_address} has another list")
+    assert not any(" bootstrapped " in node.said() for node in declared.running)
+    third.declare(1, 2, 3)
+    assert ids(declared.settle()) == [1, 2, 3]
+    assert "3 nodes declared, 3 voters; tolerates 1 failure\nautomation idle" in declared.line.table("status")
+
+
+def test_cluster_grows_shrinks_and_takes_back_removed_nodes(declared):
+    audit = f"{declared.directory}/audit.jsonl"
+    declared.nodes[1].start(audit=audit)
+    declared.start()
+    holder = declared.hold("db/writer")
+    declared.declare(1, 2, 3, 4, 5)
+    assert ids(declared.start()) == [1, 2, 3, 4, 5]
+
+    declared.declare(1, 2, 3)
+    assert ids(declared.settle()) == [1, 2, 3]
+    assert not os.path.exists(f"{declared.nodes[4].data}/previous"), "a node that is not declared has touched its data"
+
+    declared.declare(1, 2, 3, 4, 5)
+    assert ids(declared.settle()) == [1, 2, 3, 6, 7]
+    declared.line.table("journal", "inspect", f"{declared.nodes[4].data}/previous")
+    assert holder.poll() is None, "the lease was lost"
+    with open(audit, encoding="utf-8") as file:
+        events = [line["event"] for line in map(json.loads, file) if line.get("principal") == "automation"]
+    assert [events.count(name) for name in ("add_member", "promote_member")] == [4, 4]
+
+
+def test_node_that_lost_its_disk_replaces_itself(declared):
+    declared.start()
+    holder = declared.hold("db/writer")
+    node = declared.nodes[3]
+    node.lose_disk()
+    lost_at = boot_time()
+    node.start()
+    declared.await_automation("working", "node 4 at")
+    report = declared.report()
+    assert [member["role"] for member in report["nodes"][2:]] == ["unreachable", "learner"]
+    assert report["failures_tolerated"] == 0
+    declared.line.failure(69, "not_ready", "health", node.client_address, "--ready")
+    assert ids(declared.settle()) == [1, 2, 4]
+    assert boot_time() - lost_at >= 29, "the voter was replaced before 30 s of silence"
+    assert holder.poll() is None, "the lease was lost"
+
+
+def test_paused_automation_and_manual_changes(declared):
+    declared.start()
+    status, _, warning = declared.line.run("member", "remove", "3")
+    assert status == 0 and "is still in --nodes, so the automation adds it again" in warning
+    declared.nodes[3].await_log(" directory_replaced ")
+
+    declared.line.value(None, "settings", "set", "automation", "0")
+    declared.declare(1, 2, 3, 4)
+    declared.nodes[4].start()
+    declared.await_automation("paused", "next is adding node 5")
+    assert ids(declared.report()) == [1, 2, 4]
+    declared.line.value(None, "settings", "set", "automation", "1")
+    declared.nodes[4].await_log(" directory_replaced ")
+
+
+def test_invalid_list_in_the_file_changes_nothing(declared):
+    declared.start()
+    node = declared.nodes[1]
+    with open(node.config, "w", encoding="utf-8") as file:
+        file.write("nodes = a,a\n")
+    node.await_log(" nodes_rejected ")
+    declared.settle()
+
+
+def test_voter_keeps_serving_until_its_exit_is_safe(declared):
+    declared.start(stop_wait="10m")
+    first, second, third = declared.declared
+    third.kill()
+    first.process.send_signal(signal.SIGTERM)
+    first.await_log(" stop_waiting ")
+    declared.line.value(None, "acquire", "db/a")
+    assert first.is_running
+    third.start()
+    assert first.exit_within(30) == 0
+    assert " stop_unsafe " not in first.said()
+    # The last majority waits for its whole time, unless a second signal arrives.
+    second.process.send_signal(signal.SIGTERM)
+    second.await_log(" stop_waiting ")
+    second.process.send_signal(signal.SIGTERM)
+    assert second.exit_within(30) == 0
+
+
+def restore(declared, node, backup, *flags):
+    return declared.line.value(
+        None, "snapshot", "restore", backup, "--config", node.config, "--no-quarantine", *flags, seconds=60
+    )
+
+
+def save_and_lose_two_disks(declared):
+    """Returns the backup, a token of the old cluster, and its ID. The empty nodes expect that cluster."""
+    old = declared.start()["cluster"]
+    token = int(declared.line.value(None, "acquire", "db/a", "--ttl", "1s")["token"])
+    backup = f"{declared.directory}/backup"
+    declared.line.value(None, "snapshot", "save", backup)
+    for node in declared.declared[1:]:
+        node.lose_disk()
+    for node in declared.declared[1:]:
+        node.start(expect_cluster=old)
+    declared.nodes[2].await_log("operate/backup-and-restore.md")
+    assert declared.line.run("acquire", "db/b", "--timeout", "1s")[0] != 0, "a lease was granted without a majority"
+    return backup, token, old
+
+
+def test_restore_on_the_running_survivor(declared):
+    _, token, old = save_and_lose_two_disks(declared)
+    survivor, backup = declared.nodes[1], f"{declared.directory}/newest"
+    declared.line.value(None, "snapshot", "save", backup, "--data", survivor.data, "--running", "--uncommitted")
+    del declared.line.environment["LEASE_TLS"]
+    restored = restore(declared, survivor, backup, "--force")
+    declared.declare(1, 2, 3)
+    assert declared.settle()["cluster"] == restored["cluster"] != old
+    assert int(declared.line.value(None, "acquire", "db/b")["token"]) > token
+    assert os.path.exists(f"{survivor.data}/previous/identity")
+
+
+@pytest.mark.nightly
+def test_survivor_follows_a_restore_after_30_s_without_a_leader(declared):
+    backup, _, _ = save_and_lose_two_disks(declared)
+    survivor = declared.nodes[1]
+    survivor.kill()
+    survivor.start()
+    started_at = boot_time()
+    restored = restore(declared, declared.nodes[2], backup)
+    survivor.await_log(" starting_over ", seconds=90)
+    assert boot_time() - started_at >= 29
+    assert declared.settle()["cluster"] == restored["cluster"]
+
+
+@pytest.mark.nightly
+def test_restore_by_mistake_does_not_end_a_working_cluster(declared):
+    old = declared.start()["cluster"]
+    backup, node = f"{declared.directory}/backup", declared.nodes[3]
+    declared.line.value(None, "snapshot", "save", backup)
+    refusal = declared.line.failure(64, "usage", "snapshot", "restore", backup, "--config", node.config)
+    assert "has a leader" in refusal["message"]
+    declared.line.environment["LEASE_ENDPOINTS"] = ",".join(declared.addresses[:2])
+    holder = declared.hold("db/writer")
+    restore(declared, node, backup, "--force")
+    node.await_log("which still works although it was restored")
+    with pytest.raises(AssertionError):
+        declared.nodes[1].await_log(" starting_over ", seconds=40)
+    assert holder.poll() is None, "the lease was lost"
+    # Emptying its directory takes the node back.
+    node.lose_disk()
+    node.start()
+    assert declared.settle()["cluster"] == old
+
+
+def test_name_and_ports_have_defaults(stage):
+    cluster = DeclaredCluster(stage)
+    node = cluster.nodes[1]
+    with open(node.log, "wb") as log:
+        process = processes.start([stage.binary, "serve", "--nodes", node.client_address, "--data", node.data], stderr=log)
+    node.process = process
+    node.await_log(" bootstrapped ")
+    status, output, _ = processes.run(["curl", "-sf", f"http://{node.http_address}/livez"], 30)
+    assert status == 0, output

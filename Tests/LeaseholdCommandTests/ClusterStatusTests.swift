@@ -35,8 +35,8 @@ struct ClusterStatusTests {
         let cluster = try #require(ClusterStatus([Self.status(2, .leader), Self.status(1, .follower, commit: 39)]))
         #expect(
             cluster.json.text == """
-                {"cluster": "00000000000000010000000000000002", "quorum": true, "leader": 2, "level_available": null, \
-                "nodes": [\
+                {"cluster": "00000000000000010000000000000002", "quorum": true, "leader": 2, "voters": 3, \
+                "failures_tolerated": 0, "declared": null, "automation": null, "level_available": null, "nodes": [\
                 {"id": 1, "role": "follower", "term": 7, "leader": 2, "last": 42, "commit": 39, "applied": 39, \
                 "pid": 4711, "client_address": "127.0.0.1:7401", "peer_address": "127.0.0.1:7501", \
                 "digest": "00000000000000ab00000000000000cd", "clock": "normal", \

@@ -122,7 +122,7 @@ extension APIRoute {
     /// The keys of objects in a response. A key has the same meaning everywhere.
     package static let nestedKeys: [(key: String, keys: String)] = [
         ("holders", "claim token holder value remaining_ms"), ("members", "claim token holder value remaining_ms"),
-        ("record", recordKeys), ("records", recordKeys),
+        ("record", recordKeys), ("records", recordKeys), ("automation", "state message"),
         ("leases", leaseKeys), ("last_success", "holder token claim granted_at_ms ended_at_ms remaining_ms"),
         (
             "tenures",
@@ -139,7 +139,7 @@ extension APIRoute {
     private static let numbers = [
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
         "plaintext_connections", "capacity", "waiter_count", "index", "bytes", "valid_ms_from_request",
-        "level_available",
+        "level_available", "voters", "failures_tolerated", "declared",
     ]
     private static let booleans = [
         "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon",
@@ -161,7 +161,7 @@ extension APIRoute {
         if let nested = nestedKeys.first(where: { $0.key == key }) {
             let object = objectSchema(nested.keys)
             // The only objects that are not in a list.
-            if key == "last_success" || key == "record" {
+            if key == "last_success" || key == "record" || key == "automation" {
                 return .object([("anyOf", .array([object, .object([("type", .string("null"))])]))])
             }
             return .object([("type", .string("array")), ("items", object)])

@@ -158,7 +158,9 @@ package struct APIRoute: Sendable {
         APIRoute(.delete, prefix + "records/", .deleteRecord, "Delete a record", recordWrite, result: "name version"),
         APIRoute(
             .get, prefix + "status", .status, "Read the status of all nodes",
-            result: "cluster quorum leader level_available nodes quarantine_ms"),
+            result:
+                "cluster quorum leader voters failures_tolerated declared automation level_available nodes quarantine_ms"
+        ),
         APIRoute(
             .get, prefix + "cluster", .cluster, "Read the cluster ID and the log time, for a first request ID",
             result: "cluster log_time"),

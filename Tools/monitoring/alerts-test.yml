@@ -117,3 +117,49 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="LeaseholdBackupFails", alertstate="firing"})
         eval_time: 35m
         exp_samples: [{labels: '{instance="2"}', value: 1}]
+  - interval: 1m
+    input_series:
+      # A follower is cut off from four connected voters. That does not count.
+      - {series: 'leasehold_raft_is_leader{job="healthy", instance="1"}', values: 1x40}
+      - {series: 'leasehold_nodes_declared{job="healthy", instance="1"}', values: 4x40}
+      - {series: 'leasehold_failures_tolerated{job="healthy", instance="1"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="healthy", instance="2"}', values: 0x40}
+      - {series: 'leasehold_nodes_declared{job="healthy", instance="2"}', values: 5x40}
+      - {series: 'leasehold_failures_tolerated{job="healthy", instance="2"}', values: 0x40}
+      # Two more nodes are declared, and never vote.
+      - {series: 'leasehold_raft_is_leader{job="growing"}', values: 1x40}
+      - {series: 'leasehold_nodes_declared{job="growing"}', values: 3x19 5x20}
+      - {series: 'leasehold_voters{job="growing"}', values: 3x40}
+      - {series: 'leasehold_failures_tolerated{job="growing"}', values: 1x40}
+      # A cluster with explicit IDs loses a voter.
+      - {series: 'leasehold_raft_is_leader{job="explicit"}', values: 1x40}
+      - {series: 'leasehold_voters{job="explicit"}', values: 3x40}
+      - {series: 'leasehold_failures_tolerated{job="explicit"}', values: 1x19 0x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdLowFailureTolerance, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="LeaseholdLowFailureTolerance", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: '{job="growing"}', value: 1}, {labels: '{job="explicit"}', value: 1}]
+  - interval: 1m
+    input_series:
+      # The first change ends in time. The second outlasts a leader change. Node 3 was removed, and waits.
+      - {series: 'leasehold_automation_pending{job="leasehold", instance="1"}', values: 1x9 0x9 1x20}
+      - {series: 'leasehold_automation_pending{job="leasehold", instance="2"}', values: 1x9 0x9 1x20}
+      - {series: 'leasehold_automation_pending{job="leasehold", instance="3"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x29 0x10}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="2"}', values: 0x29 1x10}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="3"}', values: 0x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdAutomationPending, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdAutomationPending", alertstate="firing"})
+        eval_time: 36m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_automation_paused{job="leasehold"}', values: 0x19 1x70}
+      - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x90}
+    alert_rule_test: [{eval_time: 79m, alertname: LeaseholdAutomationPaused, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdAutomationPaused", alertstate="firing"})
+        eval_time: 85m
+        exp_samples: [{labels: "{}", value: 1}]

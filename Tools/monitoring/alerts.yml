@@ -16,6 +16,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down or stuck."
           description: "Read its log and start it. The next failure can stop the cluster."
+      # The next three use the view of the leader. Without one, LeaseholdNoLeader fires.
+      - alert: LeaseholdLowFailureTolerance
+        expr: >-
+          max by (job) (leasehold_failures_tolerated and leasehold_raft_is_leader == 1)
+          < max by (job) (floor(((leasehold_nodes_declared or leasehold_voters) - 1) / 2) and leasehold_raft_is_leader == 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster tolerates {{ $value }} failures, which is fewer than its size allows."
+          description: "Run leasehold status, and start or reconnect the missing voters. Restart no other node meanwhile."
+      - alert: LeaseholdAutomationPending
+        expr: max by (job) (leasehold_automation_pending and leasehold_raft_is_leader == 1) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The members have differed from the declared nodes for 15 minutes."
+          description: "The line automation of leasehold status says what the leader waits for."
+      - alert: LeaseholdAutomationPaused
+        expr: max by (job) (leasehold_automation_paused and leasehold_raft_is_leader == 1) == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The automation is paused, so a node that loses its disk is not replaced."
+          description: "When the maintenance is over, run leasehold settings set automation 1."
       - alert: LeaseholdNodeBehind
         expr: leasehold_raft_applied_index < on (job) group_left max by (job) (leasehold_raft_commit_index offset 2m)
         for: 2m

@@ -12,13 +12,12 @@ import pytest
 
 from harness import processes
 from harness.access import new_token
-from harness.cluster import Cluster
 from harness.command_line import CommandLine
+from harness.declared import DeclaredCluster
 from harness.gateway import Caller, metrics_of
 from harness.paths import TOP
 from harness.ports import free_base
 from harness.timing import wait_for
-from harness.tls import create
 
 FILES = TOP / "Tools/monitoring"
 PAGE = TOP / "Tools/manual/operate/metrics.md"
@@ -30,10 +29,9 @@ def promtool(*words, text=""):
     assert done.returncode == 0, f"exit status of promtool {words[0]} {words[1]} ({done.stdout}{done.stderr})"
 
 
-def start_cluster(stage, nodes, **options):
-    """Starts a cluster with TLS, as the documentation assumes."""
-    folder = create(stage, "certs")
-    cluster = Cluster(stage, "scraped", nodes, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}", **options)
+def start_cluster(stage, **options):
+    """Starts three declared nodes with TLS, as the documentation assumes."""
+    cluster = DeclaredCluster(stage, machines=3, **options)
     cluster.start()
     return cluster
 
@@ -79,7 +77,7 @@ def cause_decisions(node):
 @pytest.fixture(scope="module")
 def metrics(module_stage):
     """The text of a node's metrics."""
-    cluster = start_cluster(module_stage, 3, backup_dir=f"{module_stage.directory}/backups")
+    cluster = start_cluster(module_stage, backup_dir=f"{module_stage.directory}/backups")
     cause_decisions(cluster.leader())
     text = Caller(cluster.leader().http_address, tls=cluster.identity).get("/metrics")
     cluster.stop()
@@ -116,7 +114,7 @@ def test_alerts_use_only_served_metrics(metrics):
 
 def test_prometheus_fills_every_panel_and_alerts_of_an_outage(stage):
     """Prometheus takes five seconds until its first scrape, so one instance serves both checks."""
-    cluster = start_cluster(stage, 3)
+    cluster = start_cluster(stage)
     query = start_prometheus(cluster)
     cause_decisions(cluster.leader())
     for panel in json.loads((FILES / "dashboard.json").read_text())["panels"]:
@@ -133,7 +131,7 @@ def test_prometheus_fills_every_panel_and_alerts_of_an_outage(stage):
 def test_each_decision_is_counted_once(stage):
     """Followers count nothing, and neither does a node that replays its log."""
     # A new leader would start the deadlines again, and a restarted former leader would have lost its counters.
-    cluster = start_cluster(stage, 3, election_timeout="2s")
+    cluster = start_cluster(stage, election_timeout="2s")
     leader = cluster.leader()
     cause_decisions(leader)
     follower = next(node for node in cluster.running if node is not leader)

@@ -47,11 +47,11 @@ class DeclaredNode(Node):
 
 
 class DeclaredCluster(Cluster):
-    """Five machines, of which the first three are declared."""
+    """Machines, of which the first three are declared."""
 
-    def __init__(self, stage, **options):
+    def __init__(self, stage, machines=5, **options):
         super().__init__(stage, "declared", nodes=0, **options)
-        self.nodes = {number: DeclaredNode(self, number) for number in range(1, 6)}
+        self.nodes = {number: DeclaredNode(self, number) for number in range(1, machines + 1)}
         self.certificates = f"{self.directory}/certs"
         status, _, error = processes.run([self.binary, "cert", "create", self.certificates, "--nodes", self.endpoints], 60)
         assert status == 0, error

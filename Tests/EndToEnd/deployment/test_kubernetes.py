@@ -1,6 +1,7 @@
 """The chart on real Kubernetes. The tests run the commands of the guide, while clients hold leases of 15 s."""
 
 import contextlib
+import itertools
 import os
 import re
 import shlex
@@ -82,8 +83,15 @@ def uids(release):
     return {pod["metadata"]["uid"] for pod in release.pods().values()}
 
 
+def lose_volumes(release, numbers):
+    """Kills these pods, and waits until they run with empty volumes."""
+    release.shell("kubectl delete pvc --wait=false " + " ".join(f"data-leasehold-{n}" for n in numbers))
+    release.shell("kubectl delete pod --grace-period=1 " + " ".join(f"leasehold-{n}" for n in numbers))
+    wait_for(lambda: [pod["status"]["phase"] for pod in release.pods().values()] == ["Running"] * 3, TIMEOUT, "new pods", 2)
+
+
 def test_install_is_the_only_command(prepared):
-    prepared.install("--set backups.enabled=true,backups.every=5s")
+    prepared.install()
     assert prepared.status()["voters"] == 3
     assert "Succeeded" in prepared.follow("helm test")
     assert len({pod["spec"]["nodeName"] for pod in prepared.pods().values()}) == 3
@@ -91,8 +99,7 @@ def test_install_is_the_only_command(prepared):
     with prepared.administrator():
         prepared.follow("export LEASE_")
         assert "\nleasehold_voters 3\n" in prepared.follow("cert client certs prometheus")
-    wait_for(lambda: "/backups/" in prepared.run(prepared.text("backup_saved"))[1], TIMEOUT, "a scheduled backup", 2)
-    assert "key_readable" not in prepared.shell("kubectl logs leasehold-0")
+    assert not re.findall("key_readable|certificate_lacks_host", prepared.shell("kubectl logs leasehold-0"))
 
 
 def test_manifests_install_a_cluster(prepared):
@@ -202,19 +209,44 @@ def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holder
         release.follow("snapshot save leases.snapshot")
     holders.check()
 
-    release.shell("kubectl delete pvc --wait=false " + " ".join(f"data-leasehold-{n}" for n in lost))
-    release.shell("kubectl delete pod --grace-period=1 " + " ".join(f"leasehold-{n}" for n in lost))
-    wait_for(lambda: [pod["status"]["phase"] for pod in release.pods().values()] == ["Running"] * 3, TIMEOUT, "new pods", 2)
+    lose_volumes(release, lost)
     # The Service leads to no pod now. A minute is longer than the DNS cache, and than any wait of the automation.
-    endpoints = ",".join(f"{pod['status']['podIP']}:7401" for pod in release.pods().values())
+    endpoints = itertools.cycle([f"{pod['status']['podIP']}:7401" for pod in release.pods().values()])
     end = time.monotonic() + 60
     while time.monotonic() < end:
-        assert holders.run(f"acquire during --ttl 5s --endpoints {endpoints}")[0] == 69
+        status, _, error = holders.run(f"acquire during --ttl 5s --timeout 5s --endpoints {next(endpoints)}")
+        assert status == 69, error
     assert release.ready_pods() == []
     assert holders.losses(), "the check of the other tests notices no loss"
 
     commands = release.text("snapshot restore", {"--quarantine 2m": "--quarantine 15s"})
     assert len(re.findall(r"^\S", commands, re.MULTILINE)) <= 3
+    if 0 in lost:
+        commands = commands.split("\n", 1)[1].replace("last.snapshot", "leases.snapshot")
     release.shell(commands)
     assert release.wait_until_settled(3)["cluster"] != old
     holders.wait_for_tokens(above=max(holders.tokens))
+
+
+def test_scheduled_backup_is_restored_from_its_volume(prepared):
+    def backups():
+        return re.findall(r"/backups/\S+", prepared.run(prepared.text("backup_saved"))[1])
+
+    prepared.install("--set backups.enabled=true,backups.every=5s,backups.keep=1000")
+    holders, old = Holders(prepared), prepared.status()["cluster"]
+    path = wait_for(backups, TIMEOUT, "a scheduled backup", 2)[-1]
+    lose_volumes(prepared, (1, 2))
+    wait_for(lambda: not prepared.ready_pods(), TIMEOUT, "the loss of the majority", 2)
+    commands = prepared.text("snapshot restore", {"- --quarantine 2m < last.snapshot": f"{path} --quarantine 15s"})
+    prepared.shell(commands.split("\n", 1)[1])
+    assert prepared.wait_until_settled(3)["cluster"] != old
+    holders.wait_for_tokens(above=max(holders.tokens))
+
+
+def test_reinstallation_finds_the_cluster_in_the_volumes(release):
+    before = release.status()
+    release.shell("helm uninstall leasehold")
+    wait_for(lambda: not release.pods(), TIMEOUT, "the end of the pods", 5)
+    release.install()
+    after = release.wait_until_settled(3)
+    assert (after["cluster"], identities(after)) == (before["cluster"], identities(before))

@@ -21,7 +21,7 @@ tls:
     enabled: false
     # The name and kind of an issuer whose CA has the URI leasehold:authority. Default: cert-manager creates such a CA.
     issuerRef: {}
-    # Names for HTTP clients, beside those of the Service.
+    # Names for HTTP clients, beside those of the Service and the pods.
     dnsNames: []
 
 storage:

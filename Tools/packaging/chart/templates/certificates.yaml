@@ -1,5 +1,7 @@
 {{- $name := include "leasehold.name" . }}
 {{- $service := printf "%s.%s.svc" $name .Release.Namespace }}
+{{- $hosts := list "localhost" $name $service (printf "%s.%s" $service .Values.clusterDomain) }}
+{{- $hosts = append $hosts (printf "*.%s" (include "leasehold.domain" .)) }}
 {{- with .Values.tls.certManager }}
 {{- if .enabled }}
 {{- if not .issuerRef }}
@@ -36,7 +38,7 @@ spec:
   secretName: {{ include "leasehold.secretName" $ }}
   commonName: Leasehold node
   uris: ["leasehold:node"]
-  dnsNames: {{ concat (list "localhost" $name $service (printf "%s.%s" $service $.Values.clusterDomain)) .dnsNames | toJson }}
+  dnsNames: {{ concat $hosts .dnsNames | toJson }}
   ipAddresses: [127.0.0.1]
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}

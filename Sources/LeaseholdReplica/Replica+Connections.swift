@@ -162,7 +162,8 @@ extension Replica {
             case (.discoveryLink, .nodeReport): try handleReportResponse(body, on: session.connection, now: now)
             case (.discoveryLink, .connectionError):
                 let refusal = try ConnectionErrorMessage(decoding: body)
-                automation?.value.discovery.recordLoss(of: session.connection, refusal: refusal.message)
+                automation?.value.discovery.recordLoss(
+                    of: session.connection, refusal: "refuses this node: \(refusal.message)")
                 closeConnection(session.connection)
             case (_, .connectionError): closeConnection(session.connection)
             case (.newClient, _), (.newPeer, _):

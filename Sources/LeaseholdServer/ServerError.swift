@@ -42,13 +42,15 @@ package enum ServerError: Error, Sendable, CustomStringConvertible {
         case .directoryReplaced(let message):
             "\(message). The node has stopped, so that no write is lost. Make sure that no other process uses the "
                 + "directory and that nothing deletes files in it, then start the node again. If the directory is gone, "
-                + "add a new member in its place: leasehold serve --join with an empty directory and an ID that was "
-                + "never used before, then leasehold member replace"
+                + "replace the node. \(Self.replacementAdvice)"
         case .journalCorrupt(let message):
-            "\(message). Nothing was changed. Keep the directory, and replace the node by a new member: "
-                + "leasehold serve --join with an empty directory and an ID that was never used before, then leasehold "
-                + "member replace"
+            "\(message). Nothing was changed. Keep the directory elsewhere, and replace the node. \(Self.replacementAdvice)"
         }
+    }
+
+    private static var replacementAdvice: String {
+        "With --nodes, start it with an empty directory. Otherwise use leasehold serve --join with an empty directory and "
+            + "an ID that was never used before, then leasehold member replace"
     }
 }
 

@@ -63,6 +63,14 @@ private func response(_ write: (ResponseHeader, inout [UInt8]) -> Void) -> [UInt
 extension MessageKind {
     static let all = handshakes + requests + responses + pushes + peers
 
+    static var nodeReport: NodeReport {
+        let identity = NodeIdentity(node: member.id, incarnation: member.incarnation)
+        var report = NodeReport(
+            peerAddress: "a:7501", clientAddress: "a:7401", process: Incarnation(9), identity: identity)
+        (report.cluster, report.declared, report.firstEntry) = (cluster, ["a:7501", "b:7501"], [1, 2, 3])
+        report.membership = Membership(clusterID: cluster, members: [member], voters: [member.id], predecessor: cluster)
+        return report
+    }
     static let member = Member(
         id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "[::1]:4", incarnation: Incarnation(77))
     private static let cluster = ClusterID(high: 0xC1, low: 0x05)
@@ -402,6 +410,11 @@ extension MessageKind {
             if case .piece(_, let range) = try SnapshotMessageCodec.decode($0.span.bytes).content {
                 require(range.upperBound <= $0.count, "a piece is part of its message")
             }
+        },
+        MessageKind([nodeReport]) { report in
+            body { report.encodeFrame(into: &$0) }
+        } decode: {
+            try NodeReport(decoding: $0.span.bytes)
         },
         MessageKind([AddressNotice(members: [member])]) { notice in
             body { notice.encodeFrame(into: &$0) }

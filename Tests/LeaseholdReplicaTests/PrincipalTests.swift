@@ -172,7 +172,7 @@ struct PrincipalTests {
             cluster: node.replica.cluster, node: NodeID(2), incarnation: Incarnation(5), peerAddress: "10.0.0.2:4")
         node.replica.learnPeerAddresses([learned], now: node.now)
         #expect(node.replica.peers[NodeID(2)]?.addresses.all == ["b:4", "10.0.0.2:4"])
-        #expect(node.replica.expectedNode(NodeID(2)) == ExpectedNode(id: NodeID(2), peerAddress: "b:4"))
+        #expect(node.replica.expectedNode(.member(NodeID(2))) == ExpectedNode(id: NodeID(2), peerAddress: "b:4"))
     }
 
     // MARK: Forwarded requests

@@ -21,7 +21,7 @@ extension Plan {
             switch profile {
             case .smoke: 8_000
             case .quiet, .http: 60_000
-            case .declared: 120_000
+            case .declared: 90_000
             default: random.chance(1, in: 8) ? random.integer(in: 60_000...180_000) : 60_000
             }
         self.faultDuration = faultDuration ?? drawn

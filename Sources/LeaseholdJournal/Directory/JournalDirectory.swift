@@ -33,15 +33,24 @@ package enum JournalDirectory {
         } catch {
             return nil
         }
-        for segment in try disk.journalFiles().segments {
-            var cursor = try SegmentCursor(segment, on: &disk)
-            if case .batch = try cursor.next(on: &disk) {
-                throw .corrupt(
-                    file: DirectoryIdentity.file, offset: 0,
-                    reason: "the file is missing, but the journal contains data")
-            }
+        guard try !hasBatch(on: &disk) else {
+            throw .corrupt(
+                file: DirectoryIdentity.file, offset: 0, reason: "the file is missing, but the journal contains data")
         }
         return nil
+    }
+
+    private static func hasBatch(on disk: inout some Disk) throws(JournalError) -> Bool {
+        for segment in try disk.journalFiles().segments {
+            var cursor = try SegmentCursor(segment, on: &disk)
+            if case .batch = try cursor.next(on: &disk) { return true }
+        }
+        return false
+    }
+
+    /// Whether a data directory contains a batch or a snapshot, or cannot be read.
+    package static func mayHaveData(on disk: inout some Disk) -> Bool {
+        (try? hasBatch(on: &disk) || !disk.snapshotFiles().isEmpty) ?? true
     }
 
     /// Returns the names of all segments, relative to the data directory.

@@ -19,6 +19,10 @@ extension Replica {
             return refuseConnection(session.connection, .protocolUnsupported, reason)
         }
         let hello = try ClientHello(decoding: body)
+        // This node is about to join some cluster, most likely that of the client.
+        if hello.cluster != .uninitialized, !isInitialized, automation != nil {
+            return refuseConnection(session.connection, .notReady, "this node is empty, and waits to join a cluster")
+        }
         guard hello.cluster == .uninitialized || hello.cluster == cluster else {
             return refuseConnection(session.connection, .wrongCluster, "this node belongs to cluster \(cluster)")
         }

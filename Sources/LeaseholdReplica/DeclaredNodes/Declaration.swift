@@ -77,7 +77,7 @@ package struct NextDirectory: Hashable, Sendable {
     package let identity: NodeIdentity
     /// The cluster that has added the directory as a learner. Uninitialized if a founder only needs another ID.
     package let cluster: ClusterID
-    /// Whether the current directory belongs to a cluster, and is set aside.
+    /// Whether the current directory has a log, and is set aside.
     package let keepsCurrent: Bool
 }
 

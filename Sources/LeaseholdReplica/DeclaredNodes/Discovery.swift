@@ -28,12 +28,12 @@ struct Discovery: Sendable {
         /// Where the node was last seen. Its name may still resolve to an old address.
         var learnedAddress: String?
         var dialsLearnedAddress = false
-        /// Why the other side has refused the last connection.
+        /// Why the last connection was refused, as the rest of a sentence about the node.
         var refusal: String?
     }
 
-    /// The most reports that are kept. Further nodes are ignored.
-    static let maxContacts = Membership.memberLimit + NodeReport.maxDeclaredNodes
+    /// With this many reports, those of further undeclared nodes are ignored.
+    static let maxContacts = Membership.memberLimit
 
     private let lifetime: Nanoseconds
     private var links: [Link] = []
@@ -54,8 +54,7 @@ struct Discovery: Sendable {
 
     /// Why a name has no report, for people.
     func describeSilence(of name: String) -> String {
-        links.first { $0.name == name }?.refusal.map { "\(name) refuses this node (\($0))" }
-            ?? "\(name) does not answer"
+        "\(name) \(links.first { $0.name == name }?.refusal ?? "does not answer")"
     }
 
     // MARK: Links
@@ -148,7 +147,8 @@ struct Discovery: Sendable {
     @discardableResult
     mutating func record(_ report: NodeReport, now: MonotonicTime) -> Int? {
         guard let index = contacts.firstIndex(where: { $0.report.peerAddress == report.peerAddress }) else {
-            guard contacts.count < Self.maxContacts else { return nil }
+            let isDeclared = links.contains { $0.name == report.peerAddress }
+            guard isDeclared || contacts.count < Self.maxContacts else { return nil }
             contacts.append(Contact(report: report, receivedAt: now))
             return contacts.count - 1
         }

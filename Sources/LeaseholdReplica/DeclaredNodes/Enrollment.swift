@@ -35,23 +35,29 @@ struct Enrollment {
     /// How old the responses may be from which a cluster is founded. A directory may be wiped at any time.
     static let maxConfirmationAge = Nanoseconds.seconds(2)
 
+    /// How long a member has to be without a leader before another node can prove its removal. An election is shorter.
+    static let minLeaderless = Nanoseconds.seconds(3)
+
     /// The page for operators whose cluster has lost a majority.
     static let restoreAdvice =
         "if a majority has lost its data, restore a backup (manual: operate/backup-and-restore.md)"
 
     var decision: Decision { own.cluster == .uninitialized ? decideAsEmpty() : decideWithData() }
 
-    /// The reports of nodes that belong to a cluster. Undeclared nodes only count if no declared one does.
+    /// The reports of declared nodes that belong to a cluster. Any other node may be a removed one that is compromised.
     private var clusterReports: [NodeReport] {
-        let all = discovery.contacts.map(\.report).filter { $0.cluster != .uninitialized }
-        let declared = all.filter { declaration.list.contains($0.peerAddress) }
-        return declared.isEmpty ? all : declared
+        discovery.contacts.map(\.report).filter {
+            $0.cluster != .uninitialized && declaration.list.contains($0.peerAddress)
+        }
     }
 
-    /// Whether this node may take part in a bootstrap. It does not while it knows a node with data.
+    /// Any node with data that has this one in its list. It can only prevent a bootstrap.
+    private var nodeWithData: NodeReport? { discovery.contacts.map(\.report).first { $0.cluster != .uninitialized } }
+
+    /// Whether this node may take part in a bootstrap.
     var mayBootstrap: Bool {
         own.cluster == .uninitialized && expectedCluster == nil && declaration.list.contains(own.peerAddress)
-            && clusterReports.isEmpty
+            && nodeWithData == nil
     }
 
     // MARK: Empty directories
@@ -83,6 +89,10 @@ struct Enrollment {
             return .wait(
                 "this node is empty, no node of cluster \(expectedCluster) answers, and --expect-cluster forbids a "
                     + "bootstrap; \(Self.restoreAdvice)")
+        }
+        if let other = nodeWithData {
+            return .wait(
+                "\(other.peerAddress) declares this node for cluster \(other.cluster); add it to this node's list")
         }
         return decideBootstrap()
     }
@@ -150,7 +160,7 @@ struct Enrollment {
             return id <= membership.highestID && membership.member(id) == nil
         }
         // No other node can make a member give up its directory while a leader replicates to it.
-        return proves(own) || !own.hasLeader && reports.contains(where: proves)
+        return proves(own) || !own.hasLeader && leaderless >= Self.minLeaderless && reports.contains(where: proves)
     }
 
     // MARK: Joining
@@ -179,8 +189,8 @@ struct Enrollment {
                 continue
             }
             let identity = NodeIdentity(node: member.id, incarnation: member.incarnation)
-            return .startOver(
-                NextDirectory(identity: identity, cluster: cluster, keepsCurrent: own.cluster != .uninitialized))
+            let hasLog = own.newestMembershipIndex > .zero
+            return .startOver(NextDirectory(identity: identity, cluster: cluster, keepsCurrent: hasLog))
         }
         return .apply(to: cluster)
     }

@@ -73,6 +73,12 @@ struct MembershipPlanner {
         return learners.map(step(forLearner:)) + list.names.compactMap(step(forName:)) + [removal].compactMap(\.self)
     }
 
+    /// Whether the cluster that this one was restored from has a leader. Then the restore was a mistake, and must not
+    /// take that cluster's nodes at their next outage.
+    var isPredecessorAlive: Bool {
+        discovery.contacts.contains { $0.report.cluster == membership.predecessor && $0.report.hasLeader }
+    }
+
     /// The newest report from a member's directory.
     private func report(of member: Member) -> NodeReport? {
         ([own] + discovery.contacts.map(\.report)).first {
@@ -99,8 +105,10 @@ struct MembershipPlanner {
 
     private func step(forLearner learner: Member) -> Step {
         let (delay, silence) = (AutomationTimes.promotionDelay, AutomationTimes.replacementDelay)
-        if let other = discovery.contact(named: learner.peerAddress)?.report, other.process != learner.incarnation,
-            other.identity.incarnation != learner.incarnation
+        // A founder that had missed the first entry may have applied, received the entry after all, and lead now.
+        let other = learner.peerAddress == own.peerAddress ? own : discovery.contact(named: learner.peerAddress)?.report
+        if let other, other.identity.incarnation != learner.incarnation,
+            other.process != learner.incarnation || other.application != own.cluster
         {
             let reason = "another data directory answers for \(describe(learner))"
             guard isGone(learner.id) else { return .later("\(reason), which is removed after \(silence) of silence") }
@@ -133,17 +141,17 @@ struct MembershipPlanner {
             return members.isEmpty
                 ? .blocked("a declared node is no member: \(discovery.describeSilence(of: name))") : nil
         }
-        if report.cluster == own.cluster, membership.member(report.identity.node) != nil { return nil }
+        let known = membership.member(report.identity.node)
+        if report.cluster == own.cluster, known?.incarnation == report.identity.incarnation { return nil }
         guard report.application == own.cluster else {
             if report.cluster == .uninitialized || report.cluster == own.cluster {
                 return .blocked("\(name) does not ask to join; its log says why")
             }
             guard report.cluster == membership.predecessor else {
-                return .blocked("\(name) has the data of another cluster, \(report.cluster); empty its data directory")
+                return .blocked(
+                    "\(name) belongs to another cluster, \(report.cluster); empty the directories of the wrong one")
             }
-            return report.hasLeader
-                ? .blocked("\(name) stays in cluster \(report.cluster), which still works although it was restored")
-                : .later("\(name) follows the restore once it has had no leader for \(AutomationTimes.restoreDelay)")
+            return .later("\(name) follows the restore once it has had no leader for \(AutomationTimes.restoreDelay)")
         }
         let member = Member(
             id: membership.highestID.next, peerAddress: name, clientAddress: report.clientAddress,

@@ -17,6 +17,7 @@ extension Replica {
         automation?.value.nextCheck = now.monotonic + AutomationTimes.checkInterval
         automation?.value.discovery.maintain(now: now.monotonic, &sessions, &output)
         shareAddresses(now: now.monotonic)
+        shareMemberNames()
         if automation?.value.firstEntry == nil { decideMembership(now: now) }
         checkStopWait(now: now)
         guard let automation = automation?.value, stopState != .stopped else { return }
@@ -166,10 +167,18 @@ extension Replica {
         guard raft.membershipChangeInProgress == nil, operations.change == nil else {
             return reportAutomation(.working, "a membership change is in progress", now: now.monotonic)
         }
-        let steps = MembershipPlanner(
+        let planner = MembershipPlanner(
             list: automation.declaration.list, own: own, membership: raft.membership, timers: automation.timers,
-            discovery: automation.discovery, maxSilence: reportLifetime, now: now.monotonic
-        ).steps
+            discovery: automation.discovery, maxSilence: reportLifetime, now: now.monotonic)
+        // Also while the automation is paused.
+        if planner.isPredecessorAlive, let old = raft.membership.predecessor {
+            guard case .appended = raft.proposeForgettingPredecessor(now: now) else { return }
+            return log(
+                .error, "restore_conflict",
+                "cluster \(old) still works, although this cluster was restored from its backup. Its nodes will not join "
+                    + "this one, and both may grant leases: stop the wrong cluster, and empty its data directories")
+        }
+        let steps = planner.steps
         var (state, notes) = (steps.isEmpty ? AutomationStatus.State.idle : .working, [String]())
         for step in steps {
             switch step {

@@ -106,7 +106,7 @@ extension Replica {
             return refuseIdentity(session.connection, .authentication, reason)
         }
         sessions.update(session.connection) { $0.role = .discovery }
-        // A node that was removed may be compromised. It can read the answer, and influences only empty nodes.
+        // A node that was removed may be compromised. It can read the answer, and keep an empty node from a bootstrap.
         if !isInitialized || list.contains(name) || raft.membership.members.contains(where: { $0.peerAddress == name })
         {
             automation?.value.discovery.record(report, now: now.monotonic)
@@ -122,12 +122,29 @@ extension Replica {
         _ body: RawSpan, on connection: ConnectionID, now: TimeReading
     ) throws(ByteDecodingError) {
         let report = try NodeReport(decoding: body)
+        // Blocks are otherwise checked only for accepted connections.
+        guard !(Principal(nodeAt: report.peerAddress).map(isBlocked) ?? false) else {
+            automation?.value.discovery.recordLoss(of: connection, refusal: "is blocked; see leasehold rights")
+            return closeConnection(connection)
+        }
         guard automation?.value.discovery.recordResponse(report, on: connection, now: now.monotonic) == true else {
-            automation?.value.discovery.recordLoss(of: connection, refusal: "it calls itself \(report.peerAddress)")
+            automation?.value.discovery.recordLoss(of: connection, refusal: "calls itself \(report.peerAddress)")
             return closeConnection(connection)
         }
         // A stop and a bootstrap wait for this answer.
         if !isInitialized || automation?.value.stopWait != nil { automation?.value.nextCheck = now.monotonic }
+    }
+
+    /// Tells ``Peers`` which members the declared nodes know. The leader may be missing from this node's list and log.
+    mutating func shareMemberNames() {
+        guard let automation = automation?.value else { return }
+        let reports = automation.discovery.contacts.map(\.report).filter {
+            $0.membership?.clusterID == cluster && automation.declaration.list.contains($0.peerAddress)
+        }
+        // An older membership may still have a node that was removed since.
+        let newest = reports.max { $0.newestMembershipIndex < $1.newestMembershipIndex }
+        let isNewer = newest?.newestMembershipIndex ?? .zero > raft.newestMembershipIndex
+        peers.reportedNames = isNewer ? newest?.membership?.members.map(\.peerAddress) ?? [] : []
     }
 
     /// Lets discovery and consensus dial the addresses that the other has found.

@@ -33,8 +33,8 @@ extension Peers {
             return "the certificate is that of \(principal), and node \(node) is at \(known.peerAddress); a node with "
                 + "another name must join as a new member"
         }
-        // Consensus ignores a removed ID. A node that is still joining may know none of the present members.
-        let isJoining = context.isInitialized && own.node > membership.highestID
+        // Consensus ignores a removed ID. A node that is still joining with --join may know none of the present members.
+        let isJoining = !isDeclared && context.isInitialized && own.node > membership.highestID
         if context.raft.isRemoved(node) || isJoining || isExpected(principal, in: membership) { return nil }
         // Consensus would follow an unknown ID as a leader that was added later (trap 34). A removed node could claim one.
         return "\(principal) is not a member, and is not in the list of nodes of node \(own.node): add it to that list"
@@ -42,7 +42,7 @@ extension Peers {
 
     /// Whether the name in a certificate may have a new ID: a member has the name, or the operator has listed it.
     func isExpected(_ principal: Principal, in membership: Membership) -> Bool {
-        (membership.members.map(\.peerAddress) + listed.map(\.peerAddress) + declaredNames).contains(
+        (membership.members.map(\.peerAddress) + listed.map(\.peerAddress) + declaredNames + reportedNames).contains(
             where: principal.mayBeNode)
     }
 }

@@ -53,6 +53,8 @@ struct Peers: Sendable {
     let expectedCluster: ClusterID?
     /// The peer addresses in `--nodes`. Empty without that flag.
     var declaredNames: [String]
+    /// The peer addresses of the members that declared nodes report, while this node's log lacks their membership.
+    var reportedNames: [String] = []
     /// Whether this node was started with `--nodes`. Then an address outlives the directories and clusters behind it, and
     /// meeting another one there is no error.
     var isDeclared: Bool { !declaredNames.isEmpty }

@@ -58,7 +58,7 @@ extension Replica {
         if let failure = visitor.failure { throw .rejected(index: visitor.recovery.log.lastIndex, reason: failure) }
         var replica = Replica(configuration, journal: journal, recovered: visitor, random: random, now: now)
         try replica.checkCluster()
-        if wasReplaced { replica.log(.info, "directory_replaced", "this node begins with a new data directory") }
+        if wasReplaced { replica.log(.info, "directory_adopted", "this node begins with a new data directory") }
         replica.logStart()
         return replica
     }

@@ -1,3 +1,4 @@
+internal import LeaseholdBase
 package import LeaseholdReplica
 
 /// Decides when a changed list of nodes in a file is used.

@@ -77,7 +77,7 @@ def test_paused_automation_and_manual_changes(declared):
     declared.start()
     status, _, warning = declared.line.run("member", "remove", "3")
     assert status == 0 and "is still in --nodes, so the automation adds it again" in warning
-    declared.nodes[3].await_log(" directory_replaced ")
+    declared.nodes[3].await_log(" directory_adopted ")
 
     declared.line.value(None, "settings", "set", "automation", "0")
     declared.declare(1, 2, 3, 4)
@@ -85,7 +85,16 @@ def test_paused_automation_and_manual_changes(declared):
     declared.await_automation("paused", "next is adding node 5")
     assert ids(declared.report()) == [1, 2, 4]
     declared.line.value(None, "settings", "set", "automation", "1")
-    declared.nodes[4].await_log(" directory_replaced ")
+    declared.nodes[4].await_log(" directory_adopted ")
+
+
+def test_blocked_name_is_not_added(declared):
+    declared.start()
+    node = declared.nodes[4]
+    declared.line.value(None, "rights", "block", f"node/{node.host}")
+    declared.declare(1, 2, 3, 4)
+    node.start()
+    declared.await_automation("waiting", f"{node.peer_address} is blocked")
 
 
 def test_invalid_list_in_the_file_changes_nothing(declared):
@@ -132,7 +141,7 @@ def save_and_lose_two_disks(declared):
     for node in declared.declared[1:]:
         node.start(expect_cluster=old)
     declared.nodes[2].await_log("operate/backup-and-restore.md")
-    assert declared.line.run("acquire", "db/b", "--timeout", "1s")[0] != 0, "a lease was granted without a majority"
+    assert declared.line.run("acquire", "db/b", "--timeout", "2s")[0] == 69, "exit status without a majority"
     return backup, token, old
 
 
@@ -141,6 +150,9 @@ def test_restore_on_the_running_survivor(declared):
     survivor, backup = declared.nodes[1], f"{declared.directory}/newest"
     declared.line.value(None, "snapshot", "save", backup, "--data", survivor.data, "--running", "--uncommitted")
     del declared.line.environment["LEASE_TLS"]
+    declared.line.failure(
+        78, "wrong_identity", "snapshot", "restore", backup, "--config", survivor.config, "--force", "--expect-cluster", "1" * 32
+    )
     restored = restore(declared, survivor, backup, "--force")
     declared.declare(1, 2, 3)
     assert declared.settle()["cluster"] == restored["cluster"] != old
@@ -149,6 +161,7 @@ def test_restore_on_the_running_survivor(declared):
 
 
 @pytest.mark.nightly
+@pytest.mark.timeout(300)
 def test_survivor_follows_a_restore_after_30_s_without_a_leader(declared):
     backup, _, _ = save_and_lose_two_disks(declared)
     survivor = declared.nodes[1]
@@ -162,19 +175,25 @@ def test_survivor_follows_a_restore_after_30_s_without_a_leader(declared):
 
 
 @pytest.mark.nightly
+@pytest.mark.timeout(300)
 def test_restore_by_mistake_does_not_end_a_working_cluster(declared):
     old = declared.start()["cluster"]
     backup, node = f"{declared.directory}/backup", declared.nodes[3]
     declared.line.value(None, "snapshot", "save", backup)
+    node.kill()
     refusal = declared.line.failure(64, "usage", "snapshot", "restore", backup, "--config", node.config)
     assert "has a leader" in refusal["message"]
     declared.line.environment["LEASE_ENDPOINTS"] = ",".join(declared.addresses[:2])
     holder = declared.hold("db/writer")
     restore(declared, node, backup, "--force")
-    node.await_log("which still works although it was restored")
+    node.start()
+    node.await_log(" restore_conflict ")
+    assert holder.poll() is None, "the lease was lost"
+    # Not even a later outage makes a node follow that restore.
+    declared.nodes[2].kill()
     with pytest.raises(AssertionError):
         declared.nodes[1].await_log(" starting_over ", seconds=40)
-    assert holder.poll() is None, "the lease was lost"
+    declared.nodes[2].start()
     # Emptying its directory takes the node back.
     node.lose_disk()
     node.start()

@@ -248,7 +248,7 @@ struct SnapshotCommandTests {
         let found = try #require(try failure(["snapshot", "save", scratch("g"), "--data", scratch("1")]))
         withExtendedLifetime(lock) {}
         #expect(found.code == .directoryLocked && found.code.exitStatus == 73)
-        #expect(found.message.hasSuffix("stop its node first"))
+        #expect(found.message.contains("stop its node first"))
         #expect(scratch.names == ["1", "f"])
     }
 

@@ -102,6 +102,13 @@ struct MembershipScripts {
             (.setAddresses(NodeID(2), peer: "p", client: ""), .invalidAddress),
         ]
         for (change, expected) in cases { #expect(refusal(change) == expected, "\(change)") }
+        // A successor has both addresses of a voter, and votes only in its place.
+        let successor = learner(5, peer: "127.0.0.1:7502", client: "127.0.0.1:7402")
+        let shared = (try? membership([1, 2, 3]).applying(successor)) ?? .none
+        #expect(refusal(.promote(NodeID(5)), of: shared) == .addressTaken(by: NodeID(2)))
+        #expect(refusal(.replace(NodeID(2), with: NodeID(5)), of: shared) == nil)
+        let third = learner(6, peer: "127.0.0.1:7502", client: "127.0.0.1:7402", 8)
+        #expect(refusal(third, of: shared) == .addressTaken(by: NodeID(5)))
         #expect(refusal(learner(5), of: membership([1, 2], highest: 5)) == .idUsed(highest: NodeID(5)))
         #expect(refusal(learner(3), of: membership([1, 2, 7])) == .idUsed(highest: NodeID(7)))
         let most = 7 + Membership.idStepLimit

@@ -23,12 +23,12 @@ struct LostDiskTests {
         let last = DurableImage(of: node, world.plan).lastIndex
         world.wipe(node)
         let term = try #require(world.checks.commitLedger.term(at: last))
-        #expect(last > .zero && QuorumDurability.holds(node, last, term, world))
+        #expect(last > .zero && QuorumDurability.holds(node.id, last, term, world))
         world.run(for: .seconds(2))
         let later = world.checks.committedIndex
         let laterTerm = try #require(world.checks.commitLedger.term(at: later))
-        #expect(later > last && !QuorumDurability.holds(node, later, laterTerm, world))
-        #expect(QuorumDurability.holds(world.nodes[0], last, term, world))
+        #expect(later > last && !QuorumDurability.holds(node.id, later, laterTerm, world))
+        #expect(QuorumDurability.holds(world.nodes[0].id, last, term, world))
     }
 
     @Test func damagedDiskCountsWithItsIntendedContents() throws {
@@ -40,7 +40,7 @@ struct LostDiskTests {
         #expect(DurableImage(of: node, world.plan).lastIndex == last)
         world.run(for: .seconds(2))
         let later = world.checks.committedIndex
-        #expect(!QuorumDurability.holds(node, later, try #require(world.checks.commitLedger.term(at: later)), world))
+        #expect(!QuorumDurability.holds(node.id, later, try #require(world.checks.commitLedger.term(at: later)), world))
     }
 
     @Test(arguments: 1...2 as ClosedRange<UInt64>) func requiredDetectionIsRecorded(seed: UInt64) {

@@ -110,7 +110,8 @@ extension ConfiguredFlags {
             isRestore ? Subcommand.serve.flags : command.flags, given: given, environment: CurrentProcess.environment,
             readFile: Self.text(at:))
         guard isRestore else { return }
-        let shared = given.text("id") == nil ? [Flag.nodes.name, Flag.nodeName.name, "data", "tls"] : []
+        let shared =
+            given.text("id") == nil ? [Flag.nodes.name, Flag.nodeName.name, "data", "tls", "expect-cluster"] : []
         settings.removeAll { !shared.contains($0.flag.name) }
     }
 

@@ -52,8 +52,8 @@ extension Subcommand {
 
             The first token of a new cluster comes from the wall clock of the node with the lowest ID, so that it is above
             the tokens of earlier clusters. That node waits while its clock is before 2020 or after 2106. Once the cluster
-            runs, add --expect-cluster with the ID from leasehold status. If all volumes are lost, the nodes then refuse
-            to start, instead of granting leases that old holders still have.
+            runs, add --expect-cluster with the ID from leasehold status. If all volumes are lost, the nodes then wait or
+            exit, instead of granting leases that old holders still have.
 
             With --id instead of --nodes, operators change the members. The cluster begins when every node in --cluster has
             been started with an empty directory. Later, the list only helps to find nodes that have moved. To add a node,
@@ -88,8 +88,7 @@ extension Subcommand {
             slightly behind. The data directory needs about twice --snapshot-log plus two snapshots. A small value makes
             restarts fast; a large one makes snapshots rare.
             """,
-        example: "leasehold serve --id 1 --data /tmp/leasehold-one --listen-client 127.0.0.1:7801 "
-            + "--listen-peer 127.0.0.1:7901 --cluster 1=127.0.0.1:7901/127.0.0.1:7801"
+        example: "leasehold serve --nodes 127.0.0.1:7801 --data /tmp/leasehold-one"
     ) { (arguments) throws(CommandError) -> Int32 in
         SignalPolicy.blockReloadSignal()
         var arguments = arguments

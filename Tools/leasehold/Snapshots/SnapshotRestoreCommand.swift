@@ -14,7 +14,8 @@ extension Subcommand {
         parameters: [.required("FILE")],
         flags: [
             .value("config", "FILE", "the configuration file of the node (default LEASE_CONFIG)"), .nodes, .nodeName,
-            .boolean("force", "with --nodes: restore although this node's cluster has a leader"),
+            .boolean("force", "with --nodes: restore although a declared node has a leader"),
+            .value("expect-cluster", "ID", "restore only a backup of the cluster with this ID"),
             .value("data", "DIR", "the node's data directory; with --id it must be empty or not exist"),
             .value("id", "N", "without --nodes: the ID of the new node; nodes that join need higher ones, so use 1"),
             .value("cluster", "N=PEER/CLIENT", "with --id: the addresses of the new node"),
@@ -61,9 +62,10 @@ extension Subcommand {
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         var arguments = arguments
-        let declared = try arguments.takeDeclaration()?.own
+        let declaration = try arguments.takeDeclaration()
+        let declared = declaration?.own
         let node = if let declared { declared.listed(as: NodeID(1)) } else { try node(arguments) }
-        if let declared, !arguments.has("force") { try requireNoLeader(at: declared) }
+        if let declaration, !arguments.has("force") { try requireNoLeader(among: declaration) }
         let directory = try DevClusterLayout.directory(try arguments.required("data"))
         var rights = RestoredRights(
             usesTLS: DialCredentials.folder != nil, dropsRules: arguments.has("drop-rights"),
@@ -71,21 +73,22 @@ extension Subcommand {
         for principal in arguments.texts("block") { rights.blocked.append(try parsePrincipal(principal)) }
         let restored = try RestoredNode(
             arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall,
-            quarantine: try quarantine(arguments), rights: rights, isDeclared: declared != nil)
+            quarantine: try quarantine(arguments), rights: rights, isDeclared: declared != nil,
+            expectedCluster: arguments.text("expect-cluster"))
         let done = "\(directory) was created for node \(node.id) of the new cluster"
         try arguments.output.write(.object(restored.jsonFields), done: done) { restored.table }
         return 0
     }
 
     /// A restore would take a voter from a working cluster, and start a second one beside it.
-    private static func requireNoLeader(at node: DeclaredNode) throws(CommandError) {
-        guard let address = Endpoint(node.clientAddress),
-            let status = try? ClusterProbe.status(at: address, within: .seconds(2)), status.isUpToDate
-        else { return }
+    private static func requireNoLeader(among declaration: Declaration) throws(CommandError) {
+        let addresses = (declaration.list.nodes + [declaration.own]).compactMap { Endpoint($0.clientAddress) }
+        let statuses = (try? ClusterProbe.statuses(from: addresses, within: .seconds(2))) ?? []
+        guard let status = statuses.first(where: \.isUpToDate) else { return }
         throw CommandError(
             .usage,
-            "nothing was restored: the node at \(address) belongs to cluster \(status.cluster), which has a leader. "
-                + "With --force this node leaves it, and the others stay unless they lose their majority")
+            "nothing was restored: the node at \(status.clientAddress) belongs to cluster \(status.cluster), which has a "
+                + "leader. With --force this node starts a second cluster, which the other nodes do not join")
     }
 
     private static func quarantine(_ arguments: Arguments) throws(CommandError) -> Nanoseconds {
@@ -155,11 +158,18 @@ package struct RestoredNode {
     package init(
         _ path: String, as node: ListedNode, in directory: String, at clock: WallTime, quarantine: Nanoseconds,
         rights: RestoredRights = RestoredRights(), journal: JournalConfiguration = JournalConfiguration(),
-        isDeclared: Bool = false
+        isDeclared: Bool = false, expectedCluster: String? = nil
     ) throws(CommandError) {
         self.isDeclared = isDeclared
         if !isDeclared { try Self.checkIsEmpty(directory) }
         backup = try BackupFile.read(path).backup
+        // The node would refuse to start.
+        if let expectedCluster, ClusterID(parsing: expectedCluster) != backup.header.cluster {
+            throw CommandError(
+                .wrongIdentity,
+                "\(path) was not restored: it is a backup of cluster \(backup.header.cluster), and --expect-cluster is "
+                    + "\(expectedCluster); use another backup, or correct that setting on all nodes")
+        }
         self.rights = rights
         let ruleCount = backup.machine.rights.rules.count
         guard ruleCount == 0 || rights.usesTLS || rights.dropsRules else {
@@ -251,7 +261,7 @@ package struct RestoredNode {
         var (made, disk) = (plan, ProgressReportingDisk(DataDirectory(directory), ProgressLine("writing \(directory)")))
         do throws(JournalError) {
             defer { disk.progress.end() }
-            let hasData = (try? JournalDirectory.segmentNames(on: &disk).isEmpty) != true
+            let hasData = JournalDirectory.mayHaveData(on: &disk)
             try DirectoryReplacement.stage(on: &disk, keepsCurrent: hasData) { (staged) throws(JournalError) in
                 try made.make(on: &staged, configuration: journal)
             }
@@ -352,9 +362,11 @@ package struct RestoredNode {
 
     private var nextSteps: String {
         guard !isDeclared else {
-            return
-                "\nStart this node if it is stopped. The other declared nodes join by themselves, those with data after "
-                + "30s without a leader.\nleasehold status shows the progress.\n"
+            let others =
+                backup.machine.settings.automation == 0
+                ? "The backup has the automation paused. The others join after: leasehold settings set automation 1"
+                : "Empty declared nodes join by themselves, and those of the backup's cluster after 30s without a leader."
+            return "\nStart this node if it is stopped.\n\(others)\nleasehold status shows the progress.\n"
         }
         return """
 

@@ -45,6 +45,8 @@ extension World {
                 health.reachableNodes[other.processIndex] |= 1 << node.processIndex
             }
         }
+        // Only empty and removed nodes are running.
+        if plan.declared != nil, health.voterGroups.isEmpty { health.healthyNodes = 0 }
         for node in nodes
         where node.running?.inPlace({ $0.raft.isLeader && $0.raft.term == health.newestTerm }) == true {
             if canKeepLeading(node) { health.leader = node.processIndex }

@@ -13,6 +13,11 @@ enum QuorumDurability {
         return current + [world.retiredImages[id]].compactMap(\.self)
     }
 
+    /// True if the disk holds the entry, or held it when it was wiped.
+    static func holds(_ id: NodeID, _ index: LogIndex, _ term: Term, _ world: World) -> Bool {
+        images(of: id, world).contains { $0.holds(index, term) }
+    }
+
     /// Whether a quorum's disks hold an entry, with the count for the group that has the fewest.
     static func quorumHolding(
         _ index: LogIndex, _ term: Term, by memberships: [Membership], _ world: World
@@ -20,7 +25,7 @@ enum QuorumDurability {
         var known: [NodeID: Bool] = [:]
         return memberships.checkQuorum { id in
             if let known = known[id] { return known }
-            let isHolding = images(of: id, world).contains { $0.holds(index, term) }
+            let isHolding = holds(id, index, term, world)
             known[id] = isHolding
             return isHolding
         }

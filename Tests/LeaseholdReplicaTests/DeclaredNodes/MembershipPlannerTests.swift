@@ -1,0 +1,97 @@
+import LeaseholdBase
+import LeaseholdPeerWire
+import LeaseholdWire
+import Testing
+
+@testable import LeaseholdReplica
+@testable import Raft
+
+struct MembershipPlannerTests {
+    /// The changes that the leader `a` may make after it has watched the members for some seconds.
+    private func changes(_ scene: DeclaredScene, after seconds: Int64, silent: [UInt64] = []) -> [MembershipChange] {
+        var timers = MemberTimers()
+        for second in 0...seconds {
+            let now = DeclaredScene.now - .seconds(seconds - second)
+            let peers = scene.membership.members.dropFirst().map { member in
+                let isLive = !silent.contains(member.id.rawValue)
+                return PeerProgress(
+                    id: member.id, matchIndex: .zero, lastContactAt: isLive ? now : nil, isCaughtUp: isLive,
+                    isReceivingSnapshot: false)
+            }
+            timers.sample(peers, in: Term(1), now: now)
+        }
+        let planner = MembershipPlanner(
+            list: scene.list, own: scene.own, membership: scene.membership, timers: timers, discovery: scene.discovery,
+            maxSilence: .seconds(3), now: DeclaredScene.now)
+        return planner.steps.compactMap { if case .change(let change, _) = $0 { change } else { nil } }
+    }
+
+    @Test func silenceAloneRemovesNobody() {
+        var scene = DeclaredScene(list: "abcde", voters: "abcde")
+        scene["e"] = nil
+        #expect(changes(scene, after: 600, silent: [5]) == [])
+    }
+
+    @Test func onlyDeclaredApplicantsAreAdded() throws {
+        var scene = DeclaredScene(list: "abcd", voters: "abc")
+        #expect(changes(scene, after: 0) == [])
+        scene["e"] = DeclaredScene.empty("e", in: scene.list)
+        for name in ["d", "e"] { scene[name]?.application = DeclaredScene.cluster }
+        let process = try #require(scene["d"]).process
+        let member = Member(id: NodeID(4), peerAddress: "d", clientAddress: "client-d", incarnation: process)
+        #expect(changes(scene, after: 0) == [.addLearner(member)])
+        scene.own.levels = CommandLevels(supported: 2, active: 2)
+        #expect(changes(scene, after: 0) == [], "its program is too old")
+    }
+
+    @Test func learnerIsPromotedAfterTenSeconds() {
+        let scene = DeclaredScene(list: "abcd", voters: "abc", learners: "d")
+        #expect(changes(scene, after: 9) == [])
+        #expect(changes(scene, after: 10) == [.promote(NodeID(4))])
+    }
+
+    @Test func successorReplacesOnlyASilentVoter() {
+        let scene = DeclaredScene(list: "abc", voters: "abc", learners: "c")
+        #expect(changes(scene, after: 600) == [])
+        #expect(changes(scene, after: 29, silent: [3]) == [])
+        #expect(changes(scene, after: 30, silent: [3]) == [.replace(NodeID(3), with: NodeID(4))])
+    }
+
+    @Test func newIncarnationReplacesASilentLearner() {
+        var scene = DeclaredScene(list: "abcd", voters: "abc", learners: "d")
+        scene["d"] = DeclaredScene.empty("d", in: scene.list)
+        #expect(changes(scene, after: 29, silent: [4]) == [])
+        #expect(changes(scene, after: 30, silent: [4]) == [.remove(NodeID(4))])
+    }
+
+    @Test func learnerWithTheLeadersNameIsRemoved() {
+        var scene = DeclaredScene(list: "abc", voters: "abc", learners: "a")
+        scene.own.identity = NodeIdentity(node: NodeID(1), incarnation: Incarnation(100))
+        #expect(changes(scene, after: 30, silent: [4]) == [.remove(NodeID(4))])
+    }
+
+    @Test func removalNeedsEqualListsAndARunningMajority() {
+        let scene = DeclaredScene(list: "abc", voters: "abcde")
+        let removal = [MembershipChange.reconfigure(promote: [], remove: [NodeID(4), NodeID(5)])]
+        #expect(changes(scene, after: 5) == removal)
+        var (different, down) = (scene, scene)
+        different["c"]?.declared = ["a", "b", "c", "d"]
+        #expect(changes(different, after: 5) == [])
+        down["c"] = nil
+        #expect(changes(down, after: 5) == [], "it takes part in consensus, and its list is unknown")
+        #expect(changes(down, after: 5, silent: [3]) == removal)
+        down["b"]?.stopStage = .waiting
+        #expect(changes(down, after: 5, silent: [3]) == [])
+        #expect(changes(DeclaredScene(list: "ab", voters: "abc"), after: 5) == [], "three voters must remain")
+    }
+
+    @Test func pausedLeaderHasObservedNoSilence() {
+        var timers = MemberTimers()
+        let peer = PeerProgress(
+            id: NodeID(2), matchIndex: .zero, lastContactAt: nil, isCaughtUp: false, isReceivingSnapshot: false)
+        for second: Int64 in [0, 60] { timers.sample([peer], in: Term(1), now: DeclaredScene.now + .seconds(second)) }
+        #expect(timers[NodeID(2)].silent == .seconds(1))
+        timers.sample([peer], in: Term(2), now: DeclaredScene.now + .seconds(61))
+        #expect(timers[NodeID(2)].silent == .zero)
+    }
+}

@@ -1,0 +1,51 @@
+import LeaseholdBase
+import LeaseholdReplica
+import Raft
+import Testing
+
+@testable import Simulator
+
+/// Whole clusters of declared nodes, in scenes that the profile `declared` does not check.
+struct DeclaredNodeTests {
+    private func running(dnsCache: Int = 0) -> World {
+        var plan = Plan(seed: 11)
+        plan.declared = DeclaredPlan(list: [0, 1, 2], nodes: 3)
+        plan.declared?.dnsCache = dnsCache
+        let world = World(plan)
+        world.startAll()
+        #expect(world.run(for: .seconds(5)) { isReady(world) })
+        return world
+    }
+
+    private func isReady(_ world: World) -> Bool { world.nodes.allSatisfy { $0.isReady(at: world.now) } }
+
+    /// At the end, every name resolves to an old address.
+    @Test func rollingRestartDoesNotWaitForDNS() {
+        let world = running(dnsCache: 30_000)
+        for node in world.nodes + world.nodes {
+            world.run(for: .seconds(1))
+            world.crash(node, losingPower: false)
+            world.start(node)
+            #expect(world.run(for: .seconds(4)) { isReady(world) }, "after the restart of \(node.label)")
+        }
+        #expect(world.violations == [])
+    }
+
+    @Test func twoLostDisksEndInWaiting() {
+        let world = running()
+        for node in world.nodes.prefix(2) { world.loseDisk(of: node) }
+        world.startAll()
+        world.run(for: .seconds(60))
+        #expect(world.nodes.map { $0.replica?.isInitialized } == [false, false, true])
+        #expect(!world.nodes.contains { $0.replica?.isLeader == true })
+        #expect(world.violations == [])
+    }
+
+    @Test func secondClusterIsAViolation() {
+        let world = running()
+        for node in world.nodes { world.loseDisk(of: node) }
+        world.startAll()
+        world.run(for: .seconds(5))
+        #expect(world.violations.first?.property == 43)
+    }
+}

@@ -392,10 +392,8 @@ extension PlantedBug {
             Trial([17, 18], "flood", seeds: 1000, "a read is answered before its read index is applied")
         case .bootstrapWithoutUnreachable:
             Trial([43], "declared", seeds: 200, "a bootstrap does not wait for declared nodes that do not answer")
-        case .laggingMembershipProvesRemoval:
-            Trial([45], "declared", seeds: 500, "an old membership without a new member counts as proof of its removal")
         case .liveMemberReplaced:
-            Trial([45], "declared", seeds: 100, "a learner replaces the voter of its name without waiting for silence")
+            Trial([45], "declared", seeds: 300, "a learner replaces the voter of its name without waiting for silence")
         case .removalByOwnList:
             Trial([45], "declared", seeds: 500, "a leader removes members without comparing the lists of the others")
         case .removalWithoutMajority:

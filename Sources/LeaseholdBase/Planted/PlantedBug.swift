@@ -192,7 +192,6 @@ public enum PlantedBug: String, CaseIterable, Sendable {
 
     // MARK: Declared nodes
     case bootstrapWithoutUnreachable = "bootstrap-without-unreachable"
-    case laggingMembershipProvesRemoval = "lagging-membership-proves-removal"
     case liveMemberReplaced = "live-member-replaced"
     case removalByOwnList = "removal-by-own-list"
     case removalWithoutMajority = "removal-without-majority"

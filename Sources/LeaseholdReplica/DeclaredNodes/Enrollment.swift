@@ -154,9 +154,6 @@ struct Enrollment {
         let id = own.identity.node
         func proves(_ report: NodeReport) -> Bool {
             guard report.cluster == own.cluster, let membership = report.membership else { return false }
-            #if PLANTED_BUGS
-            if planted(.laggingMembershipProvesRemoval) { return membership.member(id) == nil }
-            #endif
             return id <= membership.highestID && membership.member(id) == nil
         }
         // No other node can make a member give up its directory while a leader replicates to it.

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
 import shutil
 
@@ -16,7 +17,16 @@ from harness.timing import say, wait_for
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(2400)]
 
 PAGE = "deploy/three-servers.md"
+REPLACING_PAGE, RESTORE_PAGE = "operate/replacing-a-node.md", "operate/backup-and-restore.md"
 CONFIGURATION = "/etc/leasehold/leasehold.conf"
+#: The names of the page, by the addresses of the first machines of a LAN.
+NAMES = {"10.0.0.1": "a.example", "10.0.0.2": "b.example", "10.0.0.3": "c.example"}
+
+
+def hosts(own=None):
+    """The content of /etc/hosts. Debian maps the name of the machine itself to a loopback address."""
+    lines = [f"{'127.0.1.1' if address == own else address} {name} {name.split('.')[0]}\n" for address, name in NAMES.items()]
+    return "127.0.0.1 localhost\n" + "".join(lines)
 
 
 @pytest.fixture(scope="module")
@@ -34,6 +44,8 @@ def boot(stage, lan, root):
             machines = [cleanup.enter_context(contextlib.closing(DebianMachine(stage, root, lan.add()))) for _ in range(count)]
             for machine in machines:
                 machine.wait_for_boot()
+                machine.shell(f"hostname {NAMES[machine.address].split('.')[0]}")
+                machine.path("/etc/hosts").write_text(hosts(machine.address))
             return machines
 
         yield boot
@@ -52,12 +64,14 @@ class Operator:
         self.folder = f"{stage.directory}/operator"
         os.makedirs(f"{self.folder}/local")
         shutil.copy(archive, self.folder)
+        pathlib.Path(self.folder, "hosts").write_text(hosts())
         self.variables = os.environ | {"PATH": f"{self.folder}/local/bin:{os.environ['PATH']}"}
         self._exports = ""
         self.shell(block(PAGE, "tar -x").replace("/usr/local", "local"))
 
     def command(self, script):
-        return ["bash", "-ec", self._exports + script]
+        # The mount is private to this command.
+        return ["unshare", "--mount", "bash", "-ec", f"mount --bind hosts /etc/hosts\n{self._exports}{script}"]
 
     def shell(self, script):
         """Runs commands that must succeed. Exported variables stay set, as in a terminal."""
@@ -74,18 +88,40 @@ class Operator:
     def copy(self, commands, machines):
         """Runs commands with `scp`. The machines have no SSH server, so `cp` copies the files."""
         for machine in machines:
-            commands = commands.replace(f"root@{machine.address}:", f"{machine.path('')}")
+            commands = commands.replace(f"root@{NAMES[machine.address]}:", f"{machine.path('')}")
         self.shell(commands.replace("scp ", "cp "))
 
 
-def configure(machine, number):
-    """Edits the two lines, as the page says."""
+def configure(machine, line):
+    """Sets a line of the package's file, in the place that is prepared for it."""
     path = machine.path(CONFIGURATION)
-    text = path.read_text()
-    for line in block(PAGE, "id = 1").replace("id = 1", f"id = {number}").splitlines():
-        text, count = re.subn(rf"^#{line.split()[0]} =.*", line, text, flags=re.MULTILINE)
-        assert count == 1, f"the package's file has no place for {line}"
+    text, count = re.subn(rf"^#?{line.split()[0]} =.*", line.strip(), path.read_text(), flags=re.MULTILINE)
+    assert count == 1, f"the package's file has no place for {line}"
     path.write_text(text)
+
+
+def expect_cluster(machines, operator):
+    """Sets the ID of the running cluster for the next start of these machines. Returns it."""
+    cluster = operator.json("status")["cluster"]
+    for machine in machines:
+        configure(machine, re.sub(r"= \w+", f"= {cluster}", block(PAGE, "expect-cluster =")))
+    return cluster
+
+
+def lose_disk(machine):
+    machine.shell(block(REPLACING_PAGE, "mv /var/lib/leasehold"))
+
+
+def wait_until_as_declared(operator):
+    """Returns the status, once the three nodes are ready voters and the only members."""
+
+    def find():
+        status = operator.json("status")
+        return (
+            len(status["nodes"]) == 3 and status["failures_tolerated"] == 1 and status["automation"]["state"] == "idle" and status
+        )
+
+    return wait_for(find, 120, "three ready voters", 1)
 
 
 def wait_until_ready(machine):
@@ -104,8 +140,8 @@ def machines(boot, deb, operator):
     for machine in machines:
         install(machine, deb)
     operator.copy(block(PAGE, "cert create"), machines)
-    for number, machine in enumerate(machines, 1):
-        configure(machine, number)
+    for machine in machines:
+        configure(machine, block(PAGE, "nodes ="))
         # This returns on the first machine, although the others have not started yet.
         machine.shell(block(PAGE, "systemctl enable"))
     for machine in machines:
@@ -121,9 +157,10 @@ def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, oper
     for machine in machines:
         assert not re.search("certificate_|key_readable|few_descriptors", machine.journal("--priority=warning"))
 
-    setting = re.sub(r"= \w+", f"= {operator.json('status')['cluster']}", block(PAGE, "expect-cluster ="))
+    expect_cluster(machines[:1], operator)
+    configure(machines[0], block(PAGE, "backup-dir ="))
     with machines[0].path(CONFIGURATION).open("a") as file:
-        file.write(setting + block(PAGE, "backup-dir =") + "backup-every = 2s\naudit = /var/log/leasehold/audit.jsonl\n")
+        file.write("backup-every = 2s\naudit = /var/log/leasehold/audit.jsonl\n")
     machines[0].shell("systemctl restart leasehold")
     wait_until_ready(machines[0])
     operator.shell("leasehold acquire audited")
@@ -132,7 +169,7 @@ def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, oper
     wait_for(lambda: any(machines[0].path("/var/backups/leasehold").glob("*.snapshot")), 120, "the first backup", 1)
 
 
-def test_client_keeps_its_lease_through_kills_and_an_upgrade(machines, operator, tmp_path):
+def test_client_keeps_its_lease_through_kills_an_upgrade_and_a_lost_disk(machines, operator, tmp_path):
     newer = next(build_packages(tmp_path, "--only", "deb", "--revision", "2").glob("*.deb"))
     holder = operator.start("exec leasehold run kept --ttl 15s -- sh -c 'until [ -e done ]; do sleep 0.2; done'")
     (before,) = wait_for(lambda: (operator.json("list kept") or [{}])[0].get("holders"), 60, "the grant", 0.2)
@@ -148,11 +185,44 @@ def test_client_keeps_its_lease_through_kills_and_an_upgrade(machines, operator,
         assert machine.service("MainPID") not in ("0", old), "the upgrade did not restart the node"
         assert machine.path(CONFIGURATION).read_text() == settings
 
+    # The confined service executes itself again for its new ID. systemd must not take that for a restart.
+    machine = machines[2]
+    lose_disk(machine)
+    pid = machine.service("MainPID")
+    machine.shell(block(REPLACING_PAGE, "health --ready"))
+    assert [node["id"] for node in wait_until_as_declared(operator)["nodes"]] == [1, 2, 4]
+    assert (machine.service("MainPID"), machine.service("ActiveState")) == (pid, "active")
+
     # The lease outlasts this wait only if its holder still renews it.
     operator.shell("sleep 16")
     assert [entry["token"] for entry in operator.json("get kept")["holders"]] == [before["token"]]
     operator.shell("touch done")
     assert holder.wait(60) == 0
+
+
+def test_guide_restores_a_cluster_that_has_lost_two_disks(machines, operator):
+    old = expect_cluster(machines, operator)
+    token = int(operator.json("acquire before --ttl 1s")["token"])
+    survivor = machines[0]
+    survivor.shell("systemctl restart leasehold")
+    wait_until_ready(survivor)
+    for machine in machines[1:]:
+        machine.shell("systemctl stop leasehold")
+    for machine in machines[1:]:
+        lose_disk(machine)
+    wait_for(lambda: "waits for a majority" in survivor.journal(), 60, "the advice to restore", 0.5)
+
+    pid = survivor.service("MainPID")
+    survivor.shell(block(RESTORE_PAGE, "--running") + block(RESTORE_PAGE, "runuser"))
+    assert wait_until_as_declared(operator)["cluster"] != old
+    assert survivor.service("MainPID") == pid and survivor.path("/var/lib/leasehold/previous/identity").exists()
+    operator.shell(block(RESTORE_PAGE, "quarantine end"))
+    assert int(operator.json("acquire after")["token"]) > token
+
+
+def test_running_service_notices_a_changed_list(machines):
+    configure(machines[0], block(REPLACING_PAGE, "nodes ="))
+    wait_for(lambda: re.search("nodes_declared .*e.example", machines[0].journal()), 60, "the new list", 0.5)
 
 
 def test_reload_loads_a_new_certificate_in_the_same_process(machines, operator):

@@ -9,6 +9,7 @@ import re
 import shutil
 import signal
 import subprocess
+import textwrap
 
 from harness import processes
 from harness.packages import system_program
@@ -35,9 +36,9 @@ def build_packages(folder, *flags):
 def block(page, words):
     """The first block of code with these words in a page of the manual."""
     text = (TOP / "Tools/manual" / page).read_text(encoding="utf-8")
-    blocks = [code for code in re.findall(r"^```\w*\n(.*?)^```", text, re.DOTALL | re.MULTILINE) if words in code]
+    blocks = [code for code in re.findall(r"^ *```\w*\n(.*?)^ *```", text, re.DOTALL | re.MULTILINE) if words in code]
     assert blocks, f"{page} does not show {words!r}"
-    return blocks[0]
+    return textwrap.dedent(blocks[0])
 
 
 def debian_root():

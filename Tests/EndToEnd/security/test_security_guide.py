@@ -11,6 +11,7 @@ from harness import processes
 from harness.certificates import refusal_of_proxy
 from harness.cluster import Cluster
 from harness.command_line import CommandLine, Dev
+from harness.declared import DeclaredCluster
 from harness.paths import TOP
 from harness.ports import free_base
 from harness.timing import wait_for
@@ -43,14 +44,16 @@ def block(command):
 def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_token(stage):
     """A folder stands for each machine."""
     create, copy, serve = (line.split("#")[0].strip() for line in block("cert create").splitlines())
-    shell(stage, create)
-    cluster = Cluster(stage, "guide", identity=f"{stage.directory}/certs/admin-ana")
+    cluster = DeclaredCluster(stage, machines=3)
+    hosts = {f"{letter}.example": node.host for letter, node in zip("abc", cluster.declared)}
+    shell(stage, create.replace(",".join(hosts), ",".join(hosts.values())))
+    cluster.identity = f"{stage.directory}/certs/admin-ana"
     for node in cluster.nodes.values():
         machine = f"{stage.directory}/machine-{node.id}"
         os.makedirs(f"{machine}/etc/leasehold")
         # Without a host, scp copies like cp.
-        shell(stage, re.sub(r"^scp(.*) \S+:", rf"cp\1 {machine}", copy.replace("node-1", f"node-{node.id}")))
-        found = re.fullmatch(r"leasehold serve --tls (\S+) …", serve)
+        shell(stage, re.sub(r"^scp(.*) \S+:", rf"cp\1 {machine}", copy.replace("a.example", node.host)))
+        found = re.fullmatch(rf"leasehold serve --nodes {','.join(hosts)} --tls (\S+)", serve)
         assert found, f"unexpected command that starts a node: {serve}"
         node.start(tls=machine + found[1])
     cluster.ready()

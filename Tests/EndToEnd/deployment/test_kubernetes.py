@@ -211,7 +211,8 @@ def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holder
 
     lose_volumes(release, lost)
     # The Service leads to no pod now. A minute is longer than the DNS cache, and than any wait of the automation.
-    endpoints = itertools.cycle([f"{pod['status']['podIP']}:7401" for pod in release.pods().values()])
+    addresses = [f"{pod['status']['podIP']}:7401" for pod in release.pods().values()]
+    endpoints = itertools.cycle([*addresses, ",".join(addresses)])
     end = time.monotonic() + 60
     while time.monotonic() < end:
         status, _, error = holders.run(f"acquire during --ttl 5s --timeout 5s --endpoints {next(endpoints)}")

@@ -70,5 +70,7 @@ def check_gaps(path, complete_path):
     gaps = [json.loads(line)["gap"] for line in lines if line.startswith('{"gap":')]
     expected = [(index, line) for index, line in complete if not any(first <= index <= last for first, last in gaps)]
     assert len(expected) < len(complete), f"no gap in {path} covers a line: {gaps}"
-    assert indexed(lines) == expected, f"{path} does not have exactly the lines outside its gaps {gaps}"
+    # After a restart, a gap begins with the last entry in the file, which may have had further lines.
+    found = [(index, line) for index, line in indexed(lines) if not any(index == first for first, _ in gaps)]
+    assert found == expected, f"{path} does not have exactly the lines outside its gaps {gaps}"
     say(f"its audit log names the gap of {len(complete) - len(expected)} lines, and has the other {len(expected)}")

@@ -15,14 +15,14 @@ struct NodeNameTests {
     }
 
     @Test(arguments: [
-        "", "a,", "a,A", "3", "0.0.0.0", "a:0", "a:65400", "unix:/a", "fd00::1", "a=b", "a,b,c,d,e,f,g,h,i,j",
+        "", "a,", "a,A", "a b", "3", "0.0.0.0", "a:0", "a:65400", "unix:/a", "fd00::1", "a=b", "a,b,c,d,e,f,g,h,i,j",
     ])
     func invalidListIsRefused(text: String) {
         #expect(throws: CommandError.self) { try NodeName.parseList(text) }
     }
 
     @Test(arguments: [
-        ("a.example,b.example", "B", "b.example"), ("a,b", "b.example", "b"), ("a,a.example", "a", "a"),
+        ("a.example,b.example", "B", "b.example"), ("a, b", "b.example", "b"), ("a,a.example", "a", "a"),
         ("10.0.0.1,10.0.0.2", "x", "10.0.0.2"), ("a.one,a.two", "a", nil), ("ab.example", "a", nil),
     ])
     func ownNameMatchesTheMachine(list: String, hostName: String, expected: String?) throws {

@@ -106,7 +106,8 @@ package struct Server: ~Copyable {
         configuration.replica.maxClientConnections = min(maxClients, ReplicaLimits.clientConnections)
         let audit = try auditFile(configuration.auditFile)
         let replica = try recover(configuration, lock.directory, audit?.position)
-        let id = replica.configuration.id
+        let hasID = replica.isInitialized || replica.configuration.declaration == nil
+        let id = hasID ? "\(replica.configuration.id)" : "without an ID yet,"
         let isDirectoryLocked = lock.isDirectoryLocked
         do throws(SystemError) {
             let disk = try DiskDriver(lock, electionTimeout: configuration.replica.electionTimeout)

@@ -8,7 +8,7 @@ import pytest
 
 from harness import processes
 from harness.declared import DeclaredCluster
-from harness.timing import boot_time
+from harness.timing import boot_time, wait_for
 
 
 @pytest.fixture
@@ -141,6 +141,9 @@ def save_and_lose_two_disks(declared):
     for node in declared.declared[1:]:
         node.start(expect_cluster=old)
     declared.nodes[2].await_log("operate/backup-and-restore.md")
+    declared.nodes[3].await_log(" automation_waiting ")
+    empty = f"{declared.nodes[2].client_address} is running with an empty data directory"
+    wait_for(lambda: empty in declared.line.table("status"), 30, "the empty node in the status")
     assert declared.line.run("acquire", "db/b", "--timeout", "2s")[0] == 69, "exit status without a majority"
     return backup, token, old
 

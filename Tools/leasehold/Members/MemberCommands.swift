@@ -40,7 +40,15 @@ extension Subcommand {
         let timeout = try arguments.timeout()
         session.verificationCommand = "leasehold member list"
         let automation = AutomationNotice(&session)
-        let list = try NodeAdmission.admit(nodeAt: address, by: &session, within: timeout)
+        let list: MemberList
+        do throws(CommandError) { list = try NodeAdmission.admit(nodeAt: address, by: &session, within: timeout) } catch
+        {
+            guard automation != nil, [.unreachable, .memberRefused].contains(error.code) else { throw error }
+            throw CommandError(
+                error.code,
+                "\(error.message). But if the node runs with --nodes, only the automation can add it: declare it on all "
+                    + "nodes, and check that the setting automation is 1")
+        }
         automation?.write(after: list)
         try MemberReport.write(list, done: "the node at \(address) is a member", to: arguments.output)
         return 0

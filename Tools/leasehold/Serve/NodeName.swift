@@ -51,8 +51,12 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
     /// Parses the value of `--nodes`.
     package static func parseList(_ text: String) throws(CommandError) -> (names: [NodeName], list: NodeList) {
         var names: [NodeName] = []
-        for part in text.replacingEach(" ", with: "").split(at: ",", omittingEmptySubsequences: false) {
-            names.append(try NodeName(part, flag: "nodes"))
+        for part in text.split(at: ",", omittingEmptySubsequences: false) {
+            let words = part.split(at: " ")
+            guard words.count <= 1 else {
+                throw CommandError(.usage, "--nodes needs commas between the names in '\(part)'")
+            }
+            names.append(try NodeName(words.first ?? "", flag: "nodes"))
         }
         guard let list = NodeList(names.map(\.node)) else {
             throw CommandError(.usage, "--nodes takes 1 to \(NodeList.maxCount) different names")

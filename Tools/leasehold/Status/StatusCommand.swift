@@ -24,27 +24,34 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: "leasehold status --endpoints 127.0.0.1:7401"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let status = try ClusterStatus.read(arguments, requiresQuorum: arguments.has("check"))
-        try arguments.output.write(status.json) { status.table }
+        var refused: [Endpoint] = []
+        let status = try ClusterStatus.read(arguments, requiresQuorum: arguments.has("check")) { refused = $0 }
+        try arguments.output.write(status.json) { status.table + emptyNodeNotes(refused, status) }
         return 0
     }
 }
 
 extension ClusterStatus {
     /// Asks the members of the cluster that the arguments name.
-    static func read(_ arguments: Arguments, requiresQuorum: Bool) throws(CommandError) -> ClusterStatus {
+    /// - Parameter empty: Receives the endpoints of nodes that are running and belong to no cluster.
+    static func read(_ arguments: Arguments, requiresQuorum: Bool, empty: ([Endpoint]) -> Void = { _ in })
+        throws(CommandError) -> ClusterStatus
+    {
         let endpoints = try arguments.endpoints()
         let deadline = SystemClocks.monotonic + (try arguments.timeout())
         // An election takes less than a second, and an answer from a distant node a few round trips.
         let (electionEnd, answerEnd) = (SystemClocks.monotonic + .seconds(1), SystemClocks.monotonic + .seconds(3))
-        var refused: Endpoint?
+        var refused: [Endpoint] = []
         var identityError: CommandError?
         while true {
             let remaining = (requiresQuorum ? min(deadline, answerEnd) : deadline) - SystemClocks.monotonic
-            guard remaining > .zero else { throw refused.map(CommandError.uninitialized) ?? .noAnswer(endpoints) }
+            guard remaining > .zero else {
+                throw refused.isEmpty ? .noAnswer(endpoints) : .uninitialized(refused, of: endpoints)
+            }
             let found = try findNodes(at: endpoints, within: remaining, &refused, &identityError)
             if let identityError { throw identityError }
             if let status = ClusterStatus(try ClusterProbe.statusesOfSingleCluster(found)) {
+                empty(refused)
                 guard requiresQuorum, !status.hasQuorum else { return status }
                 guard SystemClocks.monotonic < min(deadline, electionEnd) else { throw .noQuorum(status) }
             }
@@ -53,13 +60,21 @@ extension ClusterStatus {
     }
 }
 
+/// Whether to restore a backup depends on whether silent members are down, or have lost their data.
+private func emptyNodeNotes(_ refused: [Endpoint], _ status: ClusterStatus) -> String {
+    let answered = status.nodes.filter { $0.status != nil }.compactMap { Endpoint($0.clientAddress) }
+    return refused.filter { !answered.contains($0) }.map {
+        "a node at \($0) is running with an empty data directory; its log says what it waits for\n"
+    }.joined()
+}
+
 private func findNodes(
-    at endpoints: [Endpoint], within timeout: Nanoseconds, _ refused: inout Endpoint?,
+    at endpoints: [Endpoint], within timeout: Nanoseconds, _ refused: inout [Endpoint],
     _ identityError: inout CommandError?
 ) throws(CommandError) -> [ClusterProbe.FoundNode] {
     do throws(SystemError) {
         return try ClusterProbe.findNodes(from: endpoints, within: timeout) {
-            refused = $0
+            if !refused.contains($0) { refused.append($0) }
         } identityError: {
             identityError = $0
         }
@@ -67,12 +82,15 @@ private func findNodes(
 }
 
 extension CommandError {
-    /// A node is running but belongs to no cluster yet.
-    static func uninitialized(at endpoint: Endpoint) -> CommandError {
-        CommandError(
+    /// Nodes are running but belong to no cluster yet.
+    static func uninitialized(_ running: [Endpoint], of endpoints: [Endpoint]) -> CommandError {
+        func list(_ endpoints: [Endpoint]) -> String { endpoints.map(\.description).joined(separator: ", ") }
+        let silent = endpoints.filter { !running.contains($0) }
+        return CommandError(
             .unreachable,
-            "the node at \(endpoint) is running, but its cluster is not bootstrapped: all of its nodes must have "
-                + "started; see the node's log")
+            "the cluster is not bootstrapped: empty nodes are running at \(list(running))"
+                + (silent.isEmpty ? "" : ", and none answers at \(list(silent))")
+                + ". All of its nodes must have started; the log of each says what it waits for")
     }
 
     /// Nodes answer, but no majority follows a leader.

@@ -52,8 +52,8 @@ def test_cluster_grows_shrinks_and_takes_back_removed_nodes(declared):
     declared.line.table("journal", "inspect", f"{declared.nodes[4].data}/previous")
     assert holder.poll() is None, "the lease was lost"
     with open(audit, encoding="utf-8") as file:
-        events = [line["event"] for line in map(json.loads, file) if line.get("principal") == "automation"]
-    assert [events.count(name) for name in ("add_member", "promote_member")] == [4, 4]
+        actions = [line["action"] for line in map(json.loads, file) if line.get("principal") == "automation"]
+    assert [actions.count(name) for name in ("add_member", "promote_member")] == [4, 4]
 
 
 def test_node_that_lost_its_disk_replaces_itself(declared):
@@ -64,9 +64,13 @@ def test_node_that_lost_its_disk_replaces_itself(declared):
     lost_at = boot_time()
     node.start()
     declared.await_automation("working", "node 4 at")
-    report = declared.report()
-    assert [member["role"] for member in report["nodes"][2:]] == ["unreachable", "learner"]
-    assert report["failures_tolerated"] == 0
+
+    def has_learner():
+        # The new member knows its role only after it has received the log.
+        report = declared.report()
+        return report and [member["role"] for member in report["nodes"][2:]] == ["unreachable", "learner"] and report
+
+    assert wait_for(has_learner, 20, "a learner beside the silent voter")["failures_tolerated"] == 0
     declared.line.failure(69, "not_ready", "health", node.client_address, "--ready")
     assert ids(declared.settle()) == [1, 2, 4]
     assert boot_time() - lost_at >= 29, "the voter was replaced before 30 s of silence"

@@ -40,6 +40,11 @@ struct HeldLeases: Sendable {
         HeldLeases(entries: ofCurrentTask + [Entry(tenure: tenure, client: ObjectIdentifier(client))])
     }
 
+    /// Returns the leases of the calling task and several more.
+    static func adding(_ tenures: [SharedTenure], of client: ClientThread) -> HeldLeases {
+        HeldLeases(entries: ofCurrentTask + tenures.map { Entry(tenure: $0, client: ObjectIdentifier(client)) })
+    }
+
     /// The leases of the calling task, for the task of a body that the caller waits for.
     static var ofCaller: HeldLeases { HeldLeases(entries: ofCurrentTask) }
 

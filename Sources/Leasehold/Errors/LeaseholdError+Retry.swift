@@ -18,7 +18,7 @@ extension LeaseholdError {
                 false
             }
         case .notDone(.stopped), .notDone(.system), .notDone(.leaseLost), .notDone(.deadlock), .unknown(.stopped),
-            .unknown(.unexpectedAnswer):
+            .notDone(.tooManyNames), .unknown(.unexpectedAnswer):
             false
         case .notDone, .unknown: true
         }

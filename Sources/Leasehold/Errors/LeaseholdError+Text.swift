@@ -119,6 +119,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .stopped: "stopped"
         case .clientLimitReached: "client_limit_reached"
         case .deadlock: "deadlock"
+        case .tooManyNames: "too_many_names"
         case .leaseLost: "lost"
         case .system: "internal"
         }
@@ -139,6 +140,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .stopped: "the client was stopped"
         case .clientLimitReached: "the client has reached its limit on calls or leases, and made no room in time"
         case .deadlock: "the calling task holds the lease already, and would wait for itself"
+        case .tooManyNames: "one call can acquire at most 100 leases; use fewer leases that each protect more"
         case .leaseLost(let reason): "the lease was lost (\(reason))"
         case .system(let error): error
         }

@@ -101,6 +101,8 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case clientLimitReached
         /// The calling task already holds the lease in a surrounding `withLease` or `lead`, and would wait for itself.
         case deadlock
+        /// `withLeases` got more than 100 names.
+        case tooManyNames
         /// The lease of the call was already lost.
         case leaseLost(TenureEndReason)
         /// The operating system provided no thread, no file descriptor, or another resource.

@@ -14,6 +14,14 @@ public enum LeaseWait: Hashable, Sendable {
     /// ``LeaseClient/Event/waitingForOwnLease(name:token:)`` reports that.
     case forever
 
+    init(_ wait: Wait) {
+        switch wait {
+        case .none: self = .none
+        case .upTo(let time): self = .upTo(Duration(time))
+        case .forever: self = .forever
+        }
+    }
+
     var core: Wait {
         switch self {
         case .none: .none

@@ -1,0 +1,124 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+
+extension LeaseClient {
+    /// Holds several leases while a body runs.
+    ///
+    /// The leases are acquired one after the other, in the byte order of their names. So calls cannot deadlock each
+    /// other, in whichever order they list the names. If one lease is not granted, the others are released. If one is
+    /// lost during the wait for another, all are released, and the call starts again while its wait lasts.
+    ///
+    /// The loss of any lease cancels the body. Otherwise the body runs as in
+    /// ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``.
+    ///
+    /// ```swift
+    /// try await client.withLeases([source, target], ttl: .seconds(15), wait: .upTo(.seconds(30))) { leases in
+    ///     try await copy(from: leases[0], to: leases[1])
+    /// }
+    /// ```
+    /// - Parameters:
+    ///   - names: At most 100 names. A name that is listed twice is acquired once.
+    ///   - ttl: How long each lease lasts after its last renewal.
+    ///   - value: Data about the holder that others can read, at most 4 KiB.
+    ///   - wait: How long to wait for all leases together.
+    ///   - lockDelay: How long a lease stays unavailable after a loss.
+    ///   - onLoss: What happens if the body does not return after a loss. It applies to each lost lease.
+    ///   - timeout: Limits each acquire, without the time in the queue, and the release.
+    ///   - body: The work. It gets one lease for each name, in the order of `names`.
+    /// - Returns: The result of the body.
+    /// - Throws: ``LeaseholdError`` if the body did not run; ``LeaseLostError`` if a lease was lost before the body
+    ///   returned; `CancellationError` if the task was cancelled; otherwise what the body threw.
+    public func withLeases<Result: ~Copyable>(
+        _ names: [String], ttl: Duration, value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
+        lockDelay: Duration = .zero, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
+        _ body: nonisolated(nonsending) (_ leases: [Lease]) async throws -> Result
+    ) async throws -> Result {
+        guard let plan = AcquisitionPlan(names, wait: wait.core, now: thread.now) else {
+            throw LeaseholdError.notDone(.tooManyNames)
+        }
+        let value = [UInt8](value)
+        func options(for name: String) -> AcquireOptions {
+            let wait = LeaseWait(plan.remainingWait(now: thread.now))
+            return AcquireOptions(name, ttl, value, wait, for: .scoped, lockDelay: lockDelay)
+        }
+        // A mistake in the last name must not show only after the wait for the first.
+        for name in plan.names {
+            if let error = ClientCore.refusal(of: options(for: name).acquire(holder: holder)) {
+                throw LeaseholdError(error)
+            }
+            if wait != .none, HeldLeases.includes(name, of: thread) { throw LeaseholdError.notDone(.deadlock) }
+        }
+        while true {
+            var (tenures, failure) = await acquireInOrder(plan.names, options, timeout)
+            let task = BodyTask()
+            let work = SharedTenure.Work(cancel: { task.cancel() }, policy: onLoss)
+            if failure == nil, tenures.contains(where: { $0.beginWork(work) }) { failure = CancellationError() }
+            guard let failure else {
+                return try await runScoped(body, under: tenures, indices: plan.indices, in: task, timeout)
+            }
+            let loss = await finishWork(under: tenures, wasCancelled: failure is CancellationError, timeout)
+            try Task.checkCancellation()
+            guard failure is CancellationError else { throw failure }
+            guard let loss, !isDraining else { throw LeaseholdError.notDone(.stopped) }
+            guard plan.allowsRetry(now: thread.now) else { throw LeaseholdError.notDone(.leaseLost(loss.reason)) }
+        }
+    }
+
+    /// Acquires leases until one fails. The end of a lease that is already held cancels the wait for the next.
+    private func acquireInOrder(
+        _ names: [String], _ options: (String) -> AcquireOptions, _ timeout: Duration?
+    ) async -> (tenures: [SharedTenure], failure: (any Error)?) {
+        let task = BodyTask()
+        let work = SharedTenure.Work(cancel: { task.cancel() }, policy: .waitForBody)
+        var tenures: [SharedTenure] = []
+        do {
+            try await run(
+                { names in
+                    for name in names {
+                        let tenure = try await acquireForCaller(options(name), timeout)
+                        tenures.append(tenure)
+                        if tenure.beginWork(work) { throw CancellationError() }
+                    }
+                }, with: names, holding: .ofCaller, in: task, isolation: #isolation)
+            return (tenures, nil)
+        } catch { return (tenures, error) }
+    }
+
+    /// Runs a body whose work has begun under all tenures, and releases them. Throws the body's error, or a loss.
+    private func runScoped<Result: ~Copyable>(
+        _ body: nonisolated(nonsending) (_ leases: [Lease]) async throws -> Result, under tenures: [SharedTenure],
+        indices: [Int], in task: BodyTask, _ timeout: Duration?
+    ) async throws -> Result {
+        let (leases, held) = (tenures.map { Lease($0, thread: thread) }, HeldLeases.adding(tenures, of: thread))
+        var end = BodyEnd()
+        var result: Result?
+        thread.environment?.beginWait()
+        do {
+            result = try await run(
+                body, with: indices.map { leases[$0] }, holding: held, in: task, isolation: #isolation)
+        } catch { end.error = error }
+        thread.environment?.endWait()
+        end.loss = await finishWork(under: tenures, wasCancelled: end.error is CancellationError, timeout)
+        guard let result, end.errorForCaller == nil else { throw end.errorForCaller ?? CancellationError() }
+        return result
+    }
+
+    /// Releases all leases at the same time, and returns the first loss.
+    /// - Parameter wasCancelled: The work threw a cancellation. Only then does the announced end of a lease count as a
+    ///   loss.
+    private func finishWork(
+        under tenures: [SharedTenure], wasCancelled: Bool, _ timeout: Duration?
+    ) async -> LeaseLostError? {
+        let lostReasons = tenures.map { $0.finishWork() }
+        let ending = tenures.compactMap { $0.pendingEndReason.map($0.lostError) }.first
+        await withDiscardingTaskGroup { group in
+            for tenure in tenures { group.addTask { await self.releaseAfterBody(tenure, timeout) } }
+        }
+        // Only the client's thread knows why a lease expired.
+        for case (let tenure, let reason?) in zip(tenures, lostReasons) {
+            return tenure.lostError(tenure.endReason ?? reason)
+        }
+        return wasCancelled && !Task.isCancelled ? ending : nil
+    }
+}

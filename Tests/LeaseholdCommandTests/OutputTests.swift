@@ -39,7 +39,7 @@ struct OutputTests {
                 64,
                 """
                 usage name_invalid holder_invalid value_too_long ttl_out_of_range capacity_mismatch \
-                budget_invalid record_too_long version_required name_reserved \
+                budget_invalid record_too_long version_required name_reserved deadlock \
                 not_supported member_unknown member_refused bearer_token_unknown level_unsupported
                 """
             ),
@@ -59,7 +59,7 @@ struct OutputTests {
             (77, "denied unauthenticated"),
             (78, "wrong_identity certificate_invalid untrusted_node tls_required tls_not_spoken"),
             (79, "ended claim_unknown request_expired not_waiting"),
-            (126, "command_not_runnable"), (127, "command_not_found"),
+            (124, "max_hold_exceeded"), (126, "command_not_runnable"), (127, "command_not_found"),
         ]
         let pairs = expected.flatMap { status, codes in codes.split(separator: " ").map { (String($0), status) } }
         #expect(pairs.map(\.0) == CommandErrorCode.allCases.map(\.rawValue))

@@ -81,7 +81,7 @@ package struct Program: Sendable {
         if given.count < parameters.count, !parameters[given.count].isOptional {
             throw CommandError(.usage, "\(parameters[given.count].name) is missing: \(usage(of: command))")
         }
-        if given.count > parameters.count {
+        if given.count > parameters.count, parameters.last?.isRepeatable != true {
             throw CommandError(.usage, "unexpected argument '\(given[parameters.count])': \(usage(of: command))")
         }
         if command.takesCommandLine, arguments.commandLine.isEmpty {
@@ -122,6 +122,7 @@ extension Program {
     /// The usage line of a command.
     package func usage(of command: Subcommand) -> String {
         var words = [name, command.name] + command.parameters.map { $0.isOptional ? "[\($0.name)]" : $0.name }
+        if command.parameters.last?.isRepeatable == true { words[words.count - 1] += "…" }
         if !command.flags.isEmpty { words.append("[flags]") }
         if command.takesCommandLine { words.append("-- COMMAND…") }
         return words.joined(separator: " ")

@@ -42,6 +42,13 @@ package struct Parameter: Sendable {
     package let isOptional: Bool
     /// The possible values; empty if any value is allowed.
     package let choices: [String]
+    /// Whether it takes all remaining arguments.
+    package private(set) var isRepeatable = false
+
+    /// A last parameter that takes one or more arguments.
+    package static func repeated(_ name: String) -> Parameter {
+        Parameter(name: name, isOptional: false, choices: [], isRepeatable: true)
+    }
 
     /// A required parameter.
     package static func required(_ name: String, choices: [String] = []) -> Parameter {

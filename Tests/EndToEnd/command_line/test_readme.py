@@ -1,4 +1,4 @@
-"""The shell examples of the README and of the page on HTTP, as printed. They need the default ports of `dev`."""
+"""The shell examples of the README and of pages of the manual, as printed. They need the default ports of `dev`."""
 
 import json
 import os
@@ -90,3 +90,18 @@ def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
         # cron would send any output as mail.
         assert processes.run(["/bin/sh", "-c", command], 60, env=environment, cwd=home) == (0, "", "")
     assert len((home / "report.log").read_text().splitlines()) == 1, "runs of the command"
+
+
+def test_examples_of_several_leases_acquire_in_byte_order_and_release(home):
+    page = TOP / "Tools/manual/use/several-leases.md"
+    path = "PATH=$PWD/.build/release:$PATH\n"
+    output = terminal(home, path + block(page, "leasehold run"))
+    new, main = re.fullmatch(r"copying from volumes/new \(token (\d+)\) to volumes/main \(token (\d+)\)\n", output).groups()
+    assert int(main) < int(new), "order of the grants"
+    script = block(page, "release_all")
+    output = terminal(home, script)
+    claims = {release["name"]: int(release["claim"]) for release in responses(output) if release["released"]}
+    assert "holding 2 leases" in output and claims["volumes/main"] < claims["volumes/new"]
+    terminal(home, path + "leasehold acquire volumes/new --ttl 10m")
+    output = terminal(home, f"({script.replace('SECONDS + 30', 'SECONDS + 0')}); [ $? = 75 ]")
+    assert [(release["name"], release["released"]) for release in responses(output)] == [("volumes/main", True)]

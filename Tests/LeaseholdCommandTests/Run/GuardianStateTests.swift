@@ -82,6 +82,19 @@ struct GuardianStateTests {
         #expect(orders(&state, until: 300) == ["terminate 0", "kill 300"])
     }
 
+    @Test func stopHasItsGracePeriodUnlessTheLeaseEndsEarlier() {
+        var state = Self.state(900, 900, grace: 0)
+        state.requestStop(Self.deadlines(100, 200))
+        state.requestStop(Self.deadlines(150, 250))
+        #expect(orders(&state, until: 200) == ["terminate 100", "kill 200"])
+        #expect(state.cause == .stop)
+        state = Self.state(200, 300)
+        state.requestStop(Self.deadlines(150, 5_000))
+        #expect(orders(&state, until: 150) == ["terminate 150"])
+        state.leaseRenewed(Self.deadlines(400, 500))
+        #expect(orders(&state, until: 500) == ["kill 500"])
+    }
+
     @Test func trap60_remainingProcessesAreEndedBeforeTheRelease() {
         var state = Self.state(200, 300, grace: 50)
         state.commandExited(now: Self.at(10))

@@ -10,7 +10,7 @@ import Testing
 struct RunnerStateTests {
     static func at(_ milliseconds: Int64) -> MonotonicTime { GuardianStateTests.at(milliseconds) }
     /// Held for a second; killed after 950 ms.
-    var run = RunnerState(heldUntil: at(1_000), ttl: .seconds(1), grace: .milliseconds(250))
+    var run = RunnerState(heldUntil: [at(1_000)], ttl: .seconds(1), grace: .milliseconds(250))
 
     @Test func guardianLearnsOfRenewalsButNotOfMissedOnes() {
         var run = run
@@ -103,9 +103,39 @@ struct RunnerStateTests {
         #expect(run.outcome == .executionFailed(.notFound))
     }
 
+    @Test func earliestOfSeveralLeasesSetsTheDeadlines() {
+        var run = RunnerState(heldUntil: [Self.at(1_000), Self.at(1_200)], ttl: .seconds(1), grace: .milliseconds(250))
+        let renewal = run.handleLeaseState(.held(until: Self.at(1_500)), of: 0, now: Self.at(500))
+        #expect(renewal == .renewed(GuardianStateTests.deadlines(900, 1_150)))
+        #expect(run.firstLeaseToEnd == 1)
+        // The announced end of one lease does not hide the sudden loss of another.
+        let breaking = LeaseState.ending(.broken(by: "anna", note: ""), until: Self.at(1_100))
+        #expect(run.handleLeaseState(breaking, of: 0, now: Self.at(600)) == .leaseEnds(by: Self.at(1_050)))
+        #expect(run.handleLeaseState(.lost(.expired), of: 1, now: Self.at(700)) == .leaseEnds(by: .zero))
+        #expect(run.killDeadline == Self.at(750))
+    }
+
+    @Test func runnerEnforcesAStopThatTheGuardianMisses() {
+        var run = RunnerState(heldUntil: [Self.at(60_000)], ttl: .seconds(60), grace: .seconds(1))
+        let stop = run.requestStop(at: Self.at(100), grace: .milliseconds(200))
+        #expect(stop == .stop(GuardianStateTests.deadlines(100, 300)))
+        #expect(run.mustKillAll(now: Self.at(1_299)) == false)
+        #expect(run.mustKillAll(now: Self.at(1_300)) == true)
+        run.handleAllExited()
+        #expect(run.outcome == .stopped(.killed(signal: 9)))
+    }
+
+    @Test func outerLeasesSurviveARoundTrip() {
+        let text = "\(ClusterID(high: 1, low: 2)):7:a:b c\t\(ClusterID(high: 3, low: 4)):8:d"
+        let leases = OuterLease.list(from: "\tx:1:y\t" + text + "\t::")
+        #expect(leases.map(\.name) == ["a:b c", "d"])
+        #expect(OuterLease.text(of: leases) == text)
+    }
+
     @Test func messagesSurviveARoundTrip() {
         let orders: [RunnerMessage] = [
             .renewed(GuardianStateTests.deadlines(1, 2)), .leaseEnds(by: .zero), .signal(.window), .resume,
+            .stop(GuardianStateTests.deadlines(3, 4)),
         ]
         for order in orders { #expect(RunnerMessage(order.bytes) == order) }
         let message: [GuardianMessage] = [

@@ -15,9 +15,8 @@ extension Subcommand {
             .value("holder", "LABEL", "a label of the holder, for people (default HOST:PID)"),
             .value("value", "TEXT", "data that others can read, such as an address; at most 4 KiB"),
             .value("wait", "TIME", "how long to wait in the queue, or forever (default 0s)"),
-            .value("capacity", "COUNT", "how many clients can hold it at once, or unlimited (default 1)"),
-            .value("lock-delay", "TIME", "how long an expired lease stays blocked for others (default 0s)"),
-        ] + Flag.budget + Flag.client,
+            .lockDelay,
+        ] + Flag.capacity + Flag.budget + Flag.client,
         summary: "Acquire a lease, or wait in the queue for it.",
         details: """
             The lease is held until it is released or its TTL has passed; nothing renews it after this command has
@@ -122,6 +121,16 @@ extension ClientSession {
         }
         return CommandError.ended(.expired)
     }
+}
+
+extension Flag {
+    /// The flags that ``Arguments/capacity()`` reads.
+    static let capacity: [Flag] = [
+        .value("capacity", "COUNT", "how many clients can hold it at once, or unlimited (default 1)")
+    ]
+
+    static let lockDelay = Flag.value(
+        "lock-delay", "TIME", "how long an expired lease stays blocked for others (default 0s)")
 }
 
 extension Arguments {

@@ -13,6 +13,7 @@ extension CommandErrorCode {
     package static let recordTooLong = Self("record_too_long", exitStatus: 64)
     package static let versionRequired = Self("version_required", exitStatus: 64)
     package static let nameReserved = Self("name_reserved", exitStatus: 64)
+    package static let deadlock = Self("deadlock", exitStatus: 64)
     package static let notSupported = Self("not_supported", exitStatus: 64)
     package static let memberUnknown = Self("member_unknown", exitStatus: 64)
     package static let memberRefused = Self("member_refused", exitStatus: 64)
@@ -55,13 +56,14 @@ extension CommandErrorCode {
     package static let claimUnknown = Self("claim_unknown", exitStatus: 79)
     package static let requestExpired = Self("request_expired", exitStatus: 79)
     package static let notWaiting = Self("not_waiting", exitStatus: 79)
+    package static let maxHoldExceeded = Self("max_hold_exceeded", exitStatus: 124)
     package static let commandNotRunnable = Self("command_not_runnable", exitStatus: 126)
     package static let commandNotFound = Self("command_not_found", exitStatus: 127)
 
     /// All codes, in the order of the documentation.
     package static let allCases: [CommandErrorCode] = [
         .usage, .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,
-        .recordTooLong, .versionRequired, .nameReserved,
+        .recordTooLong, .versionRequired, .nameReserved, .deadlock,
         .notSupported, .memberUnknown, .memberRefused, .bearerTokenUnknown, .levelUnsupported, .journalCorrupt,
         .snapshotCorrupt, .unreachable, .noQuorum, .notReady, .overloaded, .diskLow, .losesQuorum, .losesHolders,
         .notCaughtUp, .changeInProgress, .snapshotGone, .snapshotInProgress, .quotaExceeded, .quarantined,
@@ -69,7 +71,8 @@ extension CommandErrorCode {
         .directoryReplaced, .addressInUse, .directoryLocked, .ioError, .held, .budgetExceeded, .versionMismatch,
         .outcomeUnknown, .transferFailed, .denied, .unauthenticated, .wrongIdentity, .certificateInvalid,
         .untrustedNode, .tlsRequired,
-        .tlsNotSpoken, .ended, .claimUnknown, .requestExpired, .notWaiting, .commandNotRunnable, .commandNotFound,
+        .tlsNotSpoken, .ended, .claimUnknown, .requestExpired, .notWaiting, .maxHoldExceeded,
+        .commandNotRunnable, .commandNotFound,
     ]
 
     /// The code with this name, if it exists.

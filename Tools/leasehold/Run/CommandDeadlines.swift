@@ -1,6 +1,6 @@
 package import LeaseholdBase
 
-/// When a command must end if its lease is not renewed.
+/// When a command must end, for example if its lease is not renewed.
 package struct CommandDeadlines: Hashable, Sendable {
     /// When it gets TERM.
     package let terminateAt: MonotonicTime
@@ -19,6 +19,9 @@ package struct CommandDeadlines: Hashable, Sendable {
         killAt = heldUntil - min(ttl / 20, .milliseconds(500))
         terminateAt = killAt - grace
     }
+
+    /// Deadlines that never pass.
+    package static var never: CommandDeadlines { CommandDeadlines(terminateAt: .never, killAt: .never) }
 
     /// The default time between TERM and KILL: a quarter of the TTL, at most 10 s. The rest is for renewals, which
     /// start after a third of the TTL.

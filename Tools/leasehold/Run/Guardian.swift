@@ -67,9 +67,9 @@ struct Guardian: ~Copyable {
         // The runner may already have sent a renewal or the end of the lease.
         receiveMessages()
         // The lease may have expired while this process was starting.
-        guard hasRunner else { return releaseLease() }
+        guard hasRunner else { return releaseClaims() }
         guard state.nextAction(now: SystemClocks.monotonic) == nil else {
-            return report(.ended(.killed(signal: Signal.kill.number), .lease))
+            return report(.ended(.killed(signal: Signal.kill.number), state.cause ?? .lease))
         }
         do throws(SystemError) { try start() } catch { return report(.executionFailed(error.code)) }
         while try reapChildren() {
@@ -84,7 +84,7 @@ struct Guardian: ~Copyable {
         jobControl.reclaimForeground(from: command)
         // The runner may have exited together with the last process.
         receiveMessages()
-        guard hasRunner else { return releaseLease() }
+        guard hasRunner else { return releaseClaims() }
         report(.ended(status ?? .killed(signal: Signal.kill.number), state.cause ?? .finished))
     }
 
@@ -138,6 +138,7 @@ struct Guardian: ~Copyable {
                     } else if status == nil {
                         command.send(signal)
                     }
+                case .stop(let deadlines): state.requestStop(deadlines)
                 case .resume: jobControl.resume(command)
                 case nil: break
                 }
@@ -158,16 +159,13 @@ struct Guardian: ~Copyable {
         }
     }
 
-    /// Releases the lease. The runner was killed and the command has ended, so nobody needs to wait for the deadline
+    /// Releases the leases. The runner was killed and the command has ended, so nobody needs to wait for the deadline
     /// (trap 63).
-    private borrowing func releaseLease() {
-        func value(_ name: String) -> String { plan.environment.first { $0.name == name }?.value ?? "" }
-        guard let endpoints = parseEndpoints(value("LEASE_ENDPOINTS")), let claim = UInt64(value("LEASE_CLAIM")),
-            var session = try? ClientSession(endpoints, .seconds(5))
+    private borrowing func releaseClaims() {
+        let list = plan.environment.first { $0.name == "LEASE_ENDPOINTS" }?.value ?? ""
+        guard let endpoints = parseEndpoints(list), var session = try? ClientSession(endpoints, .seconds(5))
         else { return }
-        _ = try? session.perform { (core, now) throws(SubmissionError) in
-            try core.release(ClaimReference(id: ClaimID(claim), name: value("LEASE_NAME")), now: now)
-        }
+        _ = session.release(plan.claims, timeout: session.remaining)
     }
 
     /// Runs this process as a guardian if its arguments say so. Returns the exit status, or nil for any other process.

@@ -1,9 +1,10 @@
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdSystem
 
 /// The arguments that start a guardian. They are internal to the program, and the user's command follows them.
 ///
-///     lease-guardian guard CHANNEL GROUP TERMINATE KILL GRACE term|kill LEASE_NAME=… LEASE_TOKEN=… -- COMMAND…
+///     lease-guardian guard CHANNEL GROUP TERMINATE KILL GRACE term|kill claim=ID:NAME… VARIABLE=VALUE… -- COMMAND…
 struct GuardianArguments {
     /// The first argument. It is not a documented command.
     static var subcommand: String { "guard" }
@@ -19,6 +20,8 @@ struct GuardianArguments {
     var deadlines: CommandDeadlines
     var grace: Nanoseconds
     var sendsTerminateFirst: Bool
+    /// The claims to release if the runner is killed.
+    var claims: [ClaimReference]
     /// The environment variables to add for the command.
     var environment: [(name: String, value: String)]
     /// The command line as the runner received it.
@@ -31,6 +34,7 @@ struct GuardianArguments {
             "\(deadlines.killAt)",
             "\(grace.rawValue)", sendsTerminateFirst ? "term" : "kill",
         ]
+        words += claims.map { "claim=\($0.id):\($0.name)" }
         words += environment.map { "\($0.name)=\($0.value)" }
         return (words + ["--"]).map { Array($0.utf8) } + command
     }
@@ -50,9 +54,17 @@ struct GuardianArguments {
         deadlines = CommandDeadlines(terminateAt: MonotonicTime(terminateAt), killAt: MonotonicTime(killAt))
         self.grace = Nanoseconds(grace)
         sendsTerminateFirst = text[5] == "term"
-        environment = text[6...].map { word in
-            let parts = word.split(at: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            return (parts[0], parts.count > 1 ? parts[1] : "")
+        (claims, environment) = ([], [])
+        for word in text[6...] {
+            let claim = word.removingPrefix("claim=")
+            let parts = (claim ?? word).split(
+                at: claim == nil ? "=" : ":", maxSplits: 1, omittingEmptySubsequences: false)
+            guard parts.count == 2 else { return nil }
+            if claim == nil {
+                environment.append((parts[0], parts[1]))
+            } else if let id = UInt64(parts[0]) {
+                claims.append(ClaimReference(id: ClaimID(id), name: parts[1]))
+            }
         }
         command = Array(words[(end + 1)...])
     }
@@ -60,7 +72,7 @@ struct GuardianArguments {
     /// Joins the fields.
     init(
         channel: Int32, runnerGroup: ProcessGroup, deadlines: CommandDeadlines, grace: Nanoseconds,
-        sendsTerminateFirst: Bool,
+        sendsTerminateFirst: Bool, claims: [ClaimReference],
         environment: [(name: String, value: String)], command: [[UInt8]]
     ) {
         self.channel = channel
@@ -68,6 +80,7 @@ struct GuardianArguments {
         self.deadlines = deadlines
         self.grace = grace
         self.sendsTerminateFirst = sendsTerminateFirst
+        self.claims = claims
         self.environment = environment
         self.command = command
     }

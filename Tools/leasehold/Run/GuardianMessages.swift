@@ -11,6 +11,8 @@ package enum RunnerMessage: Hashable, Sendable {
     case signal(Signal)
     /// The runner was stopped and continues, so the command may too.
     case resume
+    /// End the command at these times, although the lease is renewed.
+    case stop(CommandDeadlines)
 
     /// The encoded message.
     package var bytes: [UInt8] {
@@ -19,6 +21,7 @@ package enum RunnerMessage: Hashable, Sendable {
         case .leaseEnds(let end): encode(2, end.rawValue)
         case .signal(let signal): encode(3, UInt64(signal.number))
         case .resume: encode(4)
+        case .stop(let deadlines): encode(5, deadlines.terminateAt.rawValue, deadlines.killAt.rawValue)
         }
     }
 
@@ -32,6 +35,7 @@ package enum RunnerMessage: Hashable, Sendable {
             guard let signal = Signal(number: Int32(truncatingIfNeeded: first)) else { return nil }
             self = .signal(signal)
         case 4: self = .resume
+        case 5: self = .stop(CommandDeadlines(terminateAt: MonotonicTime(first), killAt: MonotonicTime(second)))
         default: return nil
         }
     }

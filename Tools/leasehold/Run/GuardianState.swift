@@ -5,8 +5,8 @@ package import LeaseholdBase
 /// It receives events, and ``nextAction(now:)`` returns the next action until there is none. ``nextActionTime`` says
 /// when to ask again. An action applies to all processes of the command. The guardian is done when none is left.
 ///
-///     running ──(deadline, lease ends, command ends)──▶ terminating ──(grace period is over)──▶ killing, repeatedly
-///        └──────────────────────────(runner is gone)────────────────────────────────────────────────▲
+///     running ──(deadline, stop, lease or command ends)──▶ terminating ──(grace is over)──▶ killing, repeatedly
+///        └──────────────────────────(runner is gone)────────────────────────────────────────────▲
 package struct GuardianState: Hashable, Sendable {
     /// What to do with every process.
     package enum Action: Hashable, Sendable {
@@ -26,6 +26,8 @@ package struct GuardianState: Hashable, Sendable {
         case lease
         /// The runner is gone.
         case runner
+        /// The time of a requested stop has come. The lease is still held.
+        case stop
     }
 
     private enum Phase: Hashable {
@@ -40,6 +42,7 @@ package struct GuardianState: Hashable, Sendable {
     /// The first cause. Later events do not change it.
     package private(set) var cause: Cause?
     private var deadlines: CommandDeadlines
+    private var stop = CommandDeadlines.never
     /// Whether the end is final, so that a renewal no longer postpones it.
     private var isFinal = false
     private var phase = Phase.running
@@ -74,6 +77,11 @@ package struct GuardianState: Hashable, Sendable {
         begin(.lease, by: deadlines.killAt)
     }
 
+    /// The command must stop, although the lease is renewed. It always gets TERM first. The earliest request applies.
+    package mutating func requestStop(_ stop: CommandDeadlines) {
+        if stop.terminateAt < self.stop.terminateAt { self.stop = stop }
+    }
+
     /// The command itself has ended. Processes that it started may remain.
     package mutating func commandExited(now: MonotonicTime) { begin(.finished, by: now + grace) }
 
@@ -94,8 +102,12 @@ package struct GuardianState: Hashable, Sendable {
     package mutating func nextAction(now: MonotonicTime) -> Action? {
         switch phase {
         case .running:
-            if now < min(deadlines.terminateAt, deadlines.killAt) { return nil }
-            begin(.lease, by: deadlines.killAt)
+            if now < nextActionTime { return nil }
+            if stop.terminateAt < min(deadlines.terminateAt, deadlines.killAt) {
+                (cause, phase) = (.stop, .terminateDue(by: stop.killAt))
+            } else {
+                begin(.lease, by: deadlines.killAt)
+            }
             return nextAction(now: now)
         case .terminateDue(let end):
             phase = .terminated(by: end)
@@ -118,7 +130,7 @@ package struct GuardianState: Hashable, Sendable {
     /// When to ask for the next action if no event comes before.
     package var nextActionTime: MonotonicTime {
         switch phase {
-        case .running: min(deadlines.terminateAt, deadlines.killAt)
+        case .running: min(deadlines.terminateAt, deadlines.killAt, stop.terminateAt)
         case .terminateDue: .zero
         case .terminated(let end): min(end, deadlines.killAt)
         case .killing(_, let next, _): next

@@ -7,7 +7,7 @@ internal import LeaseholdSystem
 extension Subcommand {
     static let run = Subcommand(
         name: "run",
-        parameters: [.required("NAME")],
+        parameters: [.repeated("NAME")],
         flags: [
             .value("ttl", "TIME", "how long the lease lives without renewal (default 15s)"),
             .value(
@@ -24,7 +24,9 @@ extension Subcommand {
                 "on-lost", "HOW", "term: send TERM, then KILL after the grace period; kill: send KILL (default term)",
                 choices: ["term", "kill"]),
             .value("grace", "TIME", "time between TERM and KILL (default a quarter of the TTL, at most 10s)"),
-        ] + Flag.budget + Flag.client,
+            .value("max-hold", "TIME", "end the command after this time, and exit with 124 (default no limit)"),
+            .lockDelay,
+        ] + Flag.capacity + Flag.budget + Flag.client,
         takesCommandLine: true,
         summary: "Run a command only while a lease is held.",
         details: """
@@ -37,6 +39,13 @@ extension Subcommand {
             all processes that it has started get TERM. They get KILL a twentieth of the TTL (at most 500ms) before the
             lease can be granted to another client. The same happens if leasehold run itself is stopped, and if the
             command is suspended with Ctrl-Z. If leasehold run is killed, the command is killed at once.
+
+            Several leases are acquired in the byte order of their names, so that runs cannot deadlock each other.
+            --wait covers all of them, and the loss of one ends the command. It also gets LEASE_COUNT, and LEASE_NAME_1,
+            LEASE_TOKEN_1, LEASE_CLAIM_1 and so on, in the order of the command line. A nested run of a lease that an
+            outer one holds fails with 64 (deadlock).
+
+              leasehold run volumes/a volumes/b --wait 10m -- ./copy.sh
 
             With --once-per, the same crontab can run on several machines. One machine runs the command, and the others
             wait until it has ended. If it succeeds (exit 0), they exit with 0 and print nothing; otherwise the next
@@ -55,7 +64,7 @@ extension Subcommand {
               leasehold run drains/host-7 --wait forever --budget-of services/api --max-unavailable 1 -- ./upgrade.sh
 
             Exit 75 if the lease was not granted or the budget is exhausted, 79 if the lease was lost while the command
-            ran, 126 if the command cannot be executed, and 127 if it was not found.
+            ran, 124 after --max-hold, 126 if the command cannot be executed, and 127 if it was not found.
 
             leasehold run cannot end processes if the whole machine is stopped, nor a process that waits in the kernel,
             that runs as another user, or that a service started for the command. The fencing token protects against

@@ -6,32 +6,41 @@ internal import LeaseholdSystem
 
 /// The options of `leasehold run`.
 struct RunOptions {
-    /// How long to wait if another client holds the lease.
-    enum WaitLimit: Hashable {
-        case none
-        case upTo(Nanoseconds)
-        case forever
-    }
-
+    /// The names as the command line lists them.
+    let names: [String]
+    /// The request for the first name. The others differ only in their name.
     private(set) var acquire: Acquire
-    let waitLimit: WaitLimit
+    /// How long to wait for all leases together.
+    let wait: Wait
+    /// The time between TERM and KILL after a loss; zero if no TERM is sent.
     let grace: Nanoseconds
+    /// The time between TERM and KILL while the lease is still held.
+    let stopGrace: Nanoseconds
+    /// How long the command may run.
+    let maxHold: Nanoseconds?
+    let outerLeases = OuterLease.list(from: CurrentProcess.environment(OuterLease.variable) ?? "")
     let sendsTerminateFirst: Bool
     let endpoints: [Endpoint]
     let command: [[UInt8]]
 
     init(_ arguments: Arguments) throws(CommandError) {
+        names = arguments.positionals
+        try Self.checkCombinations(arguments)
         let ttl = try arguments.duration("ttl") ?? .seconds(15)
         let period = try Self.period(arguments)
         acquire = Acquire(
             name: arguments.positionals[0],
             holder: arguments.text("holder") ?? "\(CurrentProcess.hostName):\(CurrentProcess.id)", ttl: ttl,
-            value: arguments.bytes("value") ?? [], budget: try arguments.budget(forLease: arguments.positionals[0]),
+            value: arguments.bytes("value") ?? [], capacity: try arguments.capacity(),
+            lockDelay: try arguments.lockDelay(), budget: try arguments.budget(forLease: arguments.positionals[0]),
             oncePer: period)
         // With a default of one period, at most two processes of a job pile up on a machine.
-        waitLimit = try Self.waitLimit(arguments, default: period.map(WaitLimit.upTo) ?? .none)
+        wait = arguments.text("wait") == nil ? period.map(Wait.upTo) ?? .none : try arguments.wait()
         sendsTerminateFirst = try Self.readsTerminateFirst(arguments)
-        grace = sendsTerminateFirst ? try arguments.duration("grace") ?? CommandDeadlines.defaultGrace(ttl: ttl) : .zero
+        stopGrace = try arguments.duration("grace") ?? CommandDeadlines.defaultGrace(ttl: ttl)
+        grace = sendsTerminateFirst ? stopGrace : .zero
+        maxHold = try arguments.duration("max-hold")
+        guard maxHold != .zero else { throw CommandError(.usage, "--max-hold takes a duration above zero") }
         guard grace <= CommandDeadlines.maxGrace(ttl: ttl) else {
             throw CommandError(
                 .usage,
@@ -51,17 +60,15 @@ struct RunOptions {
         return period
     }
 
-    private static func waitLimit(_ arguments: Arguments, default defaultLimit: WaitLimit) throws(CommandError)
-        -> WaitLimit
-    {
-        switch arguments.text("wait") {
-        case nil: return defaultLimit
-        case "forever"?: return .forever
-        case let text?:
-            guard let time = parseDuration(text) else {
-                throw CommandError(.usage, "--wait takes a duration such as 30s or 5m, or forever, not '\(text)'")
-            }
-            return .upTo(time)
+    private static func checkCombinations(_ arguments: Arguments) throws(CommandError) {
+        let names = arguments.positionals
+        if names.contains("") { throw CommandError(.nameInvalid, "a NAME is empty; is a variable unset?") }
+        func isGiven(_ flag: String) -> Bool { arguments.has(flag) || arguments.text(flag) != nil }
+        if names.count > 1, let flag = ["once-per", "record", "budget-of"].first(where: isGiven) {
+            throw CommandError(.usage, "--\(flag) applies to one lease, but \(names.count) names are given")
+        }
+        if isGiven("once-per"), try arguments.capacity() != 1 {
+            throw CommandError(.usage, "--once-per needs an exclusive lease; leave out --capacity and --shared")
         }
     }
 
@@ -78,11 +85,24 @@ struct RunOptions {
     }
 
     /// The environment variables of the command.
-    func environment(_ lease: HeldLease, recordPath: String?) -> [(name: String, value: String)] {
-        [
-            ("LEASE_NAME", acquire.name), ("LEASE_TOKEN", "\(lease.token)"), ("LEASE_CLAIM", "\(lease.claim)"),
-            ("LEASE_HOLDER", acquire.holder), ("LEASE_TTL_MS", "\(acquire.ttl.milliseconds)"),
+    /// - Parameter leases: One lease for each name of the command line.
+    func environment(_ leases: [HeldLease], recordPath: String?) -> [(name: String, value: String)] {
+        func variables(of lease: HeldLease, suffix: String) -> [(name: String, value: String)] {
+            [
+                ("LEASE_NAME" + suffix, lease.name), ("LEASE_TOKEN" + suffix, "\(lease.token)"),
+                ("LEASE_CLAIM" + suffix, "\(lease.claim)"),
+            ]
+        }
+        let held = leases.map { OuterLease(cluster: $0.clusterID, token: $0.token, name: $0.name) }
+        var list = variables(of: leases[0], suffix: "")
+        for (index, lease) in leases.enumerated() { list += variables(of: lease, suffix: "_\(index + 1)") }
+        list += [
+            ("LEASE_COUNT", "\(leases.count)"), ("LEASE_HOLDER", acquire.holder),
+            ("LEASE_TTL_MS", "\(acquire.ttl.milliseconds)"),
             ("LEASE_ENDPOINTS", endpoints.map(\.description).joined(separator: ",")),
-        ] + (recordPath.map { [("LEASE_RECORD", $0)] } ?? [])
+            (OuterLease.variable, OuterLease.text(of: outerLeases + held)),
+        ]
+        if let recordPath { list.append(("LEASE_RECORD", recordPath)) }
+        return list
     }
 }

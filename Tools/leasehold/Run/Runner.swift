@@ -5,7 +5,7 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdSystem
 
-/// `leasehold run`: acquires a lease, starts a guardian that runs the command, and renews the lease. Releases it after
+/// `leasehold run`: acquires leases, starts a guardian that runs the command, and renews the leases. Releases them after
 /// all processes of the command have ended, and not before (trap 60).
 ///
 ///     shell ── runner ── guardian ── command ── its processes
@@ -17,6 +17,8 @@ struct Runner: ~Copyable {
     let plan: RunOptions
     var session: ClientSession
     let signals: SignalQueue
+    /// The leases that were granted, in the order of their acquisition.
+    var grants: [Grant] = []
     /// Children that this process had before it started the guardian: a shell that replaced itself with this program
     /// may have had jobs.
     private var unrelatedChildren: Set<Int32> = []
@@ -69,54 +71,61 @@ struct Runner: ~Copyable {
 
     /// Runs the command and returns the exit status.
     mutating func run() throws(CommandError) -> Int32 {
-        switch try acquire() {
+        guard let order = AcquisitionPlan(plan.names, wait: plan.wait, now: SystemClocks.monotonic) else {
+            throw CommandError(
+                .usage, "run takes at most \(AcquisitionPlan.maxNames) names; use fewer leases that each protect more")
+        }
+        switch try acquire(order) {
         case .interrupted(let signal): return 128 + signal.number
         case .alreadyDone(let completion):
             self.completion = completion
             return 0
-        case .held(let handle, let lease, let record):
+        case .held:
             defer { recordFile?.remove() }
-            var run = RunnerState(heldUntil: lease.heldUntil, ttl: lease.ttl, grace: plan.grace)
+            var run = RunnerState(heldUntil: grants.map(\.lease.heldUntil), ttl: plan.acquire.ttl, grace: plan.grace)
             let outcome: RunnerState.Outcome
             do throws(SystemError) {
-                let channel = try begin(run.deadlines, handle, lease, record)
-                // If this process is killed, the guardian ends the command and releases the lease.
-                outcome = try runCommand(&run, handle, channel)
+                let guardian = try begin(&run, order)
+                // If this process is killed, the guardian ends the command and releases the leases.
+                outcome = try runCommand(&run, guardian.channel)
             } catch { throw CommandError(error) }
             session.loop.stopWatching(signals)
-            // After a signal, the command may have left a checkpoint without finishing its work.
-            let hasSucceeded = outcome == .ended(.exited(0))
-            let isDone = hasSucceeded && !hasTerminationSignal && plan.acquire.oncePer != nil
-            if hasSucceeded, try saveRecordAndRelease(handle, lease, recordsSuccess: isDone) { return 0 }
-            release(handle, lease, recordsSuccess: isDone)
+            let lease = grants[run.firstLeaseToEnd].lease
+            // After a signal or a stop, the command may have left a checkpoint without finishing its work.
+            let isDone = outcome == .ended(.exited(0)) && !hasTerminationSignal && plan.acquire.oncePer != nil
+            if outcome.savesRecord { try saveRecordAndRelease(recordsSuccess: isDone) }
+            releaseAll(recordsSuccess: isDone)
             return try exitStatus(for: outcome, lease: lease)
         }
     }
 
     // MARK: The command
 
-    /// Starts the guardian. If that fails, the lease is released.
-    private mutating func begin(
-        _ deadlines: CommandDeadlines, _ handle: LeaseHandle, _ lease: HeldLease, _ record: StoredRecord?
-    ) throws(SystemError) -> MessageChannel {
+    /// Starts the guardian. If that fails, the leases are released.
+    private mutating func begin(_ run: inout RunnerState, _ order: AcquisitionPlan) throws(SystemError)
+        -> GuardianProcess
+    {
         do throws(SystemError) {
             if plan.acquire.wantsRecord {
                 recordFile = try RecordFile()
-                try recordFile?.create(record)
+                try recordFile?.create(grants[0].record)
             }
             try Descendants.becomeSubreaper()
             unrelatedChildren = Set(
                 ProcessTable.current().entries.filter { $0.parent == CurrentProcess.id }.map(\.id))
-            return try startGuardian(deadlines, lease)
+            let leases = grants.map(\.lease)
+            return try GuardianProcess(
+                plan, &run, claims: leases.map(\.reference),
+                environment: plan.environment(order.indices.map { leases[$0] }, recordPath: recordFile?.path))
         } catch {
             session.loop.stopWatching(signals)
-            release(handle, lease)
+            releaseAll()
             throw error
         }
     }
 
     private mutating func runCommand(
-        _ run: inout RunnerState, _ handle: LeaseHandle, _ channel: borrowing MessageChannel
+        _ run: inout RunnerState, _ channel: borrowing MessageChannel
     ) throws(SystemError) -> RunnerState.Outcome {
         try session.loop.watch(channel)
         while true {
@@ -137,31 +146,14 @@ struct Runner: ~Copyable {
             try session.loop.runTurn(
                 until: min(killRounds > 0 ? pause : max(run.killDeadline, pause), resumeBackoff.nextResume))
             for event in session.loop.coreEvents {
-                guard case .leaseChanged(handle, let state) = event.effect,
-                    let order = run.handleLeaseState(state, now: SystemClocks.monotonic)
+                guard case .leaseChanged(let handle, let state) = event.effect,
+                    let index = grants.firstIndex(where: { $0.handle == handle }),
+                    let order = run.handleLeaseState(state, of: index, now: SystemClocks.monotonic)
                 else { continue }
                 channel.send(order.bytes)
             }
             try forwardSignals(to: channel)
         }
-    }
-
-    private borrowing func startGuardian(
-        _ deadlines: CommandDeadlines, _ lease: HeldLease
-    ) throws(SystemError) -> MessageChannel {
-        let ends = try MessageChannel.pair()
-        let guardian = GuardianArguments(
-            channel: ends.far.number, runnerGroup: .current, deadlines: deadlines, grace: plan.grace,
-            sendsTerminateFirst: plan.sendsTerminateFirst,
-            environment: plan.environment(lease, recordPath: recordFile?.path), command: plan.command)
-        var options = ChildProcess.Options(arguments: [])
-        options.rawArguments = guardian.words
-        options.hasOwnGroup = true
-        options.inheritsIgnoredSignals = true
-        options.inheritsBlockedSignals = true
-        options.inheritedDescriptor = ends.far.number
-        _ = try ChildProcess.spawn(executable: CurrentProcess.respawnPath(), options)
-        return ends.takeNearEnd()
     }
 
     private mutating func receiveMessages(_ channel: borrowing MessageChannel, _ run: inout RunnerState) {

@@ -9,12 +9,17 @@ package struct RunnerState: Sendable {
     package enum Outcome: Hashable, Sendable {
         /// The command ended with this status.
         case ended(ExitStatus)
+        /// The command ended with this status after a requested stop.
+        case stopped(ExitStatus)
         /// The lease was lost, and the command was ended because of it.
         case leaseLost(LossReason?)
         /// The lease was lost before the command was started.
         case leaseLostBeforeStart(LossReason)
         /// The command could not be executed.
         case executionFailed(Errno)
+
+        /// Whether the command's record is saved. After any other end, its file may be incomplete.
+        package var savesRecord: Bool { self == .ended(.exited(0)) || self == .stopped(.exited(0)) }
     }
 
     /// Set once all processes of the command are gone.
@@ -23,23 +28,34 @@ package struct RunnerState: Sendable {
     package private(set) var hasLostGuardian = false
     /// The command's process ID, once the guardian has reported it.
     package private(set) var commandID: Int32?
-    /// When the runner kills everything itself, because the guardian has not done so in time.
-    package private(set) var killDeadline: MonotonicTime
-    private var heldUntil: MonotonicTime {
-        didSet { killDeadline = Self.midpoint(deadlines.killAt, heldUntil) }
-    }
-    private var loss: LossReason?
-    private var isOverdue = false
+    /// For each lease, until when it is held.
+    private var leaseEnds: [MonotonicTime]
+    private var loss: (reason: LossReason, lease: Int)?
+    /// When the runner kills everything after a sudden loss.
+    private var lossDeadline = MonotonicTime.never
+    /// When the runner kills everything after a requested stop.
+    private var stopDeadline = MonotonicTime.never
+    /// The deadline that the guardian has missed.
+    private var missedDeadline: MonotonicTime?
     private var status: ExitStatus?
     private let ttl: Nanoseconds
     private let grace: Nanoseconds
 
-    /// The state of a lease that was just granted.
-    package init(heldUntil: MonotonicTime, ttl: Nanoseconds, grace: Nanoseconds) {
-        self.heldUntil = heldUntil
+    /// The state of one or more leases that were just granted. The first one to end also ends the command.
+    package init(heldUntil: [MonotonicTime], ttl: Nanoseconds, grace: Nanoseconds) {
+        leaseEnds = heldUntil
         self.ttl = ttl
         self.grace = grace
-        killDeadline = Self.midpoint(CommandDeadlines(heldUntil: heldUntil, ttl: ttl, grace: grace).killAt, heldUntil)
+    }
+
+    private var heldUntil: MonotonicTime { leaseEnds.min() ?? .zero }
+
+    /// The index of the lease that was lost, or else of the one that ends first.
+    package var firstLeaseToEnd: Int { loss?.lease ?? leaseEnds.firstIndex(of: heldUntil) ?? 0 }
+
+    /// When the runner kills everything itself, because the guardian has not done so in time.
+    package var killDeadline: MonotonicTime {
+        min(Self.midpoint(deadlines.killAt, heldUntil), lossDeadline, stopDeadline)
     }
 
     /// Halfway between the guardian's deadline and the end of the lease.
@@ -50,28 +66,40 @@ package struct RunnerState: Sendable {
     /// How long the guardian may take to kill everything at once, or to report that the command had already ended.
     private static var suddenLossDelay: Nanoseconds { .milliseconds(50) }
 
+    /// How late the guardian may be with a requested stop. The leases are still held, so there is no hurry.
+    private static var stopDelay: Nanoseconds { .seconds(1) }
+
     /// The deadlines since the last renewal.
     package var deadlines: CommandDeadlines { CommandDeadlines(heldUntil: heldUntil, ttl: ttl, grace: grace) }
 
-    /// The state of the lease has changed. Returns the message for the guardian.
-    package mutating func handleLeaseState(_ state: LeaseState, now: MonotonicTime) -> RunnerMessage? {
-        guard loss == nil else { return nil }
+    /// The state of the lease with this index has changed. Returns the message for the guardian.
+    package mutating func handleLeaseState(_ state: LeaseState, of lease: Int = 0, now: MonotonicTime)
+        -> RunnerMessage?
+    {
+        guard lossDeadline == .never else { return nil }
         switch state {
         case .held(let until):
-            heldUntil = until
+            guard loss == nil else { return nil }
+            leaseEnds[lease] = until
             return .renewed(deadlines)
         // Renewals are retried. The guardian keeps the deadlines of the last success.
         case .atRisk: return nil
         case .ending(let reason, let until):
-            heldUntil = until
-            loss = reason
+            leaseEnds[lease] = until
+            loss = loss ?? (reason, lease)
             return .leaseEnds(by: deadlines.killAt)
         case .lost(let reason):
             // Another client may already hold the lease.
-            loss = reason
-            killDeadline = min(killDeadline, now + Self.suddenLossDelay)
+            loss = loss ?? (reason, lease)
+            lossDeadline = now + Self.suddenLossDelay
             return .leaseEnds(by: .zero)
         }
+    }
+
+    /// The command must stop at a time, while its leases are renewed. Returns the message for the guardian.
+    package mutating func requestStop(at time: MonotonicTime, grace: Nanoseconds) -> RunnerMessage {
+        stopDeadline = min(stopDeadline, time + grace + Self.stopDelay)
+        return .stop(CommandDeadlines(terminateAt: time, killAt: time + grace))
     }
 
     /// The guardian has sent a message. The caller handles `stopped`.
@@ -81,9 +109,10 @@ package struct RunnerState: Sendable {
         case .executionFailed(let code): finish(.executionFailed(code))
         case .stopped: break
         case .ended(let status, .finished): finish(.ended(status))
+        case .ended(let status, .stop): finish(.stopped(status))
         // The guardian reports a started command before its end.
-        case .ended(_, .lease) where commandID == nil: finish(.leaseLostBeforeStart(loss ?? .expiredLocally))
-        case .ended(_, .lease), .ended(_, .runner): finish(.leaseLost(loss))
+        case .ended(_, .lease) where commandID == nil: finish(.leaseLostBeforeStart(loss?.reason ?? .expiredLocally))
+        case .ended(_, .lease), .ended(_, .runner): finish(.leaseLost(loss?.reason))
         }
     }
 
@@ -96,8 +125,8 @@ package struct RunnerState: Sendable {
     /// gone, or has missed its deadline because it is stopped.
     package mutating func mustKillAll(now: MonotonicTime) -> Bool {
         guard outcome == nil else { return false }
-        if now >= killDeadline { isOverdue = true }
-        return hasLostGuardian || isOverdue
+        if missedDeadline == nil, now >= killDeadline { missedDeadline = killDeadline }
+        return hasLostGuardian || missedDeadline != nil
     }
 
     /// A child process has ended.
@@ -107,8 +136,10 @@ package struct RunnerState: Sendable {
 
     /// All processes of the command are gone.
     package mutating func handleAllExited() {
-        if loss != nil || isOverdue { return finish(.leaseLost(loss)) }
-        finish(.ended(status ?? .killed(signal: Signal.kill.number)))
+        let killed = ExitStatus.killed(signal: Signal.kill.number)
+        if loss == nil, missedDeadline == stopDeadline { return finish(.stopped(killed)) }
+        if loss != nil || missedDeadline != nil { return finish(.leaseLost(loss?.reason)) }
+        finish(.ended(status ?? killed))
     }
 
     private mutating func finish(_ outcome: Outcome) {

@@ -105,6 +105,33 @@ package struct ClientSession: ~Copyable {
         }
     }
 
+    /// The result of a request, if it has completed in the last turn.
+    func result(of request: RequestHandle) -> RequestResult? {
+        for event in loop.coreEvents {
+            if case .completed(request, let result) = event.effect { return result }
+        }
+        return nil
+    }
+
+    /// Releases claims at the same time, and returns the result for each.
+    mutating func release(_ claims: [ClaimReference], hasSucceeded: Bool = false, timeout: Nanoseconds)
+        -> [RequestResult]
+    {
+        let now = SystemClocks.monotonic
+        var requests = claims.map {
+            try? loop.cores[coreIndex].release($0, hasSucceeded: hasSucceeded, timeout: timeout, now: now)
+        }
+        var results = claims.map { _ in RequestResult.unknown }
+        loop.scheduleTurn(of: coreIndex)
+        while requests.contains(where: { $0 != nil }), (try? loop.runTurn(until: .never)) != nil {
+            for index in requests.indices {
+                guard let request = requests[index], let result = result(of: request) else { continue }
+                (requests[index], results[index]) = (nil, result)
+            }
+        }
+        return results
+    }
+
     /// What a waiting request is waiting for: its position in the queue, or the cause of the delay.
     package func waitStatus(of request: RequestHandle) -> String {
         let core = loop.cores[coreIndex]

@@ -1,0 +1,34 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdSystem
+
+/// A guardian as its runner sees it: a child process, and the channel to it.
+final class GuardianProcess {
+    let id: Int32
+    let channel: MessageChannel
+
+    /// Starts a guardian, which starts the command.
+    /// - Parameter claims: What the guardian releases if this process is killed.
+    init(
+        _ plan: RunOptions, _ run: inout RunnerState, claims: [ClaimReference],
+        environment: [(name: String, value: String)]
+    ) throws(SystemError) {
+        let ends = try MessageChannel.pair()
+        // The guardian must find the limit when it starts: this process may be stopped at any moment.
+        if let maxHold = plan.maxHold {
+            ends.near.send(run.requestStop(at: SystemClocks.monotonic + maxHold, grace: plan.stopGrace).bytes)
+        }
+        let guardian = GuardianArguments(
+            channel: ends.far.number, runnerGroup: .current, deadlines: run.deadlines, grace: plan.grace,
+            sendsTerminateFirst: plan.sendsTerminateFirst, claims: claims, environment: environment,
+            command: plan.command)
+        var options = ChildProcess.Options(arguments: [])
+        options.rawArguments = guardian.words
+        options.hasOwnGroup = true
+        options.inheritsIgnoredSignals = true
+        options.inheritsBlockedSignals = true
+        options.inheritedDescriptor = ends.far.number
+        id = try ChildProcess.spawn(executable: CurrentProcess.respawnPath(), options).id
+        channel = ends.takeNearEnd()
+    }
+}

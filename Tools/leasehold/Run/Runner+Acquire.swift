@@ -1,0 +1,215 @@
+internal import CommandLineToolkit
+internal import LeaseModel
+internal import LeaseStateMachine
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdReports
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// Acquiring the leases. No command is running yet.
+extension Runner {
+    /// A lease that this process has acquired.
+    struct Grant {
+        let handle: LeaseHandle
+        var lease: HeldLease
+        let record: StoredRecord?
+    }
+
+    /// The result of waiting for the leases.
+    enum Acquisition {
+        /// All leases are in ``grants``.
+        case held
+        /// Another client has completed the work within its period.
+        case alreadyDone(Completion)
+        /// A signal ended the wait. No lease is held or requested.
+        case interrupted(Signal)
+    }
+
+    /// Why an attempt to acquire the leases has ended early.
+    private enum Interruption: Error {
+        case failed(CommandError)
+        case signal(Signal)
+        /// A lease that was already granted is lost, or an administrator is ending it.
+        case lost(name: String, LossReason)
+    }
+
+    /// Waits for all leases within the requested time. On failure, it releases those that it has.
+    mutating func acquire(_ order: AcquisitionPlan) throws(CommandError) -> Acquisition {
+        // A mistake in the last name must not show only after the wait for the first.
+        for name in order.names {
+            if let error = ClientCore.refusal(of: request(for: name)) { throw CommandError(error) }
+        }
+        var line = StatusLine()
+        while true {
+            do throws(Interruption) {
+                defer { line.clear() }
+                return try acquireWithRetries(order, &line)
+            } catch {
+                // Nobody reads signals during the release, and each of them would end every wait.
+                session.loop.stopWatching(signals)
+                releaseAll()
+                switch error {
+                case .failed(let failure): throw failure
+                case .signal(let signal):
+                    _ = session.waitForCancellations()
+                    return .interrupted(signal)
+                case .lost(let name, let reason):
+                    guard order.allowsRetry(now: SystemClocks.monotonic) else { throw .lostBeforeStart(name, reason) }
+                    do throws(SystemError) { try session.loop.watch(signals) } catch { throw CommandError(error) }
+                }
+            }
+        }
+    }
+
+    /// Waits out outages within the time for the leases, with random pauses so that clients do not retry together (trap
+    /// 57).
+    private mutating func acquireWithRetries(
+        _ order: AcquisitionPlan, _ line: inout StatusLine
+    ) throws(Interruption) -> Acquisition {
+        let backoff = Backoff(shortest: .milliseconds(100), longest: .seconds(1))
+        var failures = 0
+        var random = RandomSource(seed: session.loop.cores[session.coreIndex].instance.rawValue)
+        while true {
+            let failure: CommandError
+            do throws(Interruption) {
+                if grants.isEmpty { try checkOuterLeases(order, &line) }
+                return try acquireRemaining(order, &line)
+            } catch {
+                guard case .failed(let cause) = error, cause.code.isTransient,
+                    order.allowsRetry(now: SystemClocks.monotonic)
+                else { throw error }
+                failure = cause
+            }
+            failures += 1
+            let next = min(SystemClocks.monotonic + backoff.delay(afterFailures: failures, &random), order.deadline)
+            while SystemClocks.monotonic < next {
+                try turn(until: min(next, line.nextUpdate))
+                line.update { "waiting: \(failure.message)" }
+            }
+        }
+    }
+
+    /// Fails if a surrounding runner holds one of the leases. The environment alone does not prove that: it may name
+    /// another cluster, and programs such as `at` keep it after that runner has ended.
+    private mutating func checkOuterLeases(_ order: AcquisitionPlan, _ line: inout StatusLine) throws(Interruption) {
+        for outer in plan.outerLeases where order.names.contains(outer.name) {
+            let result = try perform(&line) { (core, timeout, now) throws(SubmissionError) in
+                try core.check(outer.token, of: outer.name, timeout: timeout, now: now)
+            }
+            if case .notDone(let reason) = result, session.notDoneError(reason).code != .denied {
+                throw .failed(session.notDoneError(reason))
+            }
+            if case .done(.token(let token)) = result, case .notCurrent = token.validity { continue }
+            guard session.loop.cores[session.coreIndex].clusterID == outer.cluster else { continue }
+            throw .failed(
+                CommandError(
+                    .deadlock,
+                    "a surrounding leasehold run holds \(outer.name), and waits for this command; leave the name "
+                        + "out of the inner run", details: [("name", .string(outer.name))]))
+        }
+    }
+
+    private borrowing func request(for name: String) -> Acquire {
+        var request = plan.acquire
+        request.name = name
+        return request
+    }
+
+    /// Requests the leases that are not granted yet, and waits in their queues.
+    private mutating func acquireRemaining(
+        _ order: AcquisitionPlan, _ line: inout StatusLine
+    ) throws(Interruption) -> Acquisition {
+        for name in order.names.dropFirst(grants.count) {
+            var request = request(for: name)
+            request.wait = order.remainingWait(now: SystemClocks.monotonic)
+            let result = try perform(&line) { (core, timeout, now) throws(SubmissionError) in
+                try core.acquire(request, isManaged: true, timeout: timeout, now: now)
+            }
+            if case .done(.outcome(.refused(.alreadyDone(let completion)))) = result { return .alreadyDone(completion) }
+            do throws(CommandError) { grants.append(try grant(of: name, in: result)) } catch { throw .failed(error) }
+            try updateGrants()
+        }
+        return .held
+    }
+
+    private mutating func grant(of name: String, in result: RequestResult) throws(CommandError) -> Grant {
+        switch result {
+        case .notDone(let reason): throw session.notDoneError(reason)
+        case .unknown: throw session.unknownAcquireError(name)
+        case .done(.acquired(let acquired)):
+            switch AcquireOutcome(acquired, in: session.loop.cores[session.coreIndex]) {
+            case .held(let handle, let lease): return Grant(handle: handle, lease: lease, record: acquired.record)
+            case .ended(let reason): throw CommandError.lostBeforeStart(name, reason)
+            case .unknown: throw CommandError.lostBeforeStart(name, .claimUnknown)
+            case .waiting: throw CommandError(ErrorReport.unexpectedAnswer)
+            }
+        case .done(let answer): throw ClientSession.unexpectedAnswerError(answer)
+        }
+    }
+
+    /// Sends a request and waits for its result. After an interruption, the request is abandoned.
+    private mutating func perform(
+        _ line: inout StatusLine,
+        _ submit: (inout ClientCore, Nanoseconds, MonotonicTime) throws(SubmissionError) -> RequestHandle
+    ) throws(Interruption) -> RequestResult {
+        session.resetDeadline()
+        let (coreIndex, timeout) = (session.coreIndex, session.remaining)
+        let request: RequestHandle
+        do throws(SubmissionError) {
+            request = try submit(&session.loop.cores[coreIndex], timeout, SystemClocks.monotonic)
+        } catch { throw .failed(CommandError(error)) }
+        session.loop.scheduleTurn(of: coreIndex)
+        while true {
+            do throws(Interruption) { try turn(until: line.nextUpdate) } catch {
+                // A lease may have been granted in this turn.
+                if let result = session.result(of: request), case .done = result,
+                    let grant = try? grant(of: "", in: result)
+                {
+                    grants.append(grant)
+                }
+                session.loop.cores[coreIndex].abandon(request, now: SystemClocks.monotonic)
+                session.loop.scheduleTurn(of: coreIndex)
+                throw error
+            }
+            if let result = session.result(of: request) { return result }
+            line.update { session.waitStatus(of: request) }
+        }
+    }
+
+    /// Runs the client until an event or a deadline.
+    private mutating func turn(until time: MonotonicTime) throws(Interruption) {
+        var ending: Signal?
+        do throws(SystemError) {
+            try session.loop.runTurn(until: time)
+            while ending == nil, let signal = try signals.next() {
+                switch signal {
+                case .child, .continue, .window, .terminalOutput: break
+                case .terminalStop: ProcessGroup.stopCurrent()
+                default: ending = signal
+                }
+            }
+        } catch { throw .failed(CommandError(error)) }
+        if let ending { throw .signal(ending) }
+        try updateGrants()
+    }
+
+    /// Applies the renewals of the last turn to the granted leases. Throws if one of them ends.
+    private mutating func updateGrants() throws(Interruption) {
+        for index in grants.indices {
+            let (handle, name) = (grants[index].handle, grants[index].lease.name)
+            for case .leaseChanged(handle, let state) in session.loop.coreEvents.map(\.effect) {
+                switch state {
+                case .held, .atRisk: break
+                case .ending(let reason, _), .lost(let reason): throw .lost(name: name, reason)
+                }
+            }
+            // The wait for a cancellation runs turns too, and drops their events.
+            guard let lease = session.loop.cores[session.coreIndex].lease(handle) else {
+                throw .lost(name: name, .expiredLocally)
+            }
+            grants[index].lease = lease
+        }
+    }
+}

@@ -83,11 +83,11 @@ struct HistoryAndQuotaTests {
         log.acquireWithOptions("a", 1, capacity: 2)
         log.acquireWithOptions("a", 2, capacity: 2, ttl: .seconds(60))
         log.acquireWithOptions("a", 3, capacity: 2, ttl: .seconds(60))
-        #expect(status(log, 1, "a") == .current(validFor: .seconds(10)))
+        #expect(status(log, 1, "a") == .current(validFor: .seconds(10), capacity: 2))
         #expect(status(log, 3, "a") == .notCurrent(newest: FencingToken(2)), "a waiter has no token")
         log.pulse(after: .seconds(10))
         #expect(status(log, 1, "a") == .notCurrent(newest: FencingToken(4)))
-        #expect(status(log, 4, "a") == .current(validFor: .seconds(50)))
+        #expect(status(log, 4, "a") == .current(validFor: .seconds(50), capacity: 2))
         #expect(status(log, 4, "b") == .notCurrent(newest: nil))
     }
 

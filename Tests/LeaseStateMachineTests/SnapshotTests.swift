@@ -113,9 +113,9 @@ struct SnapshotTests {
             reason(2) { $0.overwrite(uint64: Settings.knownLevel + 1, at: 5) } == nil,
             "a newer level is not reported as corrupt")
         #expect(reason(2, at: 1) { $0.overwrite(uint64: 0, at: 5) } == "setting out of range")
-        #expect(reason(3) { $0[8] = 7 } == "invalid lease name")
-        #expect(reason(3, at: 1) { $0[8] = 1 + 0x20 } == "leases are out of order")
-        #expect(reason(3) { $0[7] = 200 } == "item is truncated")
+        #expect(reason(3) { $0[5] = 7 } == "invalid lease name")
+        #expect(reason(3, at: 1) { $0[5] = 1 + 0x20 } == "leases are out of order")
+        #expect(reason(3) { $0[4] = 200 } == "item is truncated")
         #expect(reason(4) { $0 = SnapshotBytes.record(200, []) } == "lease without claims")
         #expect(reason(4) { $0 += $0 } == "lease has more holders than slots")
         #expect(reason(4) { $0.overwrite(uint64: 0, at: 3) } == "invalid claim ID")
@@ -133,7 +133,7 @@ struct SnapshotTests {
         #expect(reason(9) { $0[52] = 0 } != nil)
         #expect(reason(10) { $0[11] = 7 } == "invalid quota")
         #expect(reason(10) { $0 += $0 } == "invalid quota")
-        let lease = SnapshotBytes.record(3, [1, 0, 0, 0, 1, 65])
+        let lease = SnapshotBytes.record(3, [0, 1, 65])
         #expect(reason(7) { $0 = lease } == "item is in the wrong section")
     }
 
@@ -142,7 +142,7 @@ struct SnapshotTests {
         let success = [UInt8](repeating: 0, count: 48) + [1, 1, 65, 65]
         for record in [SnapshotBytes.record(9, tenure), SnapshotBytes.record(11, success)] {
             var parts = SnapshotBytes(StateMachine().snapshotBytes())
-            let chunk = SnapshotBytes.Chunk(format: 4, section: 6, flags: 0, payload: record)
+            let chunk = SnapshotBytes.Chunk(format: 5, section: 6, flags: 0, payload: record)
             parts.chunks.insert(chunk, at: parts.chunks.count - 1)
             #expect(throws: SnapshotError.self) { try StateMachine(snapshot: parts.bytes) }
         }
@@ -163,7 +163,7 @@ struct SnapshotTests {
             }
         }
         var parts = SnapshotBytes(TestLog.varied.machine.snapshotBytes())
-        let chunk = SnapshotBytes.Chunk(format: 4, section: 77, flags: 1, payload: [1, 2, 3])
+        let chunk = SnapshotBytes.Chunk(format: 5, section: 77, flags: 1, payload: [1, 2, 3])
         parts.chunks.insert(chunk, at: 3)
         #expect(throws: Never.self) { try StateMachine(snapshot: parts.bytes) }
         parts.chunks[3].flags = 0
@@ -173,14 +173,14 @@ struct SnapshotTests {
         }
         parts.chunks.remove(at: 3)
         offset = self.offset(of: 2, parts)
-        for (format, advice) in [(3, "it was written before the first release"), (5, "use a later version of it")] {
+        for (format, advice) in [(4, "it was written before the first release"), (6, "use a later version of it")] {
             parts.chunks[2].format = UInt8(format)
-            reason = "format \(format), and this program reads formats 4 to 4: \(advice)"
+            reason = "format \(format), and this program reads formats 5 to 5: \(advice)"
             #expect(throws: SnapshotError.unsupported(section: "settings", offset: offset, reason: reason)) {
                 try StateMachine(snapshot: parts.bytes)
             }
         }
-        parts.chunks[2].format = 4
+        parts.chunks[2].format = 5
         parts.chunks.swapAt(2, 3)
         #expect(throws: SnapshotError.self) { try StateMachine(snapshot: parts.bytes) }
     }

@@ -240,7 +240,8 @@ struct ValidationTests {
                 "name_invalid", "holder_invalid", "value_too_long", "ttl_out_of_range", "capacity_mismatch",
                 "not_supported", "held", "claim_unknown", "ended", "request_expired", "request_reused", "overloaded",
                 "quarantined", "usage", "usage", "budget_exceeded", "budget_invalid", "record_too_long",
-                "version_mismatch", "version_required", "quota_exceeded", "name_reserved", "already_done",
+                "version_mismatch", "version_required", "quota_exceeded", "name_reserved", "transfer_blocked",
+                "already_done",
                 "denied", "denied",
             ])
     }

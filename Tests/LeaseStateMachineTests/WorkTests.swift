@@ -110,6 +110,21 @@ struct WorkTests {
         #expect(bench.log.machine.violations() == [])
     }
 
+    @Test func grantsDoNotVisitHoldersWithOtherCapacities() {
+        var bench = Bench()
+        let holders = (0..<1_000).map { bench.acquire("pool", capacity: 1_000 + $0) }
+        let waiters = (0..<1_000).map { bench.acquire("pool", capacity: 2_000 + $0) }
+        // Only a transfer compares the capacities of the waiters.
+        #expect(bench.transfer(holders[999], to: bench.acquire("pool", capacity: 2_000)) > 1_000 * Work.visit)
+        // Each release lifts the smallest capacity.
+        let work = holders.prefix(100).map { holder in bench.apply { Command($0, .release(ClaimReference(id: holder))) }
+        }
+        // The first entry that finds anything due scans the lease once, to learn its next expiration.
+        #expect(work.dropFirst(2).allSatisfy { $0 < 2 * Work.entry + 3 * Work.claimChange })
+        #expect(bench.log.machine.lease(named: "pool", after: waiters[0]).holders.count >= 99)
+        #expect(bench.log.machine.violations() == [])
+    }
+
     @Test func completionIsChargedForTheWaitersThatItEnds() {
         var bench = Bench()
         let claims = (0..<500).map { _ in bench.acquire("job", oncePer: .seconds(60)) }

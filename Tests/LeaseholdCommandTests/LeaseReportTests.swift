@@ -27,7 +27,8 @@ struct LeaseReportTests {
         #expect(
             Self.report([Self.holder(Array("x".utf8))]).json.text
                 == #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "5", "token": "7", "holder": "h:1", "#
-                + #""value": "x", "remaining_ms": 14990}], "waiter_count": 0, "record_version": null, "index": 17}"#)
+                + #""capacity": 1, "value": "x", "remaining_ms": 14990}], "waiter_count": 0, "#
+                + #""record_version": null, "index": 17}"#)
         #expect(Self.report([], stale: true).json.text.hasSuffix(#""index": 17, "staleness_ms": 42}"#))
     }
 

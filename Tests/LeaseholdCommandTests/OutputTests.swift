@@ -58,7 +58,7 @@ struct OutputTests {
             (76, "outcome_unknown transfer_failed"),
             (77, "denied unauthenticated"),
             (78, "wrong_identity certificate_invalid untrusted_node tls_required tls_not_spoken"),
-            (79, "ended claim_unknown request_expired not_waiting"),
+            (79, "ended claim_unknown request_expired not_waiting transfer_blocked"),
             (124, "max_hold_exceeded"), (126, "command_not_runnable"), (127, "command_not_found"),
         ]
         let pairs = expected.flatMap { status, codes in codes.split(separator: " ").map { (String($0), status) } }

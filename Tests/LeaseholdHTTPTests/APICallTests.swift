@@ -106,9 +106,10 @@ import Testing
         #expect(
             response.text
                 == #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "5", "token": "6", "holder": "h", "#
-                + #""value": null, "remaining_ms": 9000}], "waiter_count": 0, "record_version": null, "#
+                + #""capacity": 1, "value": null, "remaining_ms": 9000}], "waiter_count": 0, "record_version": null, "#
                 + #""index": 9, "last_success": null, "#
-                + #""queue": [{"claim": "8", "holder": "w", "remaining_ms": 1000}], "next": null}"# + "\n")
+                + #""queue": [{"claim": "8", "holder": "w", "capacity": 1, "remaining_ms": 1000}], "next": null}"#
+                + "\n")
     }
 
     /// Without a claim ID, the only holder is meant.

@@ -119,7 +119,7 @@ struct CommandTests {
         var body: [UInt8] = []
         TokenRequest.encode(name: "jobs/a", token: token, into: &body)
         let response = try #require(try node.request(.token, body))
-        guard case .current(let validFor) = try TokenResponse(decoding: response.body.span.bytes).validity else {
+        guard case .current(let validFor, 1) = try TokenResponse(decoding: response.body.span.bytes).validity else {
             Issue.record("not current")
             return
         }

@@ -9,7 +9,7 @@ struct AdministrationTests {
     @Test func tokenIsCurrentDuringItsTenure() async throws {
         let client = cluster.client()
         let first = try await client.acquire("jobs/nightly", ttl: .seconds(15))
-        guard case .current(let remaining) = try await client.check(first.token, of: "jobs/nightly") else {
+        guard case .current(let remaining, 1) = try await client.check(first.token, of: "jobs/nightly") else {
             Issue.record("the token of a holder is not current")
             return
         }

@@ -17,9 +17,14 @@ extension SimulatedClient {
         )
         let isDelayed = random.below(100) < UInt64(contention.lockDelays)
         let delay = random.duration(in: .zero...(.milliseconds(Int64(contention.lockDelayAtMost))))
-        // Occasionally the client assumes a wrong capacity. The cluster refuses that unless the lease is free.
+        // Occasionally the client assumes another capacity. The cluster refuses that while a service has members.
         let (isMistaken, other) = (random.chance(1, in: 40), UInt32(1 + random.below(3)))
         acquire.capacity = isMistaken ? other : workload.capacity(of: acquire.name)
+        var mixture = randomSource(.contention, operationCount | 1 << 40)
+        if acquire.capacity != Limits.unlimited, mixture.below(100) < UInt64(contention.mixedCapacities ?? 0) {
+            let capacities = ContentionPlan.capacitiesToMix
+            acquire.capacity = capacities[Int(mixture.below(UInt64(capacities.count)))]
+        }
         if waits { acquire.wait = waitsForever ? .forever : .upTo(time) }
         if isDelayed { acquire.lockDelay = delay }
         var period = randomSource(.period, operationCount)

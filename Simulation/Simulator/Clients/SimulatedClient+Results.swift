@@ -121,7 +121,8 @@ extension SimulatedClient {
         counters.granted += 1
         let until = trueTime(of: acquired.heldUntil, world)
         world.exclusion.recordGrant(
-            name, token, of: self.processIndex, label, until: until, capacity: world.checks.claims.capacity(of: name),
+            name, token, of: self.processIndex, label, until: until,
+            capacity: world.checks.claims.capacity(of: token, name),
             &world.findings)
     }
 
@@ -146,7 +147,7 @@ extension SimulatedClient {
                 let name = manualClaims[position].claim.name
                 world.exclusion.recordExtension(
                     name, manualClaims[position].token, of: self.processIndex, label, until: until,
-                    capacity: world.checks.claims.capacity(of: name), &world.findings)
+                    capacity: world.checks.claims.capacity(of: manualClaims[position].token, name), &world.findings)
             case .waiting, .ended, .unknown:
                 var isTakenAway = false
                 if case .held = manualClaims[position].validity.status(now: now) { isTakenAway = true }

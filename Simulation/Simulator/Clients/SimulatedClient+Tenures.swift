@@ -113,7 +113,7 @@ extension SimulatedClient {
             world.exclusion.recordExtension(
                 tenure.name, tenure.token, of: processIndex, label,
                 until: trueTime(of: tenure.validity.heldUntil, world),
-                capacity: world.checks.claims.capacity(of: tenure.name), &world.findings)
+                capacity: world.checks.claims.capacity(of: tenure.token, tenure.name), &world.findings)
             // A grace period is not a renewal.
             if case .renewed = transition { checkWorkLimit(tenure, world) }
         case .expired:
@@ -177,7 +177,7 @@ extension SimulatedClient {
         }
     }
 
-    /// One step of the work: it checks its lease, reports progress and writes to the resource.
+    /// One step of the work: it checks its lease, reports progress and accesses the resource.
     private func performWorkStep(_ tenure: SimulatedTenure, _ world: World) {
         guard heldTenures.contains(where: { $0 === tenure }) else { return }
         guard !isPaused(at: world.now) else {
@@ -196,7 +196,7 @@ extension SimulatedClient {
             tenuresWithProgress.append(tenure)
             world.scheduleTurn(self)
         }
-        writeToResource(tenure.name, tenure.token, isHeld: true, world)
+        accessResource(tenure.name, tenure.token, isHeld: true, world)
         let interval = tenure.validity.checkInterval.map { max($0 / 3, .milliseconds(20)) } ?? .milliseconds(500)
         scheduleWorkStep(tenure, after: tenure.random.duration(in: .milliseconds(1)...interval), world)
     }

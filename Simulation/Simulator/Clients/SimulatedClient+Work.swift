@@ -9,7 +9,7 @@ extension SimulatedClient {
         performLateRenewals(world, now)
         for index in manualClaims.indices where manualClaims[index].random.chance(1, in: 4) {
             guard case .held = manualClaims[index].validity.status(now: steadyNow(world)) else { continue }
-            writeToResource(manualClaims[index].claim.name, manualClaims[index].token, isHeld: true, world)
+            accessResource(manualClaims[index].claim.name, manualClaims[index].token, isHeld: true, world)
         }
         for tenure in heldTenures where tenure.releaseAt <= now && !transferToWaiter(tenure, world, now) {
             release(tenure, world, now)
@@ -39,17 +39,23 @@ extension SimulatedClient {
         }
     }
 
-    /// Writes to the resource that a lease protects. Shared leases have no such resource.
-    func writeToResource(_ name: String, _ token: FencingToken, isHeld: Bool, _ world: World) {
-        guard world.checks.claims.capacity(of: name) == 1 else { return }
+    /// Accesses the resource that a lease protects: an exclusive holder writes, and others read. Services have no such
+    /// resource.
+    func accessResource(_ name: String, _ token: FencingToken, isHeld: Bool, _ world: World) {
+        let capacity = world.checks.claims.capacity(of: token, name)
+        guard capacity != Limits.unlimited else { return }
         let tenure = world.checks.claims.tenureNumber(of: token, name)
         let isReliablyHeld = isHeld && world.exclusion.isReliablyHeld(name, token, by: processIndex)
-        world.fencedResources.write(name, token, tenure: tenure, isHeld: isReliablyHeld, label, &world.findings)
+        if capacity == 1 {
+            world.fencedResources.write(name, token, tenure: tenure, isHeld: isReliablyHeld, label, &world.findings)
+        } else {
+            world.fencedResources.read(name, token, tenure: tenure, isHeld: isReliablyHeld, label, &world.findings)
+        }
     }
 
     /// Simulates a client that was paused between checking its lease and writing: it writes with an old token.
     private func performLateWrites(_ world: World, _ now: MonotonicTime) {
-        for late in lateWrites where late.at <= now { writeToResource(late.name, late.token, isHeld: false, world) }
+        for late in lateWrites where late.at <= now { accessResource(late.name, late.token, isHeld: false, world) }
         lateWrites.removeAll { $0.at <= now }
     }
 

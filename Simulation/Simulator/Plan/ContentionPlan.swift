@@ -9,7 +9,7 @@ package struct ContentionPlan: Codable, Hashable, Sendable {
     package var waits = 0
     /// Maximum wait time. Half of the waiters have no limit.
     package var waitAtMost = 10_000
-    /// Number of slots by lease name, repeated from the start. Zero means unlimited.
+    /// The usual capacity by lease name, repeated from the start. Zero means unlimited.
     package var capacities = [1]
     /// Percentage of acquires with a lock-delay.
     package var lockDelays = 0
@@ -27,13 +27,19 @@ package struct ContentionPlan: Codable, Hashable, Sendable {
     /// Percentage of acquires of exclusive leases for work that must succeed once per period of a minute or more.
     package var oncePer: Int?
 
+    /// Percentage of acquires that draw their own capacity, as readers, writers and semaphores that are being resized.
+    package var mixedCapacities: Int?
+
+    /// The capacities from which they draw.
+    static let capacitiesToMix = [1, 1, 2, 3, 4, Limits.shared, Limits.shared, Limits.shared]
+
     /// Prefixes with quotas.
     static let quotaPrefixes = ["name-", "name-0", "name-1"]
 
     /// Creates a plan without contention.
     package init() {}
 
-    /// Number of slots of a lease.
+    /// The usual capacity of the claims of a lease.
     func capacity(of name: Int) -> UInt32 {
         let capacity = capacities.isEmpty ? 1 : capacities[name % capacities.count]
         return capacity == 0 ? Limits.unlimited : UInt32(clamping: capacity)
@@ -52,6 +58,7 @@ package struct ContentionPlan: Codable, Hashable, Sendable {
             RangeCheck("work.contention.budgets", budgets, 0...100),
             RangeCheck("work.contention.quotas", quotas, 0...1_000),
             RangeCheck("work.contention.oncePer", oncePer ?? 0, 0...100),
+            RangeCheck("work.contention.mixedCapacities", mixedCapacities ?? 0, 0...100),
         ] + capacities.map { RangeCheck("work.contention.capacities", $0, 0...1_000) }
     }
 }
@@ -81,6 +88,8 @@ extension Plan {
         if random.chance(1, in: 3) { contention.quotas = quotas }
         // A separate draw keeps older plans unchanged.
         if choices.below(2, .plan, 91) == 0 { contention.oncePer = 10 + Int(choices.below(70, .plan, 92)) }
+        var mixture = choices.randomSource(.plan, 3_602)
+        if mixture.chance(1, in: 3) { contention.mixedCapacities = mixture.integer(in: 20...100) }
         work.contention = contention
     }
 }

@@ -15,8 +15,9 @@ extension RunStatistics {
         if tenures >= 100 {
             // In some plans, hardly any client fails.
             if expirations == 0, tenures >= 500 { missingItems.append("expirations") }
-            // A resource with several writers has no highest token.
-            let isExclusive = plan.work.contention?.capacities.allSatisfy { $0 == 1 } ?? true
+            // Only exclusive holders write.
+            let isExclusive =
+                plan.work.contention.map { $0.mixedCapacities == nil && $0.capacities.allSatisfy { $0 == 1 } } ?? true
             if rejectedStaleWrites == 0, isExclusive { missingItems.append("rejected stale writes") }
         }
         func planned(_ isCounted: (FaultKind) -> Bool) -> Int { plan.faults.count { isCounted($0.kind) } }

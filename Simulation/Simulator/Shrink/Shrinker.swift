@@ -151,6 +151,7 @@ package struct Shrinker {
         }
         step("no contention") { $0.work.contention = nil }
         step("no waiting") { $0.work.contention?.waits = 0 }
+        step("no mixed capacities") { $0.work.contention?.mixedCapacities = nil }
         step("exclusive leases") { $0.work.contention?.capacities = [1] }
         step("no lock-delays") { $0.work.contention?.lockDelays = 0 }
         step("no transfers") { $0.work.contention?.transfers = 0 }

@@ -13,6 +13,9 @@ extension PlantedBug {
         case .deviatingClockKeepsLeading: Self.deviatingClock(plan)
         case .backupTakesUncommitted: Self.deposedLeader(plan)
         case .transferForgetsQueue: Self.queuedDrains(plan)
+        case .readerJoinsWriter, .writerJoinsReaders, .readerOvertakesWriter, .transferIgnoresHolders,
+            .transferOvertakesWriter, .lockDelayForgetsCapacity:
+            Self.readersAndWriters(plan)
         case .fullLeaderRefuses: Self.smallJournal(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
         case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays,
@@ -174,6 +177,16 @@ extension PlantedBug {
         contention.budgets = 40
         contention.transfers = 90
         plan.work.contention = contention
+        return plan
+    }
+
+    /// Readers, writers and semaphores queue for the same leases, transfer them, and let some of them expire.
+    private static func readersAndWriters(_ plan: Plan) -> Plan {
+        var plan = queuedDrains(plan)
+        plan.work.contention?.budgets = 0
+        plan.work.contention?.capacities = [1]
+        plan.work.contention?.mixedCapacities = 90
+        plan.work.contention?.lockDelays = 50
         return plan
     }
 

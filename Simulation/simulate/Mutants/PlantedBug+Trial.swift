@@ -268,6 +268,18 @@ extension PlantedBug {
             Trial([13, 17], "swarm", seeds: 500, "an entry grants two slots of a lease with the same token")
         case .capacityExceeded:
             Trial([11, 12, 17], "swarm", seeds: 100, "a lease has more holders than slots")
+        case .readerJoinsWriter:
+            Trial([11, 12, 14, 17], "swarm", seeds: 100, "a grant ignores the capacities of the holders")
+        case .writerJoinsReaders:
+            Trial([11, 12, 14, 17], "swarm", seeds: 100, "a grant ignores the capacity of the new holder")
+        case .readerOvertakesWriter:
+            Trial([17, 25], "swarm", seeds: 100, "a new reader is granted although a writer waits")
+        case .transferIgnoresHolders:
+            Trial([11, 12, 14, 17], "swarm", seeds: 100, "a reader transfers to a writer while others read")
+        case .transferOvertakesWriter:
+            Trial([17, 25], "swarm", seeds: 100, "a transfer to a reader overtakes a waiting writer")
+        case .lockDelayForgetsCapacity:
+            Trial([12, 17], "swarm", seeds: 100, "the lock-delay of a writer does not block readers")
         case .lockDelayIgnored:
             Trial([12, 17], "swarm", seeds: 500, "a slot is free immediately after its holder expires")
         case .grantExtends:

@@ -51,8 +51,10 @@ package enum Limits {
     package static let leasesPerPage = 1_000
     /// A page also ends after this many claims were examined to find those that have expired.
     package static let examinedClaimsPerPage = 100_000
-    /// The capacity of a lease without a maximum number of holders, such as a service whose members register.
+    /// The capacity of a member of a service. A lease has either members or other claims, never both.
     package static let unlimited: UInt32 = .max
+    /// The capacity of a reader: it holds beside any number of claims. Unlike a member's, its lock-delay runs in full.
+    package static let shared: UInt32 = unlimited - 1
     /// The name of an administrator has 1 to 255 bytes, and the reason up to 255 bytes, of UTF-8 without control
     /// characters; otherwise ``LeaseError/malformed``.
     package static let noteBytes = 255

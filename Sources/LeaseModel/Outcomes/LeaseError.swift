@@ -10,11 +10,11 @@ package enum LeaseError: Error, Hashable, Sendable {
     case valueTooLong
     /// The TTL is outside the range that the settings allow.
     case ttlOutOfRange(minimum: Nanoseconds, maximum: Nanoseconds)
-    /// The lease exists with a different capacity.
+    /// The lease would have both members of a service and other claims.
     case capacityMismatch
     /// The cluster does not support this command yet.
     case notSupported
-    /// Every slot of the lease is taken.
+    /// The capacities allow no further holder, or an earlier claim waits for the lease.
     case held(CurrentHolder)
     /// The claim does not exist, ended so long ago that it has been removed, or belongs to another principal.
     case claimUnknown
@@ -36,6 +36,9 @@ package enum LeaseError: Error, Hashable, Sendable {
     case settingInvalid
     /// The claim that should receive the lease does not wait for it. The holder keeps the lease.
     case notWaiting
+    /// The recipient of a transfer does not allow the other holders, or would overtake a waiter with a smaller
+    /// capacity. The holder keeps the lease.
+    case transferBlocked
     /// The quota for this name prefix is reached; or, with an empty prefix, the quota for this principal.
     case quotaExceeded(prefix: String, limit: UInt64)
     /// The disruption budget permits no further unavailable member of the service.
@@ -101,6 +104,7 @@ package enum LeaseError: Error, Hashable, Sendable {
         case .quarantined: "quarantined"
         case .malformed, .settingInvalid: "usage"
         case .notWaiting: "not_waiting"
+        case .transferBlocked: "transfer_blocked"
         case .quotaExceeded, .recordQuotaExceeded: "quota_exceeded"
         case .budgetExceeded: "budget_exceeded"
         case .budgetInvalid: "budget_invalid"
@@ -201,6 +205,7 @@ extension LeaseError {
         case 14: self = .settingInvalid
         case 15: self = .quarantined(remaining: try reader.nanoseconds())
         case 16: self = .notWaiting
+        case 40: self = .transferBlocked
         case 17:
             let limit = try reader.uint64()
             self = .quotaExceeded(prefix: try reader.prefixedText(), limit: limit)
@@ -244,6 +249,7 @@ extension LeaseError {
         case .settingInvalid: 14
         case .quarantined: 15
         case .notWaiting: 16
+        case .transferBlocked: 40
         case .quotaExceeded: 17
         case .budgetExceeded: 18
         case .budgetInvalid: 19

@@ -3,7 +3,7 @@ package import LeaseholdBase
 /// A lease as of a log index. A name without live claims looks like an unused one, with capacity 1 and no holders.
 package struct LeaseView: Hashable, Sendable {
     package var name: String
-    /// The maximum number of holders.
+    /// ``Limits/unlimited`` for a service. Otherwise the smallest capacity among ``holders``, or 1 without any.
     package var capacity: UInt32
     /// The holders in the order of their claims, up to ``Limits/holdersPerView``.
     package var holders: [Holder]
@@ -38,10 +38,12 @@ package struct LeaseView: Hashable, Sendable {
         /// How long the claim lasts unless it is renewed, as of the index. For information only: clients must not rely
         /// on it.
         package var remaining: Nanoseconds
+        /// The claim holds only while at most this many slots are taken.
+        package var capacity: UInt32
 
         package init(
             claimID: ClaimID, token: FencingToken, label: String, value: [UInt8], ttl: Nanoseconds,
-            remaining: Nanoseconds
+            remaining: Nanoseconds, capacity: UInt32 = 1
         ) {
             self.claimID = claimID
             self.token = token
@@ -49,16 +51,17 @@ package struct LeaseView: Hashable, Sendable {
             self.value = value
             self.ttl = ttl
             self.remaining = remaining
+            self.capacity = capacity
         }
     }
 }
 
 /// The encoding of a view, little-endian: name with a two-byte length, capacity 4, waiter count 4, total holder count
 /// 4, record version 8, count of the holders that follow 4; then for each holder claim 8, token 8, TTL 8, remaining time
-/// 8, label and value with a two-byte length each.
+/// 8, capacity 4, label and value with a two-byte length each.
 extension LeaseView {
     /// The minimum size of an encoded holder, used to reject impossible counts.
-    private static let minHolderBytes = 36
+    private static let minHolderBytes = 40
 
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(prefixedText: name)
@@ -72,6 +75,7 @@ extension LeaseView {
             bytes.append(uint64: holder.token.rawValue)
             bytes.append(uint64: UInt64(bitPattern: holder.ttl.rawValue))
             bytes.append(uint64: UInt64(bitPattern: holder.remaining.rawValue))
+            bytes.append(uint32: holder.capacity)
             bytes.append(prefixedText: holder.label)
             bytes.append(uint16: UInt16(clamping: holder.value.count))
             bytes.append(contentsOf: holder.value.prefix(Int(UInt16.max)))
@@ -92,10 +96,13 @@ extension LeaseView {
             let token = FencingToken(try reader.uint64())
             let ttl = try reader.nanoseconds()
             let remaining = try reader.nanoseconds()
+            let capacity = try reader.uint32()
             let holder = try reader.prefixedText()
             let value = try reader.slice(Int(try reader.uint16())).array
             holders.append(
-                Holder(claimID: claim, token: token, label: holder, value: value, ttl: ttl, remaining: remaining))
+                Holder(
+                    claimID: claim, token: token, label: holder, value: value, ttl: ttl, remaining: remaining,
+                    capacity: capacity))
         }
     }
 }

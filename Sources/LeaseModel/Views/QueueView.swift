@@ -8,11 +8,14 @@ package struct QueueView: Hashable, Sendable {
         package var label: String
         /// How long the claim lasts unless it is renewed, as of the index.
         package var remaining: Nanoseconds
+        /// The claim will hold only while at most this many slots are taken.
+        package var capacity: UInt32
 
-        package init(claimID: ClaimID, label: String, remaining: Nanoseconds) {
+        package init(claimID: ClaimID, label: String, remaining: Nanoseconds, capacity: UInt32 = 1) {
             self.claimID = claimID
             self.label = label
             self.remaining = remaining
+            self.capacity = capacity
         }
     }
 
@@ -21,12 +24,14 @@ package struct QueueView: Hashable, Sendable {
 
     package init(waiters: [Waiter]) { self.waiters = waiters }
 
-    /// Appends the encoded view: count 4, then for each waiter claim 8, remaining time 8, label with a two-byte length.
+    /// Appends the encoded view: count 4, then for each waiter claim 8, remaining time 8, capacity 4, label with a
+    /// two-byte length.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint32: UInt32(clamping: waiters.count))
         for waiter in waiters {
             bytes.append(uint64: waiter.claimID.rawValue)
             bytes.append(uint64: UInt64(bitPattern: waiter.remaining.rawValue))
+            bytes.append(uint32: waiter.capacity)
             bytes.append(prefixedText: waiter.label)
         }
     }
@@ -36,7 +41,9 @@ package struct QueueView: Hashable, Sendable {
         for _ in 0..<(try reader.uint32()) {
             let claim = ClaimID(try reader.uint64())
             let remaining = try reader.nanoseconds()
-            waiters.append(Waiter(claimID: claim, label: try reader.prefixedText(), remaining: remaining))
+            let capacity = try reader.uint32()
+            waiters.append(
+                Waiter(claimID: claim, label: try reader.prefixedText(), remaining: remaining, capacity: capacity))
         }
     }
 }

@@ -102,7 +102,7 @@ extension ClaimStore {
     /// replaced first, in the order of their drains, and the drain then refers to the new claim. Otherwise the new
     /// holder replaces the member that failed first, which ends that member's lock-delay.
     ///
-    /// On a lease with unlimited capacity, a lock-delay blocks nobody. It only records that a member is missing.
+    /// On the lease of a service, a lock-delay blocks nobody. It only records that a member is missing.
     /// - Complexity: O(budgets of the service), plus ``popFirstUnreplacedMember(ofLease:)``.
     mutating func replaceMissingMember(with slot: ClaimSlot) {
         let lease = claims[slot].lease
@@ -110,7 +110,7 @@ extension ClaimStore {
         if let service { chargeForBudgets(ofService: service, each: 2 * Work.visit) }
         let missing = service.flatMap { oldestDrainedMember(ofService: $0, lease: lease) }
         if let missing { retargetBudgets(from: missing, to: claims[slot].id, ofLease: lease) }
-        guard leases[lease].capacity == Limits.unlimited else { return }
+        guard leases[lease].isService else { return }
         let replaced: ClaimSlot? =
             if let missing {
                 lockDelayedClaim(missing, ofLease: lease).flatMap { budget(ofClaim: $0) == nil ? $0 : nil }

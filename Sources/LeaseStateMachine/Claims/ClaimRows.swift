@@ -11,7 +11,8 @@ struct ClaimList: BitwiseCopyable, Sendable {
 struct LeaseRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
-    var capacity: UInt32
+    /// Whether its claims are members of a service, whose capacity is ``Limits/unlimited``.
+    var isService: Bool
     var holders = ClaimList()
     /// The ``QueueRow``, if the lease ever had more than one claim at a time.
     var queue = QueueSlot.none
@@ -29,7 +30,7 @@ struct QueueRow: BitwiseCopyable, Sendable {
     var latestHolder = ClaimSlot.none
     /// The last entry that granted the lease to a waiter. A second grant in the same entry would have the same token.
     var lastGrant = LogIndex.zero
-    /// A lower bound for the next due time of the lease. Avoids scanning all its claims.
+    /// A lower bound for the next expiration on the lease. Avoids scanning all its claims.
     var earliestDue = LogTime.zero
     /// Whether a slot is free for the first waiter, so that the next entry must grant it.
     var hasPendingGrant = false
@@ -88,6 +89,8 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     var noteSlot: UInt32 = 0
     /// The ``BudgetRow``, if the claim has a disruption budget.
     var budget = BudgetSlot.none
+    /// The capacity of the claim. It stays 1 for members of a service, so that they need no details.
+    var capacity: UInt32 = 1
     /// The period in which the work needs to succeed once, or zero.
     var oncePer = Nanoseconds.zero
     /// When the acquire was applied. Set only with a period.
@@ -95,5 +98,6 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
 
     var isEmpty: Bool {
         lockDelay == .zero && waitDeadline == .never && forcedEndReason == 0 && budget == .none && oncePer == .zero
+            && capacity == 1
     }
 }

@@ -15,9 +15,14 @@ extension ClaimStore {
     /// if it is the first waiter and a slot is free.
     func dueTime(of slot: ClaimSlot) -> LogTime {
         guard claims[slot].phase == .waiting else { return claims[slot].deadline }
+        let queue = queues[leases[claims[slot].lease].queue]
+        return queue.hasPendingGrant && queue.waiters.first == slot ? .zero : expirationTime(of: slot)
+    }
+
+    /// When a claim reaches its deadline, or the end of its wait or lock-delay.
+    func expirationTime(of slot: ClaimSlot) -> LogTime {
         let claim = claims[slot]
-        let queue = queues[leases[claim.lease].queue]
-        if queue.hasPendingGrant, queue.waiters.first == slot { return .zero }
+        guard claim.phase == .waiting else { return claim.deadline }
         #if PLANTED_BUGS
         if keepsExpiredWaiter(slot) { return .never }
         #endif
@@ -55,10 +60,17 @@ extension ClaimStore {
 
     // MARK: One lease
 
-    /// Whether no claim of the lease can be due yet. May return false although nothing is due.
+    /// Whether no claim of the lease can have expired yet. May return false although none has.
+    ///
+    /// A pending grant does not count. Readers are granted one per entry, and each grant would cause a scan of all of
+    /// them.
     func hasNothingDue(onLease lease: LeaseSlot, at time: LogTime) -> Bool {
         guard leases[lease].queue == .none else { return queues[leases[lease].queue].earliestDue > time }
         return leases[lease].holders.first == .none || claims[leases[lease].holders.first].deadline > time
+    }
+
+    func hasPendingGrant(onLease lease: LeaseSlot) -> Bool {
+        leases[lease].queue != .none && queues[leases[lease].queue].hasPendingGrant
     }
 
     mutating func recordDueTime(_ time: LogTime, onLease lease: LeaseSlot) {
@@ -78,9 +90,8 @@ extension ClaimStore {
         let queue = leases[lease].queue
         guard queue != .none, queues[queue].waiters.count > 0 else { return }
         let first = queues[queue].waiters.first
-        if hasFreeSlot(lease), budgetAllowsGrant(to: first) {
+        if hasSlotForFirstWaiter(ofLease: lease), budgetAllowsGrant(to: first) {
             queues[queue].hasPendingGrant = true
-            queues[queue].earliestDue = .zero
             dueHeap.update(first, key: 0)
         } else if queues[queue].hasPendingGrant {
             queues[queue].hasPendingGrant = false

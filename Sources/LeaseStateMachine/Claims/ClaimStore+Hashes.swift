@@ -39,7 +39,7 @@ extension ClaimStore {
         hash.add(claims[slot].id.rawValue)
         hash.add(UInt64(bitPattern: details.lockDelay.rawValue))
         hash.add(details.waitDeadline.rawValue)
-        hash.add(UInt64(details.forcedEndReason))
+        hash.add(UInt64(details.capacity) << 8 | UInt64(details.forcedEndReason))
         hash.add(texts.bytes(details.noteSlot, length: Int(details.noteLength)))
         if details.budget != .none {
             let budget = budgetStore.budgets[details.budget]
@@ -54,7 +54,7 @@ extension ClaimStore {
 
     func hashOfLease(_ slot: LeaseSlot) -> UInt128 {
         var hash = StateHash(.lease)
-        hash.add(UInt64(leases[slot].capacity))
+        hash.add(UInt64(leases[slot].isService ? 1 : 0))
         hash.add(name(ofLease: slot))
         return hash.value
     }

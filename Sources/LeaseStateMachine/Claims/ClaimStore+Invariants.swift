@@ -36,7 +36,7 @@ extension ClaimStore {
             violations.append("\(dueHeap.count) of \(claims.count) claims have a due time")
         }
         if sum != digest { violations.append("the digest of the claims is wrong") }
-        return violations + orderViolations() + budgetViolations() + countViolations()
+        return violations + orderViolations() + budgetViolations() + countViolations() + capacityViolations()
     }
 
     /// Recounts the waiters and the size of all values.
@@ -87,7 +87,7 @@ extension ClaimStore {
             } else {
                 violations.append("claim \(row.id) has no due time")
             }
-            if hasNothingDue(onLease: slot, at: dueTime(of: next)) {
+            if hasNothingDue(onLease: slot, at: expirationTime(of: next)) {
                 violations.append("lease \(slot) would be checked too late")
             }
             previous = next

@@ -90,7 +90,7 @@ extension ClaimStore {
     /// Appends a lease as it was when the snapshot began.
     private func encode(_ lease: LeaseSlot, into bytes: inout [UInt8]) {
         let start = SnapshotFormat.beginItem(.lease, in: &bytes)
-        bytes.append(uint32: leases[lease].capacity)
+        bytes.append(leases[lease].isService ? 1 : 0)
         bytes.append(leases[lease].nameLength)
         bytes.append(bytes: name(ofLease: lease))
         SnapshotFormat.endItem(start, in: &bytes)
@@ -144,6 +144,7 @@ extension ClaimStore {
             bytes.append(uint64: details.waitDeadline.rawValue)
             bytes.append(uint64: UInt64(bitPattern: details.oncePer.rawValue))
             bytes.append(uint64: details.requestedAt.rawValue)
+            bytes.append(uint32: details.capacity)
             bytes.append(details.forcedEndReason)
             bytes.append(uint16: details.noteLength)
             bytes.append(bytes: texts.bytes(details.noteSlot, length: Int(details.noteLength)))
@@ -235,16 +236,16 @@ extension ClaimStore {
 extension SnapshotLoader {
     mutating func readLease(_ body: inout ByteReader) throws {
         try finishLease()
-        let capacity = try body.uint32()
+        let kind = try body.byte()
         let name = try body.slice(Int(try body.byte()))
-        guard capacity > 0 else { throw ByteDecodingError.unsupported }
+        guard kind <= 1 else { throw ByteDecodingError.unsupported }
         guard name.leaseNameError == nil else { throw SnapshotItemError("invalid lease name") }
         let isNext = unsafe CriticalBit(between: lastName.span.bytes, and: name)?.isSet(in: name)
         guard isNext == true else { throw SnapshotItemError("leases are out of order") }
         lastClaim = ClaimID(0)
         lastName.removeAll(keepingCapacity: true)
         lastName.append(bytes: name)
-        lease = machine.claimStore.addLease(named: name, capacity: capacity, hash: machine.claimStore.hash(name))
+        lease = machine.claimStore.addLease(named: name, isService: kind == 1, hash: machine.claimStore.hash(name))
     }
 
     mutating func finishLease() throws(SnapshotItemError) {
@@ -286,7 +287,8 @@ extension SnapshotLoader {
                 machine.claimStore.budgetStore.count(ofService: service) < Limits.budgetsPerService
             else { throw SnapshotItemError("invalid disruption budget") }
         }
-        guard claim.phase == .waiting || machine.claimStore.hasFreeSlot(lease) else {
+        let capacity = machine.claimStore.leases[lease].isService ? Limits.unlimited : details.capacity
+        guard claim.phase == .waiting || machine.claimStore.hasFreeSlot(lease, forCapacity: capacity) else {
             throw SnapshotItemError("lease has more holders than slots")
         }
         guard lastClaim < id, id.rawValue <= machine.appliedIndex.rawValue, machine.claimStore.claim(id) == nil,
@@ -312,6 +314,7 @@ extension SnapshotLoader {
         var details = ClaimDetails(
             lockDelay: Nanoseconds(Int64(clamping: try body.uint64())), waitDeadline: LogTime(try body.uint64()))
         try readPeriod(&body, into: &details)
+        try readCapacity(&body, into: &details)
         details.forcedEndReason = try body.byte()
         let note = try body.slice(Int(try body.uint16()))
         guard details.lockDelay <= Limits.ttl.upperBound, note.byteCount <= Limits.storedNoteBytes,
@@ -323,13 +326,21 @@ extension SnapshotLoader {
         return details
     }
 
+    private func readCapacity(_ body: inout ByteReader, into details: inout ClaimDetails) throws {
+        details.capacity = try body.uint32()
+        let mayDiffer = details.oncePer == .zero && !machine.claimStore.leases[lease].isService
+        guard (1...(mayDiffer ? Limits.shared : 1)).contains(details.capacity) else {
+            throw SnapshotItemError("invalid capacity of a claim")
+        }
+    }
+
     /// Reads the period in which a claim's work needs to succeed once.
     private func readPeriod(_ body: inout ByteReader, into details: inout ClaimDetails) throws {
         details.oncePer = Nanoseconds(Int64(clamping: try body.uint64()))
         details.requestedAt = LogTime(try body.uint64())
         if details.oncePer == .zero, details.requestedAt == .zero { return }
         guard Limits.oncePer.contains(details.oncePer), details.requestedAt <= machine.logTime,
-            machine.claimStore.leases[lease].capacity == 1
+            !machine.claimStore.leases[lease].isService
         else { throw SnapshotItemError("invalid period of a claim") }
     }
 }

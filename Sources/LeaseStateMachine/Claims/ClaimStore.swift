@@ -29,6 +29,8 @@ struct ClaimStore: Sendable {
     /// The sorted missing members by lease, the next one to be replaced last; see
     /// ``popFirstUnreplacedMember(ofLease:)``.
     var replacementOrder: [LeaseSlot: [UnreplacedMember]] = [:]
+    /// The capacities of the claims that take slots; see ``hasFreeSlot(_:forCapacity:)``.
+    var capacityCounts: CapacityCounts
     /// The total size of all values.
     private(set) var valueBytes: UInt64 = 0
     var waiterCount = 0
@@ -48,6 +50,7 @@ struct ClaimStore: Sendable {
     init(hash: SeededHash) {
         self.hash = hash
         budgetStore = BudgetStore(hash: hash)
+        capacityCounts = CapacityCounts(hash: hash)
         principalUsage = PrincipalUsage(hash: hash)
     }
 
@@ -252,11 +255,11 @@ struct ClaimStore: Sendable {
         principalUsage.add(count: count, bytes: bytes, for: principal, ofText: claim.textSlot, in: texts)
     }
 
-    mutating func addLease(named name: RawSpan, capacity: UInt32, hash: UInt64) -> LeaseSlot {
+    mutating func addLease(named name: RawSpan, isService: Bool, hash: UInt64) -> LeaseSlot {
         let slot = leases.insert(
             LeaseRow(
                 nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount),
-                capacity: capacity, captureNumber: capture.number))
+                isService: isService, captureNumber: capture.number))
         leaseByName.insert(slot, hash: hash)
         let path = nameOrder.path(to: name)
         let difference = path.slot.flatMap { CriticalBit(between: name, and: self.name(ofLease: LeaseSlot($0))) }

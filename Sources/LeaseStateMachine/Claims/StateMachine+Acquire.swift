@@ -18,7 +18,10 @@ extension StateMachine {
             // A lease is removed with its last claim.
             lease = claimStore.lease(named: command.name, hash: nameHash)
         }
-        if let lease, claimStore.leases[lease].capacity != command.capacity { return .refused(.capacityMismatch) }
+        // A claim with a limit among the members of a service would block all further registrations.
+        if let lease, claimStore.leases[lease].isService != (command.capacity == Limits.unlimited) {
+            return .refused(.capacityMismatch)
+        }
         if let error = completionError(for: command) { return .refused(error) }
         if let member = command.budget?.member, member.rawValue > 0 {
             // The member that a budget names must belong to the service. Otherwise the budget cannot detect its end.
@@ -41,7 +44,7 @@ extension StateMachine {
         }
         let slot = addClaim(for: command, header, to: lease, isGranted: reason == nil, nameHash: nameHash)
         // If the claim waits only because this entry has already granted the lease, the next entry grants it.
-        if reason != nil, let lease, claimStore.hasFreeSlot(lease) {
+        if reason != nil, let lease, claimStore.hasSlotForFirstWaiter(ofLease: lease) {
             if hasGrantedWaiter(ofLease: lease) { marks.hit(.grantDeferred) }
             entryState.deferredGrants.append(lease)
         }
@@ -55,7 +58,7 @@ extension StateMachine {
 
     /// Why an acquire is not granted immediately.
     private enum WaitReason {
-        /// Every slot is taken, or earlier waiters are about to be granted.
+        /// The capacities allow no slot for this command or the first waiter, or that waiter is about to be granted.
         case held
         /// This entry has already granted the lease to a waiter, so its log index is already used as a fencing token.
         case tokenTaken
@@ -65,8 +68,22 @@ extension StateMachine {
 
     private mutating func waitReason(for command: borrowing AcquireView, on lease: LeaseSlot?) -> WaitReason? {
         if let lease {
-            guard claimStore.hasFreeSlot(lease) else { return .held }
-            if claimStore[.waiting, lease].count > 0 { return hasGrantedWaiter(ofLease: lease) ? .held : .budget }
+            guard claimStore.hasFreeSlot(lease, forCapacity: command.capacity) else {
+                if claimStore.takenSlotCount(ofLease: lease) < Int(command.capacity) {
+                    marks.hit(.blockedByOtherCapacity)
+                }
+                return .held
+            }
+            if claimStore[.waiting, lease].count > 0 {
+                guard claimStore.hasSlotForFirstWaiter(ofLease: lease) else {
+                    #if PLANTED_BUGS
+                    if planted(.readerOvertakesWriter), !hasGrantedWaiter(ofLease: lease) { return nil }
+                    #endif
+                    marks.hit(.blockedBySmallerWaiter)
+                    return .held
+                }
+                return hasGrantedWaiter(ofLease: lease) ? .held : .budget
+            }
             if hasGrantedWaiter(ofLease: lease) { return .tokenTaken }
         }
         guard let budget = command.budget else { return nil }
@@ -100,7 +117,8 @@ extension StateMachine {
         let ttl = command.ttl
         var claim = ClaimRow(
             id: ClaimID(appliedIndex.rawValue), deadline: logTime + ttl, ttl: ttl, request: header.request)
-        var details = ClaimDetails(lockDelay: command.lockDelay)
+        let isMember = command.capacity == Limits.unlimited
+        var details = ClaimDetails(lockDelay: command.lockDelay, capacity: isMember ? 1 : command.capacity)
         longestHold.record(
             LongestHold.holdTime(ttl: ttl, lockDelay: details.lockDelay, capacity: command.capacity), at: logTime)
         if command.oncePer > .zero {
@@ -118,7 +136,7 @@ extension StateMachine {
             marks.hit(.queued)
             if case .upTo(let time) = command.wait { details.waitDeadline = logTime + time }
         }
-        let lease = lease ?? claimStore.addLease(named: command.name, capacity: command.capacity, hash: nameHash)
+        let lease = lease ?? claimStore.addLease(named: command.name, isService: isMember, hash: nameHash)
         let slot = claimStore.add(
             claim, to: lease, holder: command.holder, principal: header.principal, value: command.value,
             details: details)

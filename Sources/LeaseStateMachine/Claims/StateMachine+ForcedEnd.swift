@@ -69,6 +69,10 @@ extension StateMachine {
             grantWaiters(ofLease: lease, into: &output)
             return .refused(.notWaiting)
         }
+        guard claimStore.capacitiesAllowTransfer(to: next) else {
+            marks.hit(.transferBlocked)
+            return .refused(.transferBlocked)
+        }
         // This entry's index is already the token of another tenure.
         if hasGrantedWaiter(ofLease: lease) { return refuseOverloaded() }
         if let error = budgetError(transferringFrom: slot, to: next, by: principal, into: &output) {
@@ -80,8 +84,8 @@ extension StateMachine {
         #endif
         endClaim(slot, .transferred, note: EndNote(successor: successor), into: &output)
         grant(next, into: &output)
-        // Other slots may be free, and the new first waiter may fit its disruption budget although the previous one did
-        // not.
+        // Other slots may be free, and the new first waiter may fit its capacity and disruption budget although the
+        // previous one did not.
         entryState.deferredGrants.append(lease)
         #if PLANTED_BUGS
         if planted(.transferForgetsQueue) { entryState.deferredGrants.removeLast() }

@@ -56,7 +56,9 @@ extension StateMachine {
         while next != .none {
             let row = claimStore.claims[next]
             if row.deadline > logTime, !isRestored(row.id) {
-                if row.token == token { return .current(validFor: row.deadline - logTime) }
+                if row.token == token {
+                    return .current(validFor: row.deadline - logTime, capacity: claimStore.capacity(ofClaim: next))
+                }
                 newest = max(newest ?? row.token, row.token)
             }
             next = row.next
@@ -175,7 +177,7 @@ extension StateMachine {
             if row.id > claim, row.deadline > logTime {
                 body(next, row)
                 remaining -= 1
-                bytes += 36 + Int(row.holderLength) + Int(row.valueLength)
+                bytes += 40 + Int(row.holderLength) + Int(row.valueLength)
             }
             next = row.next
         }
@@ -186,23 +188,29 @@ extension StateMachine {
         _ lease: LeaseSlot, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]
     ) -> Int {
         bytes.append(shortBytes: claimStore.name(ofLease: lease))
-        bytes.append(uint32: claimStore.leases[lease].capacity)
+        let capacityOffset = bytes.count
+        bytes.append(uint32: claimStore.leases[lease].isService ? Limits.unlimited : 1)
         bytes.append(uint32: liveCount(.waiting, ofLease: lease))
         bytes.append(uint32: liveCount(.holding, ofLease: lease))
         bytes.append(uint64: recordVersion(ofLeaseNamed: claimStore.name(ofLease: lease)))
         let countOffset = bytes.count
         bytes.append(uint32: 0)
         var count: UInt32 = 0
+        var smallestCapacity = UInt32.max
         let viewBytes = visitHolders(ofLease: lease, after: claim) { slot, row in
+            let capacity = claimStore.capacity(ofClaim: slot)
+            smallestCapacity = min(smallestCapacity, capacity)
             bytes.append(uint64: row.id.rawValue)
             bytes.append(uint64: row.token.rawValue)
             bytes.append(uint64: UInt64(bitPattern: row.ttl.rawValue))
             bytes.append(uint64: UInt64(bitPattern: (row.deadline - logTime).rawValue))
+            bytes.append(uint32: capacity)
             bytes.append(shortBytes: claimStore.holder(ofClaim: slot))
             bytes.append(shortBytes: claimStore.value(ofClaim: slot))
             count += 1
         }
         bytes.overwrite(uint32: count, at: countOffset)
+        if count > 0 { bytes.overwrite(uint32: smallestCapacity, at: capacityOffset) }
         return viewBytes
     }
 

@@ -76,6 +76,12 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case renewalOfEnding
     /// A holder transferred its lease.
     case leaseTransferred
+    /// A transfer was refused because of the capacity of its recipient or of an earlier waiter.
+    case transferBlocked
+    /// The capacity of an acquire allowed another holder, but that of a claim in a slot did not.
+    case blockedByOtherCapacity
+    /// The capacities allowed a slot for an acquire, but not for the first waiter.
+    case blockedBySmallerWaiter
     /// An acquire was refused because of a quota.
     case quotaReached
     /// The first waiter did not receive a free slot because of its disruption budget.

@@ -36,13 +36,6 @@ extension ClaimStore {
         Int(leases[lease].holders.count) + Int(self[.lockDelayed, lease].count)
     }
 
-    func hasFreeSlot(_ lease: LeaseSlot) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.capacityExceeded) { return takenSlotCount(ofLease: lease) <= Int(leases[lease].capacity) }
-        #endif
-        return takenSlotCount(ofLease: lease) < Int(leases[lease].capacity)
-    }
-
     /// The claim with the highest ID among the lock-delays of a lease, or ``Slot/none``.
     /// - Complexity: O(lock-delays of the lease).
     mutating func newestLockDelayed(ofLease lease: LeaseSlot) -> ClaimSlot {
@@ -60,6 +53,9 @@ extension ClaimStore {
     /// not ordered, because holders fail in any order.
     /// - Complexity: O(1) amortized. A transfer, and the next grant after it, take O(holders).
     mutating func link(_ slot: ClaimSlot) {
+        if claims[slot].details != .none, let capacity = countedCapacity(of: claims[slot]) {
+            capacityCounts.add(capacity: capacity, onLease: claims[slot].lease)
+        }
         if claims[slot].phase == .holding, leases[claims[slot].lease].holders.count == 0 {
             // The usual case: the only holder.
             leases[claims[slot].lease].holders = ClaimList(first: slot, last: slot, count: 1)
@@ -107,6 +103,9 @@ extension ClaimStore {
 
     mutating func unlink(_ slot: ClaimSlot) {
         let claim = claims[slot]
+        if claim.details != .none, let capacity = countedCapacity(of: claim) {
+            capacityCounts.remove(capacity: capacity, onLease: claim.lease)
+        }
         var list = self[claim.phase, claim.lease]
         if claim.previous == .none { list.first = claim.next } else { claims[claim.previous].next = claim.next }
         if claim.next == .none { list.last = claim.previous } else { claims[claim.next].previous = claim.previous }
@@ -150,7 +149,14 @@ extension ClaimStore {
             claim.deadline = time
         }
         let previous = details(ofClaim: slot)
-        updateDetails(of: slot) { $0 = ClaimDetails(lockDelay: previous.lockDelay, budget: previous.budget) }
+        updateDetails(of: slot) {
+            $0 = ClaimDetails(lockDelay: previous.lockDelay, budget: previous.budget, capacity: previous.capacity)
+        }
+        #if PLANTED_BUGS
+        if planted(.lockDelayForgetsCapacity), previous.capacity == 1, !leases[claims[slot].lease].isService {
+            updateDetails(of: slot) { $0.capacity = Limits.shared }
+        }
+        #endif
         texts.remove(previous.noteSlot, length: Int(previous.noteLength))
         dueHeap.update(slot, key: time.rawValue)
         recordDueTime(time, onLease: claims[slot].lease)
@@ -226,11 +232,8 @@ extension ClaimStore {
     func queueViolations(ofLease slot: LeaseSlot) -> [String] {
         var violations: [String] = []
         if claimCount(ofLease: slot) == 0 { violations.append("lease \(slot) has no claims") }
-        if takenSlotCount(ofLease: slot) > Int(leases[slot].capacity) {
-            violations.append("lease \(slot) has more holders than slots")
-        }
         guard leases[slot].queue != .none else { return violations }
-        if leases[slot].capacity == Limits.unlimited {
+        if leases[slot].isService {
             var copy = self
             let first = lockDelays(ofLease: slot).filter({ budget(ofClaim: $0.slot) == nil }).min { $0.precedes($1) }
             if copy.popFirstUnreplacedMember(ofLease: slot) != first?.slot {
@@ -239,7 +242,7 @@ extension ClaimStore {
         }
         let queue = queues[leases[slot].queue]
         let isPending =
-            queue.waiters.count > 0 && hasFreeSlot(slot) && recountedBudgetAllowsGrant(to: queue.waiters.first)
+            hasSlotForFirstWaiter(ofLease: slot) && recountedBudgetAllowsGrant(to: queue.waiters.first)
         if queue.hasPendingGrant != isPending {
             violations.append("lease \(slot) has a pending grant that is not scheduled, or none that is")
         }

@@ -13,7 +13,10 @@ extension StateMachine {
         if planted(.expiresAPulseEarly) { expireEarly(onLease: lease, into: &output) }
         #endif
         let mayHaveExpired = recordExpirations(ofLease: lease, into: &output)
-        if mayHaveExpired || entryState.isAnythingDue && firstWaiterHasBudget(ofLease: lease) {
+        if mayHaveExpired
+            || entryState.isAnythingDue
+                && (claimStore.hasPendingGrant(onLease: lease) || firstWaiterHasBudget(ofLease: lease))
+        {
             grantWaiters(ofLease: lease, into: &output)
         }
     }
@@ -52,7 +55,7 @@ extension StateMachine {
                 entryState.expirationsOnAccess += 1
                 endExpiredClaim(next, into: &output)
             } else {
-                earliestDue = min(earliestDue, claimStore.dueTime(of: next))
+                earliestDue = min(earliestDue, claimStore.expirationTime(of: next))
             }
             next = following
         }
@@ -67,7 +70,7 @@ extension StateMachine {
     /// Otherwise, a waiter that has lost the right to hold the lease ends, and the next one follows.
     mutating func grantWaiters(ofLease lease: LeaseSlot, into output: inout ApplyOutput) {
         let queue = claimStore.leases[lease].queue
-        guard queue != .none, claimStore.queues[queue].waiters.count > 0, claimStore.hasFreeSlot(lease) else { return }
+        guard queue != .none, claimStore.hasSlotForFirstWaiter(ofLease: lease) else { return }
         #if PLANTED_BUGS
         if planted(.twoGrantsPerEntry) { claimStore.queues[queue].lastGrant = .zero }
         if planted(.queueServedLastFirst) { return grant(claimStore.queues[queue].waiters.last, into: &output) }
@@ -93,13 +96,13 @@ extension StateMachine {
             }
             endWaiterWithoutRight(first, into: &output)
             first = claimStore[.waiting, lease].first
-            guard first != .none else { return }
+            guard claimStore.hasSlotForFirstWaiter(ofLease: lease) else { return }
         }
         grant(first, into: &output)
         #if PLANTED_BUGS
         if planted(.twoGrantsPerEntry) { return grantWaiters(ofLease: lease, into: &output) }
         #endif
-        guard claimStore.queues[queue].waiters.count > 0, claimStore.hasFreeSlot(lease) else { return }
+        guard claimStore.hasSlotForFirstWaiter(ofLease: lease) else { return }
         marks.hit(.grantDeferred)
         entryState.deferredGrants.append(lease)
     }
@@ -171,7 +174,7 @@ extension StateMachine {
                 view.waiters.append(
                     QueueView.Waiter(
                         claimID: claim.id, label: Text.string(claimStore.holder(ofClaim: next)),
-                        remaining: claim.deadline - logTime))
+                        remaining: claim.deadline - logTime, capacity: claimStore.capacity(ofClaim: next)))
             }
             next = claim.next
         }

@@ -48,7 +48,7 @@ extension StateMachine {
 
     /// Whether the next holder of the lease replaces a missing member.
     private func hasMemberToReplace(onLease lease: LeaseSlot) -> Bool {
-        claimStore.leases[lease].capacity == Limits.unlimited && claimStore.hasUnreplacedMembers(ofLease: lease)
+        claimStore.leases[lease].isService && claimStore.hasUnreplacedMembers(ofLease: lease)
     }
 
     /// Whether a value may grow by this many bytes. Values that do not grow are always accepted.

@@ -78,7 +78,7 @@ extension StateMachine {
             return .ended(reason)
         }
         if action == .lock { return authorizationError(for: principal, .hold, name: write.holder) }
-        let isShared = claimStore.leases[claimStore.claims[claim].lease].capacity > 1
+        let isShared = claimStore.capacity(ofClaim: claim) > 1
         return isShared && write.version == nil ? .versionRequired : nil
     }
 
@@ -181,7 +181,7 @@ extension StateMachine {
         claimStore.extendDeadline(of: slot, to: logTime + ttl)
         extendKeys(ofSession: slot)
         let (lockDelay, capacity) = (
-            claimStore.details(ofClaim: slot).lockDelay, claimStore.leases[claim.lease].capacity
+            claimStore.details(ofClaim: slot).lockDelay, claimStore.capacity(ofClaim: slot)
         )
         longestHold.record(LongestHold.holdTime(ttl: ttl, lockDelay: lockDelay, capacity: capacity), at: logTime)
     }

@@ -14,7 +14,8 @@ struct LongestHold: BitwiseCopyable, Hashable, Sendable {
     var previous = Nanoseconds.zero
     var since = LogTime.zero
 
-    /// The hold time of a lease. With unlimited capacity, the lock-delay blocks nobody and does not count.
+    /// The hold time of a claim. The lock-delay of a member of a service blocks nobody and does not count. That of a
+    /// reader blocks writers.
     static func holdTime(ttl: Nanoseconds, lockDelay: Nanoseconds, capacity: UInt32) -> Nanoseconds {
         capacity == Limits.unlimited ? ttl : ttl + lockDelay
     }

@@ -138,7 +138,7 @@ extension StateMachine {
         var longest = Nanoseconds.zero
         for slot in claimStore.claims.allSlots where claimStore.claims[slot].id.rawValue > 0 {
             let (claim, lockDelay) = (claimStore.claims[slot], claimStore.details(ofClaim: slot).lockDelay)
-            let capacity = claimStore.leases[claim.lease].capacity
+            let capacity = claimStore.capacity(ofClaim: slot)
             longest = max(longest, LongestHold.holdTime(ttl: claim.ttl, lockDelay: lockDelay, capacity: capacity))
         }
         return longest

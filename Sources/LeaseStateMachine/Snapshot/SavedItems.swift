@@ -13,7 +13,7 @@ struct SavedItems: Sendable {
         var nameCount: UInt8
     }
     /// The offset of the name in the item of a lease.
-    static let nameOffset = SnapshotFormat.itemHeaderBytes + 5
+    static let nameOffset = SnapshotFormat.itemHeaderBytes + 2
     private static let blockBytes = 64 << 10
 
     private var locations = ChunkedTable<Location>()

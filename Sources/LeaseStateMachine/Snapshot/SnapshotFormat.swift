@@ -33,14 +33,14 @@ internal import LeaseholdBase
 ///     block      principal; in byte order
 ///     token      hash 32, id 8, created 8 in wall-clock time, principal length 1, creator length 1, note length 1,
 ///                principal, creator, note; in the order of IDs
-///     lease      capacity 4, name length 1, name; in the byte order of names, each followed by its claims
+///     lease      is a service 1, name length 1, name; in the byte order of names, each followed by its claims
 ///     claim      id 8, token 8 (zero if waiting), deadline 8, ttl 8 (zero during a lock-delay, which ends at the
 ///                deadline), instance 8, sequence 8, granted 8 in log time and 8 in wall-clock time, label length 1,
 ///                principal length 1, value length 2, whether details follow 1, details, label, principal, value;
 ///                in the order of IDs.
-///                Details: lock-delay 8, wait deadline 8, period 8 (zero for none), time of its acquire 8, reason of a
-///                forced end 1, note length 2, note, budget kind 1 (zero for none), and with a budget amount 4,
-///                member 8, service length 2, service
+///                Details: lock-delay 8, wait deadline 8, period 8 (zero for none), time of its acquire 8,
+///                capacity 4 (1 for a member of a service), reason of a forced end 1, note length 2, note, budget kind 1
+///                (zero for none), and with a budget amount 4, member 8, service length 2, service
 ///     instance   instance 8, lowest unanswered 8, last contact 8, principal length 1, principal; least recent first,
 ///                each followed by its requests
 ///     request    sequence 8, content hash 8, claim 8, kind 1, answer length 2, answer; in the order of sequences
@@ -56,7 +56,7 @@ internal import LeaseholdBase
 ///     end        total size of all payloads before this item 8, checksum of their checksums 4
 enum SnapshotFormat {
     /// The format version that this build reads and writes. No released version wrote an earlier one.
-    static let format: UInt8 = 4
+    static let format: UInt8 = 5
     static let chunkHeaderBytes = 20
     /// The size of an item's header.
     static let itemHeaderBytes = 3

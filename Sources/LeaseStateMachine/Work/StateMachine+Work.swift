@@ -122,8 +122,9 @@ extension StateMachine {
         return endWork(slot, at: time, pending) + waiters * (Work.claimChange + Work.visit)
     }
 
-    /// A transfer may name claims that are pending. It inserts the successor among the holders, which moves the position
-    /// from which the next grant searches, and counts its disruption budget again.
+    /// A transfer may name claims that are pending. It compares the capacities of the waiters, inserts the successor
+    /// among the holders, which moves the position from which the next grant searches, and counts its disruption budget
+    /// again.
     private func transferWork(of transfer: borrowing LeaseTransferView, at time: LogTime, _ pending: PendingGrowth)
         -> Int
     {
@@ -188,7 +189,7 @@ extension StateMachine {
     /// The work of recording the expirations of a lease before a command uses it.
     private func accessWork(_ lease: LeaseSlot, at time: LogTime) -> Int {
         guard let due = claimStore.dueHeap.first, due.key <= time.rawValue,
-            !claimStore.hasNothingDue(onLease: lease, at: time)
+            mayHaveDueWork(lease, at: time)
         else { return 0 }
         // Only the heap knows how many claims are due. A few are included in the base cost of later entries.
         var dueCount = 0
@@ -200,6 +201,10 @@ extension StateMachine {
         return count * Work.visit + (dueCount < 64 ? min(dueCount, count) : count) * Work.claimChange
     }
 
+    private func mayHaveDueWork(_ lease: LeaseSlot, at time: LogTime) -> Bool {
+        claimStore.hasPendingGrant(onLease: lease) || !claimStore.hasNothingDue(onLease: lease, at: time)
+    }
+
     /// The work of granting a lease, or of refusing that.
     private func grantWork(_ lease: LeaseSlot, at time: LogTime, _ pending: PendingGrowth) -> Int {
         guard claimStore.leases[lease].queue != .none else { return Work.visit }
@@ -207,13 +212,13 @@ extension StateMachine {
         var work = min(Int(waiters.count) + 1, Int(Limits.maxQueuePosition)) * Work.visit
         if waiters.first != .none { work += budgetWork(ofClaim: waiters.first, pending) }
         let delayed = Int(claimStore[.lockDelayed, lease].count)
-        guard delayed > 0, claimStore.leases[lease].capacity == Limits.unlimited else {
+        guard delayed > 0, claimStore.leases[lease].isService else {
             return work + delayed * Work.visit
         }
         work += Work.claimChange
         // The missing members are sorted again when the sorted ones are used up, or when another one fails.
         let sorted = claimStore.replacementOrder[lease]?.count ?? 0
-        let staysSorted = sorted > Int(pending.claims) && claimStore.hasNothingDue(onLease: lease, at: time)
+        let staysSorted = sorted > Int(pending.claims) && !mayHaveDueWork(lease, at: time)
         return work + (staysSorted ? max(0, delayed - sorted) * Work.visit : delayed * (Work.reorder + 2 * Work.visit))
     }
 

@@ -6,7 +6,7 @@ internal import LeaseholdClientCore
 enum LeaseUse: Sendable {
     /// The caller of `acquire` releases the lease.
     case unscoped
-    /// The body of `withLease` or `withPermit` runs under the lease.
+    /// The body of `withLease`, `withSharedLease` or `withPermit` runs under the lease.
     case scoped
     /// The body of `lead` runs under the lease. It never ends by itself.
     case leadership
@@ -80,7 +80,7 @@ struct AcquireRequest: CallRequest {
     }
 
     func prepare(in engine: inout ClientEngine, now: MonotonicTime) -> Answer? {
-        if acquire.wait != .none { engine.warnIfHeldByThisClient(acquire.name) }
+        if acquire.wait != .none { engine.warnIfHeldByThisClient(acquire) }
         return .none
     }
 
@@ -112,7 +112,8 @@ extension LeaseClient {
         _ options: AcquireOptions, _ timeout: Duration?
     ) async throws(LeaseholdError) -> SharedTenure? {
         if Task.isCancelled { throw .notDone(.cancelled) }
-        if options.wait != .none, options.capacity == 1, HeldLeases.includes(options.name, of: thread) {
+        // Even a second read can wait for the first one, behind a writer that has joined the queue in between.
+        if options.wait != .none, options.capacity < Lease.unlimited, HeldLeases.includes(options.name, of: thread) {
             throw .notDone(.deadlock)
         }
         let tenure: SharedTenure?

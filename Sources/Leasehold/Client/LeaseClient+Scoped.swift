@@ -88,6 +88,40 @@ extension LeaseClient {
         return try await runScoped(body, under: tenure, onLoss, timeout, recordsSuccess: true)
     }
 
+    /// Holds a lease as a reader while a body runs: beside other readers, but never beside a writer.
+    ///
+    /// ```swift
+    /// let price = try await client.withSharedLease("catalog", ttl: .seconds(15), wait: .forever) { lease in
+    ///     try catalog.read(fencedBy: lease.token) { prices in prices["tea"] }
+    /// }
+    /// ```
+    /// A writer uses ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)`` with the same name.
+    /// Readers and writers share one queue, so a waiting writer holds back later readers and is never starved.
+    ///
+    /// A reader cannot become a writer: inside the body, a wait for the same lease throws `.notDone(.deadlock)`.
+    /// - Parameters:
+    ///   - name: 1 to 255 bytes of UTF-8 without control characters.
+    ///   - ttl: How long the lease lasts after its last renewal.
+    ///   - value: Data about the holder that others can read, at most 4 KiB.
+    ///   - wait: Whether to wait in the queue while a writer holds the lease or waits for it.
+    ///   - lockDelay: How long writers stay blocked after a loss, for resources that cannot check tokens; at most one
+    ///     day. It does not apply after a release.
+    ///   - renewal: Whether the lease is renewed always, or only while the body calls ``Lease/ensureHeld()``.
+    ///   - onLoss: What happens if the body does not return after a loss.
+    ///   - timeout: Limits the acquire, without the time in the queue, and the release.
+    ///   - body: The work under the lease.
+    /// - Returns: The result of the body.
+    /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``.
+    public func withSharedLease<Result: ~Copyable>(
+        _ name: String, ttl: Duration, value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
+        lockDelay: Duration = .zero, renewal: Lease.Renewal = .always, onLoss: LossPolicy = .waitForBody,
+        timeout: Duration? = nil, _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
+    ) async throws -> Result {
+        let options = AcquireOptions(
+            name, ttl, value, wait, for: .scoped, capacity: Lease.shared, lockDelay: lockDelay, renewal: renewal)
+        return try await runScoped(body, under: acquireForCaller(options, timeout), onLoss, timeout)
+    }
+
     /// Holds one of several permits while a body runs: a semaphore for all clients of the cluster.
     ///
     /// ```swift
@@ -95,8 +129,8 @@ extension LeaseClient {
     ///     try await migrate(permit)   // at most five at the same time, on all machines
     /// }
     /// ```
-    /// A permit is a lease with a capacity: up to `count` clients hold the same name. All clients must use the same
-    /// count. Otherwise they are refused with `capacity_mismatch` while anybody holds a permit or waits for one.
+    /// A permit is a lease with a capacity: up to `count` clients hold the same name. If clients use different counts,
+    /// the smallest count among the holders applies. So a rolling deployment can change the size of the semaphore.
     ///
     /// Several holders have different tokens at the same time, so a resource cannot reject all but the highest one. Use
     /// ``check(_:of:timeout:)`` instead.

@@ -85,7 +85,8 @@ public final class LeaseClient: Sendable {
     ///     otherwise.
     ///   - value: Data about the holder that others can read, for example its address; at most 4 KiB.
     ///   - wait: Whether to wait in the queue if others hold the lease. The position survives failovers.
-    ///   - capacity: How many clients may hold the lease at the same time. All of them must use the same capacity.
+    ///   - capacity: How many holders this claim allows at the same time, including itself: 1 for a lock or a writer,
+    ///     ``Lease/shared`` for a reader, or the size of a semaphore. The smallest capacity among the holders applies.
     ///   - lockDelay: How long the lease stays unavailable after a loss, for resources that cannot check tokens; at
     ///     most one day. It does not apply after a release.
     ///   - budget: How many members of a service may be unavailable when the lease is granted.

@@ -26,17 +26,21 @@ extension ClientEngine {
             releaseUnused(tenure, now)
             throw .unknown(call.isAbandoned ? .cancelled : .stopped)
         }
-        if request.use == .unscoped, request.acquire.capacity == 1 { unscopedTenures[text: tenure.name] = tenure }
+        if request.use == .unscoped, request.acquire.capacity != Limits.unlimited {
+            unscopedTenures[text: tenure.name] = (tenure, request.acquire.capacity)
+        }
         return tenure
     }
 
-    /// Warns that an acquire may wait for its own task.
+    /// Warns that an acquire may wait for its own task, because it or the held lease is exclusive.
     ///
     /// This cannot be an error: the task that acquired a lease may have passed it to another one, which releases it.
-    mutating func warnIfHeldByThisClient(_ name: String) {
-        guard let tenure = unscopedTenures[text: name].take(),
+    mutating func warnIfHeldByThisClient(_ acquire: Acquire) {
+        let name = acquire.name
+        guard let (tenure, capacity) = unscopedTenures[text: name], min(capacity, acquire.capacity) == 1,
             tenure.withValidity({ validity, _ in validity.endReason == nil && !validity.isDropped })
         else { return }
+        unscopedTenures[text: name] = nil
         thread.callbackQueue.notify(.waitingForOwnLease(name: name, token: tenure.token))
     }
 
@@ -57,7 +61,7 @@ extension ClientEngine {
             if isFirst, let work = tenure.work { thread.callbackQueue.run(work.cancel) }
         case .expired: endLostTenure(tenure, .expiredLocally, now)
         case .lost(let reason):
-            if unscopedTenures[text: name] === tenure { unscopedTenures[text: name] = nil }
+            if unscopedTenures[text: name]?.tenure === tenure { unscopedTenures[text: name] = nil }
             endLostTenure(tenure, reason, now)
         }
     }

@@ -45,8 +45,8 @@ struct ClientEngine: ~Copyable {
     /// Watches that have a reader, and room for more events.
     var watches: [OpenWatch] = []
     var tenures = TenureRegistry<SharedTenure>()
-    /// Exclusive leases from `acquire` by name, until a warning has reported that this client waits for them.
-    var unscopedTenures: [[UInt8]: SharedTenure] = [:]
+    /// The last lease from `acquire` by name, until a warning has reported that this client waits for them.
+    var unscopedTenures: [[UInt8]: (tenure: SharedTenure, capacity: UInt32)] = [:]
     var cancelledBodies: [CancelledBody] = []
     /// Whether the client was drained or stopped.
     var isDraining = false

@@ -24,6 +24,7 @@ extension LeaseholdError {
         case .overloaded: self = .notDone(.unavailable("a limit of the cluster is reached", retryAfter: nil))
         case .quarantined(let remaining): self = .notDone(.quarantined(remaining: Duration(remaining)))
         case .notWaiting: self = .refused(.notWaiting)
+        case .transferBlocked: self = .refused(.transferBlocked)
         case .quotaExceeded(let prefix, let limit): self = .refused(.quotaExceeded(prefix: prefix, limit: limit))
         case .budgetExceeded(let service, let available, let expected):
             self = .refused(.budgetExceeded(service: service, available: Int(available), expected: Int(expected)))

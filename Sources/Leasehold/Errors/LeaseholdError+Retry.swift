@@ -10,7 +10,8 @@ extension LeaseholdError {
         switch self {
         case .refused(let refusal):
             switch refusal {
-            case .held, .ended, .claimUnknown, .notWaiting, .quotaExceeded, .recordQuotaExceeded, .budgetExceeded,
+            case .held, .ended, .claimUnknown, .notWaiting, .transferBlocked, .quotaExceeded, .recordQuotaExceeded,
+                .budgetExceeded,
                 .requestExpired:
                 true
             case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,

@@ -45,6 +45,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .ended: "ended"
         case .claimUnknown: "claim_unknown"
         case .notWaiting: "not_waiting"
+        case .transferBlocked: "transfer_blocked"
         case .quotaExceeded, .recordQuotaExceeded: "quota_exceeded"
         case .budgetExceeded: "budget_exceeded"
         case .budgetInvalid: "budget_invalid"
@@ -72,12 +73,14 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .ttlOutOfRange(let shortest, let longest):
             "the TTL must be from \(formatRemaining(Nanoseconds(shortest))) to "
                 + "\(formatRemaining(Nanoseconds(longest))) in this cluster"
-        case .capacityMismatch: "the lease is in use with another capacity"
+        case .capacityMismatch: "members of a service and other claims cannot use the same name"
         case .notSupported: "the cluster does not support this yet: upgrade all nodes"
         case .ended(let reason): "the claim has ended (\(reason)) and cannot be renewed"
         case .claimUnknown:
             "the lease has no such claim: it never existed, ended long ago, or belongs to another identity"
         case .notWaiting: "the target claim is not waiting for the lease"
+        case .transferBlocked:
+            "the capacity of the target claim does not allow the other holders, or an earlier waiter has a smaller one"
         case .quotaExceeded("", let limit): "one principal can have at most \(limit) claims"
         case .quotaExceeded(let prefix, 0): "a quota allows no claims under \(prefix)"
         case .quotaExceeded(let prefix, let limit):

@@ -44,7 +44,7 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case valueTooLong
         /// The cluster does not allow this TTL.
         case ttlOutOfRange(shortest: Duration, longest: Duration)
-        /// The lease exists with another capacity.
+        /// The name is in use by members of a service, or a member asked for a name that other claims use.
         case capacityMismatch
         /// A node of the cluster runs a version without this feature.
         case notSupported
@@ -54,6 +54,9 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case claimUnknown
         /// The lease cannot be transferred, because the claim is not in its queue. The lease is still held.
         case notWaiting
+        /// The capacity of the recipient of a transfer does not allow the other holders, or an earlier waiter has a
+        /// smaller capacity.
+        case transferBlocked
         /// There are as many claims as an operator allows: under this prefix of names, or for one principal if it is
         /// empty.
         case quotaExceeded(prefix: String, limit: UInt64)

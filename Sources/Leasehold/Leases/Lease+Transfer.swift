@@ -19,7 +19,8 @@ extension Lease {
     ///   - claim: A claim in the queue: ``LeaseWaiter/claimID``.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
     /// - Returns: The token of the new holder.
-    /// - Throws: `.refused(.notWaiting)` if the claim is not in the queue.
+    /// - Throws: `.refused(.notWaiting)` if the claim is not in the queue, and `.refused(.transferBlocked)` if its
+    ///   capacity does not allow the other holders, or an earlier waiter has a smaller capacity.
     @discardableResult
     public func transfer(to claim: ClaimID, timeout: Duration? = nil) async throws -> Token {
         if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }

@@ -9,8 +9,9 @@ public enum LeaseWait: Hashable, Sendable {
     case upTo(Duration)
     /// The acquire waits until it is granted.
     ///
-    /// A task that holds the lease itself would wait for itself. Inside `withLease` and `lead`, such an acquire fails with
-    /// `.notDone(.deadlock)`. After a plain `acquire` it waits, because another task may release the lease.
+    /// A task that holds the lease itself would wait for itself. Inside `withLease`, `withSharedLease`, `withPermit`
+    /// and `lead`, such an acquire fails with `.notDone(.deadlock)`. After a plain `acquire` it waits, because another
+    /// task may release the lease.
     /// ``LeaseClient/Event/waitingForOwnLease(name:token:)`` reports that.
     case forever
 
@@ -32,6 +33,10 @@ public enum LeaseWait: Hashable, Sendable {
 }
 
 extension Lease {
-    /// The capacity of a lease without a limit on holders. The members of a service hold such a lease.
+    /// The capacity of a reader: it holds the lease beside any number of other readers, but never beside a writer,
+    /// whose capacity is 1.
+    public static let shared = Int(Limits.shared)
+
+    /// The capacity of a member of a service. A name has either members or other claims, never both.
     public static let unlimited = Int(Limits.unlimited)
 }

@@ -17,6 +17,9 @@ public struct LeaseHolder: Hashable, Sendable {
     /// How long the lease lasts unless it is renewed: an estimate. Nil in ``LeaderChanges`` and
     /// ``LeaseObservation``.
     public let remaining: Duration?
+    /// How many holders the claim allows, including itself: 1 for a writer, ``Lease/shared`` for a reader. Nil in
+    /// ``LeaderChanges`` and ``LeaseObservation``.
+    public let capacity: Int?
 
     /// The value as a string, if it is valid UTF-8.
     public var valueString: String? { String(validating: value, as: UTF8.self) }
@@ -28,6 +31,7 @@ public struct LeaseHolder: Hashable, Sendable {
         value = holder.value
         ttl = Duration(holder.ttl)
         remaining = Duration(holder.remaining)
+        capacity = Int(holder.capacity)
     }
 
     init(_ holder: ObservedHolders.Holder) {
@@ -35,6 +39,6 @@ public struct LeaseHolder: Hashable, Sendable {
         token = Lease.Token(holder.token)
         claimID = Lease.ClaimID(holder.claim)
         value = holder.value
-        (ttl, remaining) = (nil, nil)
+        (ttl, remaining, capacity) = (nil, nil, nil)
     }
 }

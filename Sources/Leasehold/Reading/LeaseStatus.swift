@@ -28,7 +28,7 @@ public struct ReadPoint: Hashable, Sendable {
 public struct LeaseStatus: Hashable, Sendable {
     /// The name of the lease.
     public let name: String
-    /// How many clients may hold the lease at the same time.
+    /// ``Lease/unlimited`` for a service. Otherwise the smallest capacity among ``holders``, or 1 without any.
     public let capacity: Int
     /// The holders, the oldest claim first. At most 1,000.
     public let holders: [LeaseHolder]

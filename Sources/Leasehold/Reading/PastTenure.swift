@@ -63,11 +63,14 @@ public struct LeaseWaiter: Hashable, Sendable {
     public let claimID: Lease.ClaimID
     /// How long the claim stays in the queue unless it is renewed.
     public let remaining: Duration
+    /// How many holders the claim allows, including itself: 1 for a writer, ``Lease/shared`` for a reader.
+    public let capacity: Int
 
     init(_ waiter: QueueView.Waiter) {
         label = waiter.label
         claimID = Lease.ClaimID(waiter.claimID)
         remaining = Duration(waiter.remaining)
+        capacity = Int(waiter.capacity)
     }
 }
 

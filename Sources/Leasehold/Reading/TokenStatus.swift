@@ -5,15 +5,16 @@ internal import LeaseholdWire
 
 /// Whether a token belongs to a current holder.
 public enum TokenStatus: Hashable, Sendable {
-    /// The tenure holds the lease, for at least the remaining time unless it ends earlier.
-    case current(remaining: Duration)
+    /// The tenure holds the lease, for at least the remaining time unless it ends earlier. With capacity 1 it is the
+    /// only holder. Refuse writes of holders with another capacity, such as ``Lease/shared``.
+    case current(remaining: Duration, capacity: Int)
     /// The tenure has ended, or never existed. The newest token of the current holders, if there are any.
     case notCurrent(newest: Lease.Token?)
 
     init(_ status: TokenValidity) {
         self =
             switch status {
-            case .current(let validFor): .current(remaining: Duration(validFor))
+            case .current(let validFor, let capacity): .current(remaining: Duration(validFor), capacity: Int(capacity))
             case .notCurrent(let newest): .notCurrent(newest: newest.map { Lease.Token($0) })
             }
     }
@@ -26,7 +27,7 @@ extension LeaseClient {
     /// this gap.
     ///
     /// ```swift
-    /// guard case .current = try await client.check(token, of: "jobs/nightly") else { return .refuse }
+    /// guard case .current(_, capacity: 1) = try await client.check(token, of: "jobs/nightly") else { return .refuse }
     /// ```
     /// - Parameters:
     ///   - token: The token that the writer sent.

@@ -14,7 +14,7 @@ package struct APIParameter: Sendable {
         case duration(or: String? = nil)
         /// A claim ID or token. It is a string, because many JSON libraries lose digits of 64-bit numbers.
         case identifier
-        case number(ClosedRange<Int>, or: String? = nil)
+        case number(ClosedRange<Int>, or: [String] = [])
         case boolean
         /// Objects with a `name` and a `claim`.
         case claims
@@ -41,9 +41,9 @@ package struct APIParameter: Sendable {
 
     var schema: JSON {
         func type(_ name: String, _ more: [JSON.Member] = []) -> JSON { .object([("type", .string(name))] + more) }
-        func either(_ value: JSON, or text: String?) -> JSON {
-            guard let text else { return value }
-            return .object([("anyOf", .array([value, .object([("const", .string(text))])]))])
+        func either(_ value: JSON, or texts: [String]) -> JSON {
+            guard !texts.isEmpty else { return value }
+            return .object([("anyOf", .array([value] + texts.map { .object([("const", .string($0))]) }))])
         }
         func matching(_ pattern: String) -> JSON { type("string", [("pattern", .string(pattern))]) }
         let identifier = matching("^0*[1-9][0-9]{0,19}$")
@@ -63,12 +63,12 @@ package struct APIParameter: Sendable {
         case .text: type("string")
         case .name: name
         case .pattern(let pattern): matching(pattern)
-        case .duration(let text): either(matching(#"^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$"#), or: text)
+        case .duration(let text): either(matching(#"^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$"#), or: text.map { [$0] } ?? [])
         case .identifier: identifier
-        case .number(let range, let text):
+        case .number(let range, let texts):
             either(
                 type("integer", [("minimum", .number(range.lowerBound)), ("maximum", .number(range.upperBound))]),
-                or: text)
+                or: texts)
         case .boolean: type("boolean")
         case .claims:
             type("array", [("items", claim), ("minItems", .number(1)), ("maxItems", .number(Limits.claimsPerRenewal))])

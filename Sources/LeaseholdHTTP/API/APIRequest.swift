@@ -130,6 +130,8 @@ package enum APIRequest: Hashable, Sendable {
         var capacity: UInt32 = 1
         if arguments.value("capacity").map(\.text) == "\"unlimited\"" {
             capacity = Limits.unlimited
+        } else if arguments.value("capacity").map(\.text) == "\"shared\"" {
+            capacity = Limits.shared
         } else if let number = try arguments.number("capacity", in: 1...Int(Limits.unlimited) - 1) {
             capacity = UInt32(number)
         }

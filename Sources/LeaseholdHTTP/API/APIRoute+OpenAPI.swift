@@ -121,7 +121,8 @@ extension APIRoute {
 
     /// The keys of objects in a response. A key has the same meaning everywhere.
     package static let nestedKeys: [(key: String, keys: String)] = [
-        ("holders", "claim token holder value remaining_ms"), ("members", "claim token holder value remaining_ms"),
+        ("holders", "claim token holder capacity value remaining_ms"),
+        ("members", "claim token holder value remaining_ms"),
         ("record", recordKeys), ("records", recordKeys), ("automation", "state message"),
         ("leases", leaseKeys), ("last_success", "holder token claim granted_at_ms ended_at_ms remaining_ms"),
         (
@@ -157,6 +158,10 @@ extension APIRoute {
     private static func schema(of key: String, beside keys: [String]) -> JSON {
         // An event has a position in the log, and a claim has one in its queue.
         if key == "position", !keys.contains("event") { return .object([("type", .string("integer"))]) }
+        // A token that is not current has no capacity.
+        if key == "capacity", keys.contains("current") {
+            return .object([("type", .array([.string("integer"), .string("null")]))])
+        }
         if key == "claims" { return .object([("type", .string("array")), ("items", .object([]))]) }
         if let nested = nestedKeys.first(where: { $0.key == key }) {
             let object = objectSchema(nested.keys)

@@ -81,8 +81,9 @@ package struct APIRoute: Sendable {
                 APIParameter("wait", .duration(or: "forever"), "how long to wait in the queue (default 0s)"),
                 APIParameter("block", .boolean, "false: answer 202 at once if the claim waits (default true)"),
                 APIParameter(
-                    "capacity", .number(1...Int(UInt32.max) - 1, or: "unlimited"),
-                    "how many clients can hold it at once (default 1)"),
+                    "capacity", .number(1...Int(UInt32.max) - 1, or: ["shared", "unlimited"]),
+                    "how many holders this claim allows at once; shared for a reader, unlimited for a member (default 1)"
+                ),
                 APIParameter("lock_delay", .duration(), "how long an expired lease stays blocked for others"),
             ] + value, result: heldLease + " record"),
         APIRoute(
@@ -116,7 +117,7 @@ package struct APIRoute: Sendable {
         APIRoute(
             .post, prefix + "check", .check, "Check whether a fencing token belongs to the current holder",
             [name, APIParameter("token", .identifier, "the fencing token", isRequired: true)],
-            result: "name token current valid_ms_from_request newest index"),
+            result: "name token current valid_ms_from_request capacity newest index"),
         APIRoute(
             .get, prefix + "leases", .leases, "List held leases in the order of their names",
             [

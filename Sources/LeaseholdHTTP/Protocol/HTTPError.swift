@@ -50,6 +50,7 @@ extension HTTPStatus {
         ("denied", .forbidden), ("cross_origin", .forbidden), ("not_found", .notFound), ("claim_unknown", .notFound),
         ("method_not_allowed", .methodNotAllowed), ("request_timeout", .requestTimeout), ("held", .conflict),
         ("capacity_mismatch", .conflict), ("budget_exceeded", .conflict), ("not_waiting", .conflict),
+        ("transfer_blocked", .conflict),
         ("wrong_cluster", .conflict),
         ("ended", .gone), ("request_expired", .gone), ("body_too_long", .contentTooLarge),
         ("uri_too_long", .uriTooLong), ("host_unknown", .misdirectedRequest), ("overloaded", .tooManyRequests),

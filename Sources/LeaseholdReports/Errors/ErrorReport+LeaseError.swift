@@ -13,9 +13,11 @@ extension ErrorReport {
         case .held(let held): self.init(held)
         case .ended(let reason): self = .ended(reason, describe: describe)
         case .overloaded: self = .overloaded
-        case .capacityMismatch: self.init("capacity_mismatch", "\(reason); leasehold get shows it")
+        case .capacityMismatch: self.init("capacity_mismatch", "\(reason); use another name")
         case .claimUnknown: self.init("claim_unknown", "\(reason); leasehold get shows the current ones")
         case .notWaiting: self.init("not_waiting", "\(reason); leasehold get --details shows the queue")
+        case .transferBlocked:
+            self.init("transfer_blocked", "\(reason); release the lease, or see leasehold get --details")
         case .quotaExceeded(_, let limit):
             self.init("quota_exceeded", limit == 0 ? reason : "\(reason); try again when some have ended")
         case .budgetExceeded(let service, let available, let expected):

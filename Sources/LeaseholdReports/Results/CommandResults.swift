@@ -45,14 +45,15 @@ extension JSON {
     package static func checked(
         _ token: FencingToken, of name: String, _ response: TokenResponse, validityKey: String = "valid_for_ms"
     ) -> JSON {
-        let (validFor, newest): (Nanoseconds?, FencingToken?) =
+        let (validFor, capacity, newest): (Nanoseconds?, UInt32?, FencingToken?) =
             switch response.validity {
-            case .current(let time): (time, token)
-            case .notCurrent(let newest): (nil, newest)
+            case .current(let time, let capacity): (time, capacity, token)
+            case .notCurrent(let newest): (nil, nil, newest)
             }
         return .object([
             ("name", .string(name)), ("token", .decimalString(token.rawValue)), ("current", .bool(validFor != nil)),
             (validityKey, .nullable(validFor.map { .number($0.milliseconds) })),
+            ("capacity", .nullable(capacity.map { .number($0) })),
             ("newest", .nullable(newest.map { .decimalString($0.rawValue) })),
             ("index", .number(response.metadata.index.rawValue)),
         ])

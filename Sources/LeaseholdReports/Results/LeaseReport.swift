@@ -23,7 +23,8 @@ package struct LeaseReport: Hashable, Sendable {
     package var json: JSON {
         var members: [JSON.Member] = [
             ("name", .string(lease.name)), ("capacity", .number(lease.capacity)),
-            ("holders", .array(lease.holders.map { Self.json($0) })), ("waiter_count", .number(lease.waiterCount)),
+            ("holders", .array(lease.holders.map { Self.json($0, showsCapacity: true) })),
+            ("waiter_count", .number(lease.waiterCount)),
             ("record_version", lease.recordVersion > 0 ? .decimalString(lease.recordVersion) : .null),
             ("index", .number(index.rawValue)),
         ]
@@ -33,6 +34,7 @@ package struct LeaseReport: Hashable, Sendable {
             let waiters = queue.map { waiter in
                 JSON.object([
                     ("claim", .decimalString(waiter.claimID.rawValue)), ("holder", .string(waiter.label)),
+                    ("capacity", .number(waiter.capacity)),
                     ("remaining_ms", .number(waiter.remaining.milliseconds)),
                 ])
             }
@@ -55,17 +57,25 @@ package struct LeaseReport: Hashable, Sendable {
     }
 
     /// A holder in JSON.
-    package static func json(_ holder: LeaseView.Holder, age: Nanoseconds? = nil) -> JSON {
+    package static func json(_ holder: LeaseView.Holder, age: Nanoseconds? = nil, showsCapacity: Bool = false) -> JSON {
         let text = text(holder.value)
         var members: [JSON.Member] = [
             ("claim", .decimalString(holder.claimID.rawValue)), ("token", .decimalString(holder.token.rawValue)),
             ("holder", .string(holder.label)),
+        ]
+        if showsCapacity { members.append(("capacity", .number(holder.capacity))) }
+        members += [
             ("value", holder.value.isEmpty ? .null : .nullable(text.map(JSON.string))),
             ("remaining_ms", .number(max(0, holder.remaining.milliseconds))),
         ]
         if let age { members.append(("staleness_ms", .number(age.milliseconds))) }
         if text == nil { members.append(("value_base64", .string(base64(holder.value)))) }
         return .object(members)
+    }
+
+    /// A capacity as text.
+    package static func text(capacity: UInt32) -> String {
+        capacity == Limits.unlimited ? "unlimited" : capacity == Limits.shared ? "shared" : "\(capacity)"
     }
 
     /// A value as text. Nil if it is not UTF-8.

@@ -42,6 +42,7 @@ CASES = [
     (64, "usage", ["bench", "--workload", "nonsense"]),
     (64, "usage", ["bench"]),
     (64, "usage", ["acquire", "x", "--capacity", "0"]),
+    (64, "usage", ["acquire", "x", "--capacity", "2", "--shared"]),
     (64, "usage", ["acquire", "x", "--wait", "soon"]),
     (64, "usage", ["acquire", "x", "--max-unavailable", "1"]),
     (64, "usage", ["acquire", "x", "--budget-of", "s"]),

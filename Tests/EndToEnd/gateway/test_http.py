@@ -66,6 +66,13 @@ def test_check_confirms_the_current_token(caller, lease):
     assert caller.post("check", name=lease["name"], token=lease["token"])["current"] is True, "check"
 
 
+def test_readers_share_a_lease_and_check_reports_their_capacity(caller, name):
+    tokens = [caller.post("acquire", name=name, ttl="10m", capacity="shared")["token"] for _ in range(2)]
+    assert [caller.post("check", name=name, token=token)["capacity"] for token in tokens] == [2**32 - 2] * 2
+    assert caller.post("acquire", 409, name=name)["error"] == "held", "a writer"
+    assert caller.post("acquire", 409, name=name, capacity="unlimited")["error"] == "capacity_mismatch", "a member"
+
+
 def test_release_ends_the_claim_and_appears_in_the_history(caller, name, claim):
     assert caller.post("release", **claim)["released"] is True, "release"
     assert caller.post("renew", 410, **claim)["reason"] == "released", "reason after the release"

@@ -105,6 +105,16 @@ def test_lease_can_be_found_with_the_keyboard_and_revoked_with_a_reason(page, cl
     assert client.get("jobs/nightly")["holders"] == [], "holders after revoke"
 
 
+def test_details_show_the_capacities_of_holders_and_waiters(page, node):
+    caller = Caller(node.http_address)
+    for capacity in ("shared", 2):
+        caller.post("acquire", name="catalog", ttl="1h", holder="reader", capacity=capacity)
+    caller.post("acquire", 202, name="catalog", ttl="1h", capacity=7, wait="forever", block=False)
+    page.locator(".row:visible", has_text="catalog").click()
+    for words in ("· shared", "· capacity 2", "· capacity 7"):
+        shows(page, "#detail-body", words)
+
+
 def test_nodes_show_their_addresses_versions_and_levels(cluster, node, page):
     version = wait_for(lambda: text(page, "#version"), 20, "the version")
     assert version in subprocess.check_output([cluster.binary, "--version"], text=True)

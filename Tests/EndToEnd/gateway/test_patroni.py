@@ -1,7 +1,6 @@
 """Patroni with its Consul store and two PostgreSQL servers. It takes minutes, so `Tools/nightly` runs this."""
 
 import contextlib
-import glob
 import json
 import os
 import pathlib
@@ -15,9 +14,10 @@ import pytest
 from harness import packages, processes
 from harness.cluster import Cluster
 from harness.gateway import API, Caller
+from harness.postgres import AS_NOBODY, DRIVER, program_folder
 from harness.timing import boot_time, say, wait_for
 
-PACKAGES = [*packages.REQUIRED["py-consul"], "patroni==4.1.5", "psycopg==3.3.11", "psycopg-binary==3.3.11"]
+PACKAGES = [*packages.REQUIRED["py-consul"], "patroni==4.1.5", *DRIVER]
 #: Patroni's defaults, in seconds.
 TIMING = {"ttl": 30, "loop_wait": 10, "retry_timeout": 10}
 #: For each run: what the primary loses, how its Patroni reaches Leasehold, and the seconds from a renewal to the fault.
@@ -33,8 +33,6 @@ RUNS = [
 ]
 #: Seconds from the last renewal to the first commit of the new primary: the TTL, one loop, and the promotion.
 FAILOVER_LIMIT = 50
-#: PostgreSQL refuses to run as root. In a user namespace, it has another user ID and can still read all files.
-AS_NOBODY = ["unshare", "--user", "--map-user=65534", "--map-group=65534"]
 
 
 class Member:
@@ -120,11 +118,10 @@ class Member:
 @pytest.fixture
 def programs(monkeypatch):
     """The folders of Patroni and PostgreSQL. Name it before `lan`, from where no download is possible."""
-    postgres = glob.glob("/usr/lib/postgresql/*/bin/initdb")
-    assert postgres, "PostgreSQL is missing: install the package postgresql"
+    postgres = program_folder()
     modules = packages.install("patroni", PACKAGES)
     monkeypatch.syspath_prepend(modules)
-    return modules, os.path.dirname(max(postgres))
+    return modules, postgres
 
 
 @pytest.mark.timeout(600)

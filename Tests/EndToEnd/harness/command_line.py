@@ -17,7 +17,7 @@ RELEASE = ["name", "claim", "released", "reason"]
 UPDATE = ["name", "claim"]
 CANCEL = ["name", "cancelled"]
 LEASE = ["name", "capacity", "holders", "waiter_count", "record_version", "index"]
-HOLDER = ["claim", "token", "holder", "value", "remaining_ms"]
+HOLDER = ["claim", "token", "holder", "capacity", "value", "remaining_ms"]
 STATUS = [
     "cluster",
     "quorum",

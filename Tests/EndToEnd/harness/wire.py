@@ -378,7 +378,7 @@ def _lease(reader):
     lease["holder_count"], lease["record_version"], lease["holders"] = reader.number(4), reader.number(8), []
     for _ in range(reader.number(4)):
         holder = {"claim": reader.number(8), "token": reader.number(8), "ttl": reader.signed() / 1e9}
-        holder["remaining"] = reader.signed() / 1e9
+        holder["remaining"], holder["capacity"] = reader.signed() / 1e9, reader.number(4)
         holder["holder"], holder["value"] = reader.text(2), reader.slice(reader.number(2))
         lease["holders"].append(holder)
     return lease

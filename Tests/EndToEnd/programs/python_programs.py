@@ -148,6 +148,10 @@ def records(client):
         assert two.reload() == b"second"
         two.save("third")
         assert error_of(client.lease("python/shared", capacity=2, wait=None)(print)).code == "deadlock"
+    with client.lease("python/read", shared=True), client.lease("python/read", shared=True):
+        assert [holder["capacity"] for holder in client.get("python/read")["holders"]] == [2**32 - 2] * 2
+        assert error_of(client.lease("python/read")(print)).code == "held"
+        assert error_of(client.lease("python/read", wait=None)(print)).code == "deadlock"
 
     @client.lease("python/ended")
     def end_own_lease():

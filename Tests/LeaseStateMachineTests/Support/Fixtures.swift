@@ -95,7 +95,7 @@ enum Fixtures {
         .quarantined(remaining: .seconds(7)), .malformed, .settingInvalid,
         .budgetExceeded(service: "é", available: 3, expected: 7), .budgetInvalid,
         .recordTooLong, .versionMismatch(current: 7), .versionRequired, .recordQuotaExceeded(prefix: "é"),
-        .nameReserved,
+        .nameReserved, .transferBlocked,
         .alreadyDone(completion), .denied(principal: "client/é", .manage, name: "n"),
         .denied(principal: "client/é", .read, name: "", readable: ["a/", "é"]),
     ]
@@ -131,7 +131,7 @@ enum Fixtures {
                         remaining: .seconds(2)),
                     LeaseView.Holder(
                         claimID: ClaimID(4), token: FencingToken(4), label: "i", value: [], ttl: .seconds(3),
-                        remaining: .seconds(1)),
+                        remaining: .seconds(1), capacity: Limits.shared),
                 ], waiterCount: 3),
         ], hasMore: true, index: LogIndex(99))
 }

@@ -102,8 +102,8 @@ enum ArticleCode {
         func forward(_ request: String, within time: Duration) {}
         func refuse(_ request: String) {}
         switch try await client.check(token, of: "ledger/writer") {
-        case .current(let remaining): forward(request, within: remaining)
-        case .notCurrent: refuse(request)
+        case .current(let remaining, capacity: 1): forward(request, within: remaining)
+        case .current, .notCurrent: refuse(request)
         }
     }
 

@@ -82,7 +82,7 @@ enum CommentCode {
     enum Decision { case accept, refuse }
 
     static func checking(client: LeaseClient, token: Lease.Token) async throws -> Decision {
-        guard case .current = try await client.check(token, of: "jobs/nightly") else { return .refuse }
+        guard case .current(_, capacity: 1) = try await client.check(token, of: "jobs/nightly") else { return .refuse }
         return .accept
     }
 

@@ -5,7 +5,7 @@ import LeaseholdBase
 
 /// Queues, capacities, lock-delays and administrative ends.
 enum QueueScenarios {
-    static let scenarios: [CheckScenario] = queues + slots + administrators + exclusion
+    static let scenarios: [CheckScenario] = queues + slots + administrators + exclusion + capacities
 
     static let queues: [CheckScenario] = [
         .init(25, "a later waiter is granted first") {
@@ -175,6 +175,53 @@ enum QueueScenarios {
             bench.end(10, .revoked, 11, 3_620, by: ClaimFixture.forceEnd(10, .revoked), &$0)
             bench.end(9, .revoked, 12, 3_630, by: ClaimFixture.forceEnd(9, .revokedNow), &$0)
             bench.grant(13, 3_640, &$0)
+        },
+    ]
+
+    static let capacities: [CheckScenario] = [
+        .init(12, "a reader joins a writer") {
+            var bench = ClaimFixture()
+            bench.grant(5, 0, &$0)
+            bench.grant(6, 10, capacity: Limits.shared, &$0)
+        },
+        .init(12, "a writer joins a reader") {
+            var bench = ClaimFixture()
+            bench.grant(5, 0, capacity: Limits.shared, &$0)
+            bench.grant(6, 10, &$0)
+        },
+        .init(12, "a reader is granted during the lock-delay of a writer") {
+            var bench = ClaimFixture()
+            bench.grant(5, 0, lockDelay: 5_000, &$0)
+            bench.end(5, .expired, 6, 1_000, &$0)
+            bench.grant(7, 2_000, capacity: Limits.shared, &$0)
+        },
+        .init(25, "a transfer to a reader overtakes a writer") {
+            var bench = ClaimFixture()
+            bench.grant(5, 0, &$0)
+            bench.queue(6, 10, &$0)
+            bench.queue(7, 20, capacity: Limits.shared, &$0)
+            let command = ClaimFixture.transfer(5, to: 7)
+            bench.end(5, .transferred, 8, 100, by: command, &$0)
+            bench.grantQueued(7, 8, 100, by: command, &$0)
+        },
+        .init(nil, "readers hold together, beside a writer whose clock is wrong") {
+            var exclusion = ExclusionCheck()
+            exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
+            exclusion.clockTrust.markWrong(3)
+            exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, capacity: Limits.shared, &$0)
+            exclusion.recordGrant("a", FencingToken(7), of: 5, "client 3", until: 200, capacity: Limits.shared, &$0)
+            exclusion.recordExtension("a", FencingToken(5), of: 3, "client 1", until: 200, &$0)
+        },
+        .init(14, "a read of an earlier tenure is accepted after a write") {
+            var resources = FencedResources()
+            resources.write("a", FencingToken(5), tenure: 2, isHeld: true, "client 1", &$0)
+            resources.read("a", FencingToken(9), tenure: 1, isHeld: false, "client 2", &$0)
+        },
+        .init(nil, "readers reject an older writer, but not each other") {
+            var resources = FencedResources()
+            resources.read("a", FencingToken(7), tenure: 3, isHeld: true, "client 3", &$0)
+            resources.read("a", FencingToken(6), tenure: 2, isHeld: true, "client 2", &$0)
+            resources.write("a", FencingToken(5), tenure: 1, isHeld: false, "client 1", &$0)
         },
     ]
 

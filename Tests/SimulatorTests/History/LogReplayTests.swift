@@ -70,7 +70,7 @@ struct LogReplayTests {
             return LogReplayChecker.check(fixture.history, fixture.log, queries: [inquiry]).violations.map(\.property)
         }
         let token = FencingToken(2)
-        let holds = LeaseQuery.Answer.tokenStatus(.current(validFor: .seconds(1)), of: token)
+        let holds = LeaseQuery.Answer.tokenStatus(.current(validFor: .seconds(1), capacity: 1), of: token)
         let isOver = LeaseQuery.Answer.tokenStatus(.notCurrent(newest: nil), of: token)
         #expect(violations(before, 2, holds) == [] && violations(before, 3, isOver) == [])
         #expect(violations(before, 3, holds) == [18] && violations(before, 2, isOver) == [18])

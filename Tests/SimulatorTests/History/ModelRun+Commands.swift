@@ -128,6 +128,9 @@ extension ModelRun {
             ttl: .milliseconds(500 * Int64(1 + random.below(16))), value: value())
         if random.chance(1, in: 25) { acquire.ttl = .milliseconds(Int64(random.below(499))) }
         acquire.capacity = name.hasPrefix("a/b") ? 2 : name == "zz" ? .max : name == "b" ? 3 : 1
+        if acquire.capacity != .max, acquire.capacity > 1, random.chance(1, in: 2) {
+            acquire.capacity = [1, 2, 4, Limits.shared, Limits.shared][random.integer(in: 0...4)]
+        }
         if random.chance(1, in: 40) { acquire.capacity = UInt32(random.below(4)) }
         if random.chance(1, in: 2) { acquire.wait = .forever }
         if random.chance(1, in: 4) { acquire.wait = .upTo(.milliseconds(500 * Int64(1 + random.below(12)))) }

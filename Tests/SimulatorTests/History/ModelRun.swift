@@ -240,7 +240,7 @@ extension ReferenceModel {
     /// The time of the next expiration, or zero if a waiter can be granted.
     fileprivate var nextDue: LogTime? {
         let isGrantable = claims.contains { claim in
-            claim.grant == nil && hasFreeSlot(claim.name)
+            claim.grant == nil && hasFreeSlot(claim.name, for: claim.capacity)
                 && claims.first { $0.name == claim.name && $0.grant == nil }?.id == claim.id && allows(claim.budget)
         }
         let expirations = records.values.map(\.expiresAt).filter { $0 != .never }

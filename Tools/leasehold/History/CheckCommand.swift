@@ -13,7 +13,8 @@ extension Subcommand {
         summary: "Check whether a fencing token belongs to a current holder.",
         details: """
             For resources that cannot store the highest token that they have seen, which is safer. The lease can change
-            hands right after the answer, so act on it immediately.
+            hands right after the answer, so act on it immediately. The answer includes the capacity of the claim. Accept
+            a write only if it is 1: other holders may be readers.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -31,18 +32,18 @@ extension Subcommand {
             try core.check(FencingToken(number), of: name, now: now)
         }
         guard case .token(let token) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
-        let (validFor, newest): (Nanoseconds?, FencingToken?) =
+        try arguments.output.write(JSON.checked(FencingToken(number), of: name, token)) {
+            var fields = [("name", name), ("token", text)]
             switch token.validity {
-            case .current(let time): (time, FencingToken(number))
-            case .notCurrent(let newest): (nil, newest)
+            case .current(let time, let capacity):
+                fields += [
+                    ("current", "yes, for \(formatRemaining(time))"),
+                    ("capacity", LeaseReport.text(capacity: capacity)),
+                ]
+            case .notCurrent(let newest):
+                fields.append(("current", newest.map { "no, token \($0) is" } ?? "no, nobody holds the lease"))
             }
-        let result = JSON.checked(FencingToken(number), of: name, token)
-        try arguments.output.write(result) {
-            let other = newest.map { "no, token \($0) is" } ?? "no, nobody holds the lease"
-            return fieldTable([
-                ("name", name), ("token", text),
-                ("current", validFor.map { "yes, for \(formatRemaining($0))" } ?? other),
-            ])
+            return fieldTable(fields)
         }
         return 0
     }

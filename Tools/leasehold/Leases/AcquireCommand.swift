@@ -28,11 +28,13 @@ extension Subcommand {
             in the queue does not count for --timeout. On a terminal, the command shows the queue position and the claim
             ID, to which the holder can transfer the lease.
 
-            All clients of a lease must give the same capacity while it is held or waited for: 1 for a lock, 5 for a
-            semaphore with five permits, unlimited for the members of a service.
+            A claim holds only while the number of holders is at most its own capacity: 1 for a lock or a writer, 5 for a
+            semaphore with five permits, no limit for a reader (--shared). Clients of one lease may give different
+            capacities. Members of a service have the capacity unlimited, and cannot use the same name as other claims.
 
               leasehold acquire jobs/nightly --wait 30s
               leasehold acquire databases/orders --capacity 5 --wait forever
+              leasehold acquire catalog --shared --wait forever
               leasehold acquire disks/7 --ttl 10s --lock-delay 20s
 
             With --budget-of, the lease is the permission to take one member of a service down. It is granted only while
@@ -126,7 +128,8 @@ extension ClientSession {
 extension Flag {
     /// The flags that ``Arguments/capacity()`` reads.
     static let capacity: [Flag] = [
-        .value("capacity", "COUNT", "how many clients can hold it at once, or unlimited (default 1)")
+        .value("capacity", "COUNT", "how many holders it allows at once, or unlimited (default 1)"),
+        .boolean("shared", "hold it as a reader: beside other readers, never beside a writer"),
     ]
 
     static let lockDelay = Flag.value(
@@ -153,9 +156,11 @@ extension Arguments {
         return time
     }
 
-    /// The value of `--capacity`.
+    /// The value of `--capacity` or `--shared`.
     func capacity() throws(CommandError) -> UInt32 {
-        guard let text = text("capacity") else { return 1 }
+        guard let text = text("capacity") else { return has("shared") ? Limits.shared : 1 }
+        guard !has("shared") else { throw CommandError(.usage, "give either --capacity or --shared") }
+        if text == "shared" { return Limits.shared }
         if text == "unlimited" { return Limits.unlimited }
         guard let count = UInt32(text), count > 0, count < Limits.unlimited else {
             throw CommandError(.usage, "--capacity takes a whole number from 1, or unlimited, not '\(text)'")

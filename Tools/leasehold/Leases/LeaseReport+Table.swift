@@ -11,7 +11,7 @@ extension LeaseReport {
         ]
         if let staleness { members.append(("age", formatRemaining(staleness))) }
         if lease.capacity != 1 {
-            members.append(("capacity", lease.capacity == Limits.unlimited ? "unlimited" : "\(lease.capacity)"))
+            members.append(("capacity", Self.text(capacity: lease.capacity)))
         }
         if lease.waiterCount > 0 { members.append(("waiting", "\(lease.waiterCount)")) }
         if lease.recordVersion > 0 { members.append(("record version", "\(lease.recordVersion)")) }
@@ -31,9 +31,12 @@ extension LeaseReport {
             text += "\n" + table.text
         }
         if let queue, !queue.isEmpty {
-            var table = Table([.text("waits"), .number("claim"), .number("remaining")])
+            var table = Table([.text("waits"), .number("claim"), .number("capacity"), .number("remaining")])
             for waiter in queue {
-                table.append([waiter.label, "\(waiter.claimID)", formatRemaining(waiter.remaining)])
+                table.append([
+                    waiter.label, "\(waiter.claimID)", Self.text(capacity: waiter.capacity),
+                    formatRemaining(waiter.remaining),
+                ])
             }
             text += "\n" + table.text
         }
@@ -41,11 +44,14 @@ extension LeaseReport {
     }
 
     private static let columns: [Table.Column] = [
-        .text("holder"), .number("token"), .number("claim"), .number("remaining"), .text("value"),
+        .text("holder"), .number("token"), .number("claim"), .number("capacity"), .number("remaining"), .text("value"),
     ]
 
     private static func cells(of holder: LeaseView.Holder) -> [String] {
-        [holder.label, "\(holder.token)", "\(holder.claimID)", formatRemaining(holder.remaining), holder.valueText]
+        [
+            holder.label, "\(holder.token)", "\(holder.claimID)", text(capacity: holder.capacity),
+            formatRemaining(holder.remaining), holder.valueText,
+        ]
     }
 
     /// The columns of a list. They add the name and the version of the record.

@@ -56,6 +56,7 @@ extension CommandErrorCode {
     package static let claimUnknown = Self("claim_unknown", exitStatus: 79)
     package static let requestExpired = Self("request_expired", exitStatus: 79)
     package static let notWaiting = Self("not_waiting", exitStatus: 79)
+    package static let transferBlocked = Self("transfer_blocked", exitStatus: 79)
     package static let maxHoldExceeded = Self("max_hold_exceeded", exitStatus: 124)
     package static let commandNotRunnable = Self("command_not_runnable", exitStatus: 126)
     package static let commandNotFound = Self("command_not_found", exitStatus: 127)
@@ -71,7 +72,7 @@ extension CommandErrorCode {
         .directoryReplaced, .addressInUse, .directoryLocked, .ioError, .held, .budgetExceeded, .versionMismatch,
         .outcomeUnknown, .transferFailed, .denied, .unauthenticated, .wrongIdentity, .certificateInvalid,
         .untrustedNode, .tlsRequired,
-        .tlsNotSpoken, .ended, .claimUnknown, .requestExpired, .notWaiting, .maxHoldExceeded,
+        .tlsNotSpoken, .ended, .claimUnknown, .requestExpired, .notWaiting, .transferBlocked, .maxHoldExceeded,
         .commandNotRunnable, .commandNotFound,
     ]
 

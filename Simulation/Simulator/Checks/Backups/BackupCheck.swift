@@ -96,8 +96,8 @@ struct BackupCheck {
         let proposal = backup.machine.suggestedQuarantine
         for (name, tracked) in world.checks.claims.activeClaims
         where tracked.claim.rawValue <= backup.header.lastIndex.rawValue {
-            // A lease with unlimited capacity excludes nobody.
-            guard tracked.administrativeEnd == nil, world.checks.claims.capacity(of: name) != Limits.unlimited,
+            // A member of a service excludes nobody.
+            guard tracked.administrativeEnd == nil, tracked.capacity != Limits.unlimited,
                 tracked.ttl + tracked.lockDelay > UInt64(proposal.rawValue)
             else { continue }
             world.violate(

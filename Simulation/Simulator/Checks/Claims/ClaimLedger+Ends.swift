@@ -144,11 +144,11 @@ extension ClaimLedger {
         if !tracked.isWaiting {
             expirations += 1
             if let healthyPeriod { pendingDeadlines.append(latestEnd(of: tracked, in: healthyPeriod)) }
-            if tracked.lockDelay > 0, leases[tracked.leaseIndex].capacity != Limits.unlimited {
+            if tracked.lockDelay > 0, tracked.capacity != Limits.unlimited {
                 let delay = TrackedClaim.minTrueTime(for: tracked.lockDelay, drift: Self.maxDriftPPM)
                 leases[tracked.leaseIndex].delayedSlots.append(
                     DelayedSlot(
-                        claim: tracked.claim, until: tracked.deadline + tracked.lockDelay,
+                        claim: tracked.claim, capacity: tracked.capacity, until: tracked.deadline + tracked.lockDelay,
                         earliestEnd: tracked.earliestEnd(drift: Self.maxDriftPPM) + delay, renewedAt: tracked.renewedAt)
                 )
             }

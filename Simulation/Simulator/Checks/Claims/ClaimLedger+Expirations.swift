@@ -53,8 +53,8 @@ extension ClaimLedger {
     ) {
         let lease = leases[leaseIndex]
         let waiting = lease.claims.first { $0.isWaiting && $0.endsAt > logTime }
-        let taken = lease.claims.count { !$0.isWaiting } + lease.delayedSlots.count { $0.until > logTime }
-        guard let waiting, !waiting.hasBudget, taken < Int(lease.capacity) else {
+        let taken = waiting == nil ? [] : lease.takenSlots(at: logTime)
+        guard let waiting, !waiting.hasBudget, taken.count < Int(taken.reduce(waiting.capacity, min)) else {
             leases[leaseIndex].grantableSince = nil
             return
         }
@@ -67,7 +67,7 @@ extension ClaimLedger {
         guard findings.now > due else { return }
         findings.add(
             16, by: "claim \(waiting.claim)", "still waits for \(lease.name)",
-            "\(taken) of \(lease.capacity) slots are taken since \(seconds(openSince)), so it had to be "
+            "the capacities allow more than \(taken.count) taken slots since \(seconds(openSince)), so it had to be "
                 + "granted by \(seconds(due))"
         )
     }

@@ -38,11 +38,12 @@ extension ClaimLedger {
             tracked = new
             checkGrantOrder(of: tracked, leases[leasePosition], entry, command, &findings)
         }
-        checkCapacity(for: claim, leasePosition, entry, &findings)
+        checkCapacity(for: tracked, leasePosition, entry, &findings)
         leases[leasePosition].tenureCount += 1
         tracked.token = token
         tracked.tenureNumber = leases[leasePosition].tenureCount
         tenureNumbers[LeaseToken(token: token, name: name)] = tracked.tenureNumber
+        capacities[LeaseToken(token: token, name: name)] = tracked.capacity
         let next = leases[leasePosition].claims.firstIndex { $0.claim > claim } ?? leases[leasePosition].claims.count
         leases[leasePosition].claims.insert(tracked, at: next)
         leaseIndexByClaim[claim.rawValue] = leasePosition
@@ -85,7 +86,6 @@ extension ClaimLedger {
                 20, by: entry.label, "\(action) \(name) for request \(header.request)",
                 "that request has a claim already")
         }
-        leases[leasePosition].capacity = acquire.capacity
         func length(_ time: Nanoseconds) -> UInt64 { UInt64(max(0, time.rawValue)) }
         var tracked = TrackedClaim(
             claim: claim, token: FencingToken(0), leaseIndex: leasePosition, request: header.request,
@@ -93,14 +93,14 @@ extension ClaimLedger {
             ttl: length(acquire.ttl), deadline: entry.logTime + length(acquire.ttl), renewedAt: entry.stampedAt,
             renewedAtLogTime: entry.logTime,
             lockDelay: length(acquire.lockDelay), hasBudget: acquire.budget != nil,
-            isOncePerPeriod: acquire.oncePer != nil)
+            isOncePerPeriod: acquire.oncePer != nil, capacity: acquire.capacity)
         tracked.session = session
         if case .upTo(let time) = acquire.wait { tracked.waitsUntil = entry.logTime + length(time) }
         return tracked
     }
 
-    /// Waiters are granted in the order of their claims, before newcomers; only a transfer may skip the order. Expired
-    /// waiters are never granted (property 25).
+    /// Waiters are granted in the order of their claims, before newcomers; only a transfer may skip the order, and
+    /// never a waiter with a smaller capacity. Expired waiters are never granted (property 25).
     private func checkGrantOrder(
         of tracked: TrackedClaim, _ lease: Lease, _ entry: StampedEntry, _ command: Command?, _ findings: inout Findings
     ) {
@@ -110,21 +110,24 @@ extension ClaimLedger {
                 25, by: entry.label, what,
                 "it expired at \(seconds(tracked.endsAt)) of log time, and now it is \(seconds(entry.logTime))")
         }
-        if case .transfer(let transfer) = command?.operation, transfer.successor == tracked.claim { return }
-        let first = lease.claims.first { $0.isWaiting && $0.claim < tracked.claim && $0.endsAt > entry.logTime }
-        guard let first, lease.capacity != Limits.unlimited else { return }
+        var isTransfer = false
+        if case .transfer(let transfer) = command?.operation { isTransfer = transfer.successor == tracked.claim }
+        let first = lease.claims.first {
+            $0.isWaiting && $0.claim < tracked.claim && $0.endsAt > entry.logTime
+                && (!isTransfer || $0.capacity < tracked.capacity)
+        }
+        guard let first, tracked.capacity != Limits.unlimited else { return }
         findings.add(
             25, by: entry.label, what, "claim \(first.claim) is waiting for it since \(seconds(first.renewedAt))")
     }
 
-    /// A lease never has more holders than its capacity. A slot stays occupied until the lock-delay of its last holder
-    /// is over (property 12).
+    /// No claim holds beside more claims than its capacity allows. A slot stays occupied, with the capacity of its last
+    /// holder, until the lock-delay is over (property 12).
     private func checkCapacity(
-        for claim: ClaimID, _ leasePosition: Int, _ entry: StampedEntry, _ findings: inout Findings
+        for tracked: TrackedClaim, _ leasePosition: Int, _ entry: StampedEntry, _ findings: inout Findings
     ) {
         let lease = leases[leasePosition]
-        guard lease.capacity != Limits.unlimited else { return }
-        let what = "grants \(lease.name) to claim \(claim)"
+        let what = "grants \(lease.name) to claim \(tracked.claim)"
         for slot in lease.delayedSlots where slot.until <= entry.logTime {
             guard entry.stampedAt < slot.earliestEnd, clocksWrongUntil == 0 || slot.renewedAt > clocksWrongUntil else {
                 continue
@@ -136,11 +139,12 @@ extension ClaimLedger {
         leases[leasePosition].delayedSlots.removeAll { $0.until <= entry.logTime }
         let holders = lease.claims.filter { !$0.isWaiting }
         let taken = leases[leasePosition].delayedSlots
-        guard holders.count + taken.count >= Int(lease.capacity) else { return }
+        let capacity = lease.takenSlots(at: entry.logTime).reduce(tracked.capacity, min)
+        guard holders.count + taken.count >= Int(capacity) else { return }
         let other =
             holders.last.map { "claim \($0.claim) has not ended and is valid until \(seconds($0.deadline))" }
             ?? taken.last.map { "the lock-delay of claim \($0.claim) lasts until \(seconds($0.until))" }
             ?? "there is none"
-        findings.add(12, by: entry.label, what, "\(other) of log time, and the capacity is \(lease.capacity)")
+        findings.add(12, by: entry.label, what, "\(other) of log time, and the smallest capacity is \(capacity)")
     }
 }

@@ -8,7 +8,8 @@ import Raft
 ///
 /// The ledger applies every committed entry to a state machine of its own. It compares the resulting events with
 /// independent records, and uses the machine's digest as the expected state of every node at that index (property 6).
-/// Leases do not end early and never exceed their capacity (12). Tokens increase and equal the entry's index (13).
+/// Leases do not end early, and no claim holds beside more claims than its capacity allows (12).
+/// Tokens increase and equal the entry's index (13).
 /// Renewals and releases affect only their claim (15). A request creates one claim (20). Waiters are granted in order
 /// (25). Abandoned claims end in time (16).
 final class ClaimLedger {
@@ -32,7 +33,6 @@ final class ClaimLedger {
     /// A lease with its claims in the order of their IDs.
     struct Lease {
         var name: String
-        var capacity: UInt32 = 1
         /// Holders and waiters.
         var claims: [TrackedClaim] = []
         var delayedSlots: [DelayedSlot] = []
@@ -40,6 +40,11 @@ final class ClaimLedger {
         var tenureCount: UInt64 = 0
         /// True time since which a waiter could have been granted.
         var grantableSince: UInt64?
+
+        /// The capacities of the holders, and of the lock-delays that are not over at a log time.
+        func takenSlots(at time: UInt64) -> [UInt32] {
+            claims.filter { !$0.isWaiting }.map(\.capacity) + delayedSlots.filter { $0.until > time }.map(\.capacity)
+        }
     }
 
     /// A token is unique only within a lease: one entry may grant several leases.
@@ -55,6 +60,8 @@ final class ClaimLedger {
     var leaseIndexByClaim: [UInt64: Int] = [:]
     /// For each token, its position among the tenures of its lease. Never iterated.
     var tenureNumbers: [LeaseToken: UInt64] = [:]
+    /// The capacity of the claim of each token. Never iterated.
+    var capacities: [LeaseToken: UInt32] = [:]
     /// The version of each record. Never iterated.
     var recordVersions: [String: UInt64] = [:]
     /// The keys that each live session has ever locked. Never iterated.
@@ -108,8 +115,11 @@ final class ClaimLedger {
         tenureNumbers[LeaseToken(token: token, name: name)]
     }
 
-    /// Capacity of a lease; 1 for an unknown one.
-    func capacity(of name: String) -> UInt32 { leaseIndices[name].map { leases[$0].capacity } ?? 1 }
+    /// The capacity that the holder of a token has asked for. It is 1 for a token that the log does not contain, unless
+    /// the ledger has stopped reading the log.
+    func capacity(of token: FencingToken, _ name: String) -> UInt32 {
+        capacities[LeaseToken(token: token, name: name)] ?? (isIncomplete ? Limits.unlimited : 1)
+    }
 
     /// Claims that have not ended, by order of appearance of their leases.
     var activeClaims: [(name: String, tracked: TrackedClaim)] {

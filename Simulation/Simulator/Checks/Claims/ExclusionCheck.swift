@@ -2,8 +2,8 @@ import LeaseholdBase
 
 /// Tracks, in true time, which clients consider themselves holders of which leases.
 ///
-/// No more clients hold a lease at once than its capacity allows, and a client never holds two claims of an exclusive
-/// lease (property 11). The tokens that clients receive for an exclusive lease increase (13). Both are checked only
+/// No client holds a lease beside more holders than its capacity allows, even if the other claims are its own
+/// (property 11). An exclusive holder gets a higher token than all earlier holders (13). Both are checked only
 /// where the clocks of the clients and nodes are reliable, and not for leases that an administrator revoked with
 /// immediate effect.
 struct ExclusionCheck {
@@ -15,7 +15,7 @@ struct ExclusionCheck {
         var until: UInt64
         /// When the cluster last confirmed the lease.
         var confirmedAt: UInt64
-        /// Capacity of the lease.
+        /// Capacity of the claim.
         var capacity: UInt32
     }
 
@@ -105,15 +105,14 @@ struct ExclusionCheck {
         let now = findings.now
         guard holding.until > now else { return }
         let unexpired = holdings[position].filter { $0.until > now }
-        // If a lease was recreated with a higher capacity, its former holders must be gone nevertheless, unless they
-        // were revoked.
-        let capacity = unexpired.filter { isReliable($0, position) }.reduce(holding.capacity) { min($0, $1.capacity) }
-        guard capacity != .max else { return }
-        let newest = unexpired.reduce(holding.token) { max($0, $1.token) }
-        let older = unexpired.filter { $0.token < newest }
+        guard let newest = unexpired.max(by: { $0.token < $1.token }) else { return }
+        let older = unexpired.filter { $0.token < newest.token }
+        // The reliable ones among the older holders held the lease when the newest one was granted, whatever its clock.
         let trusted = older.filter { isReliable($0, position) }
+        let capacity = trusted.reduce(newest.capacity) { min($0, $1.capacity) }
+        guard capacity != .max else { return }
         if older.count == trusted.count { maxConcurrentHolders = max(maxConcurrentHolders, trusted.count + 1) }
-        guard older.count >= Int(capacity) else { return }
+        guard older.count >= Int(older.reduce(capacity) { min($0, $1.capacity) }) else { return }
         guard trusted.count >= Int(capacity) else {
             excusedOverlaps += 1
             return
@@ -122,7 +121,8 @@ struct ExclusionCheck {
         findings.add(
             11, by: holding.label, what(),
             "\(other.label) holds it with token \(other.token) until \(seconds(other.until))"
-                + (capacity == 1 ? "" : ", \(unexpired.count) clients in all, and the capacity is \(capacity)"))
+                + (capacity == 1 ? "" : ", \(unexpired.count) clients in all, and the smallest capacity is \(capacity)")
+        )
     }
 
     /// The token that some client held for the whole interval, with reliable clocks.

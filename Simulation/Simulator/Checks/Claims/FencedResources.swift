@@ -6,19 +6,30 @@ import LeaseholdBase
 /// must never be accepted after one of a newer tenure, with any clock (property 14). The order of tenures comes from
 /// the log, not from the tokens, so that tokens that fail to increase are found. Writes of current holders must be
 /// accepted if their clocks are reliable.
+///
+/// Holders that share the lease read. A read is ordered with writes in the same way, but not with other reads.
 struct FencedResources {
     /// The resource itself: it knows tokens and nothing else.
     private struct Resource {
         var name: String
         var highestToken = FencingToken(0)
+        var lastWriteToken = FencingToken(0)
         /// The newest tenure that has written, by its position in the log.
+        var newestWriter: UInt64 = 0
+        /// The newest tenure that has read or written.
         var newestTenure: UInt64 = 0
         var newestToken = FencingToken(0)
         var newestLabel = ""
 
         mutating func accepts(_ token: FencingToken) -> Bool {
             guard token >= highestToken else { return false }
-            highestToken = token
+            (highestToken, lastWriteToken) = (token, token)
+            return true
+        }
+
+        mutating func acceptsRead(_ token: FencingToken) -> Bool {
+            guard token >= lastWriteToken else { return false }
+            highestToken = max(highestToken, token)
             return true
         }
     }
@@ -51,19 +62,44 @@ struct FencedResources {
             guard isHeld else { return }
             return findings.add(
                 14, by: label, "holds \(name) with token \(token), but its write was rejected",
-                "the last write was from \(resource.newestLabel) with token \(resource.newestToken)")
+                "the newest access was from \(resource.newestLabel) with token \(resource.newestToken)")
         }
         acceptedWrites += 1
         let order = tenure ?? 0
         if order < resource.newestTenure {
             findings.add(
                 14, by: label, "wrote to \(name) with token \(token) of tenure \(order)",
-                "\(resource.newestLabel) had written with token \(resource.newestToken) of tenure "
+                "\(resource.newestLabel) had accessed it with token \(resource.newestToken) of tenure "
                     + "\(resource.newestTenure)"
             )
         }
-        guard order >= resource.newestTenure else { return }
-        resources[index].newestTenure = order
+        resources[index].newestWriter = max(resource.newestWriter, order)
+        recordAccess(to: index, token, tenure: order, label)
+    }
+
+    /// Reads the resource of a lease. The parameters are those of ``write(_:_:tenure:isHeld:_:_:)``.
+    mutating func read(
+        _ name: String, _ token: FencingToken, tenure: UInt64?, isHeld: Bool, _ label: String,
+        _ findings: inout Findings
+    ) {
+        let index = resourceIndex(of: name)
+        let resource = resources[index]
+        let lastWrite = "the last write had token \(resource.lastWriteToken), of tenure \(resource.newestWriter)"
+        guard resources[index].acceptsRead(token) else {
+            guard isHeld else { return }
+            return findings.add(
+                14, by: label, "holds \(name) with token \(token), but its read was rejected", lastWrite)
+        }
+        let order = tenure ?? 0
+        if order < resource.newestWriter {
+            findings.add(14, by: label, "read \(name) with token \(token) of tenure \(order)", lastWrite)
+        }
+        recordAccess(to: index, token, tenure: order, label)
+    }
+
+    private mutating func recordAccess(to index: Int, _ token: FencingToken, tenure: UInt64, _ label: String) {
+        guard tenure >= resources[index].newestTenure else { return }
+        resources[index].newestTenure = tenure
         resources[index].newestToken = token
         resources[index].newestLabel = label
     }

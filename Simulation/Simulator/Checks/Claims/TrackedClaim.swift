@@ -26,6 +26,8 @@ struct TrackedClaim: Hashable {
     var hasBudget = false
     /// True if the claim may end because another holder completed the work of the period.
     var isOncePerPeriod = false
+    /// The claim may take a slot only while at most this many are taken.
+    var capacity: UInt32 = 1
     /// The Consul session that has locked this key.
     var session: ClaimID?
     /// Log time at which the claim stops waiting.
@@ -61,6 +63,7 @@ struct TrackedClaim: Hashable {
 struct DelayedSlot: Hashable {
     /// The former holder's claim.
     var claim: ClaimID
+    var capacity: UInt32 = 1
     /// End of the lock-delay in log time.
     var until: UInt64
     /// The earliest end of the lock-delay in true time.

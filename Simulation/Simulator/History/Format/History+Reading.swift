@@ -266,7 +266,7 @@ extension LeaseError {
         let plain: [LeaseError] = [
             .nameInvalid, .holderInvalid, .valueTooLong, .capacityMismatch, .notSupported, .claimUnknown,
             .requestExpired,
-            .requestReused, .overloaded, .malformed, .notWaiting, .budgetInvalid,
+            .requestReused, .overloaded, .malformed, .notWaiting, .transferBlocked, .budgetInvalid,
         ]
         let word = try fields.string("is")
         switch word {
@@ -304,7 +304,9 @@ extension LeaseView {
                 Holder(
                     claimID: try holder.claim(), token: try holder.token(), label: try holder.string("holder"),
                     value: try holder.bytes("value"), ttl: try holder.time("ttl"),
-                    remaining: try holder.time("remaining")))
+                    remaining: try holder.time("remaining"),
+                    capacity: holder.has("capacity")
+                        ? UInt32(try holder.number("capacity", max: UInt64(UInt32.max))) : 1))
         }
         self.init(
             name: try fields.string("name"), capacity: UInt32(try fields.number("capacity", max: UInt64(UInt32.max))),

@@ -289,7 +289,7 @@ extension LeaseView {
             .object([
                 field("claim", holder.claimID.rawValue), field("token", holder.token.rawValue),
                 field("holder", holder.label), field("value", holder.value), field("ttl", holder.ttl),
-                field("remaining", holder.remaining),
+                field("remaining", holder.remaining), field("capacity", UInt64(holder.capacity)),
             ])
         }
         return .object([

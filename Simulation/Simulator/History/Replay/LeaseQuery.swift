@@ -65,8 +65,8 @@ extension LeaseQuery.Answer {
     /// Whether the answer is correct. The remaining time of a valid token is measured when it is read, while the model
     /// knows the remaining time at the entry.
     fileprivate func agrees(with expected: LeaseQuery.Answer) -> Bool {
-        guard case .tokenStatus(.current(let reported), let token) = self,
-            case .tokenStatus(.current(let left), token) = expected
+        guard case .tokenStatus(.current(let reported, let capacity), let token) = self,
+            case .tokenStatus(.current(let left, capacity), token) = expected
         else { return self == expected }
         return reported <= left
     }

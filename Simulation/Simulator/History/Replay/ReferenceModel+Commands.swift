@@ -9,7 +9,7 @@ extension ReferenceModel {
         if logTime < quarantineEnd { return .refused(.quarantined(remaining: quarantineEnd - logTime)) }
         if let budget = acquire.budget { expireService(budget.service) }
         expireAndGrant(acquire.name)
-        if let capacity = capacity(of: acquire.name), capacity != acquire.capacity {
+        if let isService = isService(acquire.name), isService != (acquire.capacity == Limits.unlimited) {
             return .refused(.capacityMismatch)
         }
         if let period = acquire.oncePer, let success = workCompletions.first(where: { $0.name == acquire.name }),
@@ -47,7 +47,8 @@ extension ReferenceModel {
         let first = queue(for: acquire.name).first
         // An entry grants at most one claim per lease, because its index is the fencing token.
         let hasGranted = grantedByEntry.contains(acquire.name)
-        if !hasFreeSlot(acquire.name) || first != nil && hasGranted {
+        let isBehindWaiter = first.map { hasGranted || !hasFreeSlot(acquire.name, for: $0.capacity) } ?? false
+        if isBehindWaiter || !hasFreeSlot(acquire.name, for: acquire.capacity) {
             return currentHolder(of: acquire.name).map { .held($0) } ?? .overloaded
         }
         if let first { return first.budget.map { budgetError(for: $0, readBy: principal) } ?? .overloaded }

@@ -62,6 +62,10 @@ extension ReferenceModel {
             end(next, .revoked, note: Self.lostRightNote)
             return .refused(.notWaiting)
         }
+        let capacities = queue(for: former.name).filter { $0.id <= transfer.successor }.map(\.capacity)
+        guard let capacity = capacities.last, capacity == capacities.min(),
+            takenSlots(of: former.name).count <= Int(capacity)
+        else { return .refused(.transferBlocked) }
         guard !grantedByEntry.contains(former.name) else { return .refused(.overloaded) }
         if let budget = claims.first(where: { $0.id == transfer.successor })?.budget {
             expireService(budget.service)

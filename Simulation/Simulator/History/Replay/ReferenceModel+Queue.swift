@@ -20,16 +20,22 @@ extension ReferenceModel {
     /// The active waiters of a lease in queue order.
     func queue(for name: String) -> [Claim] { claims.filter { $0.name == name && $0.grant == nil && isAlive($0) } }
 
-    /// Whether the lease has a free slot, based on recorded ends.
-    func hasFreeSlot(_ name: String) -> Bool {
-        guard let capacity = capacity(of: name), capacity != Limits.unlimited else { return true }
-        let holders = claims.count { $0.name == name && $0.grant != nil }
-        return holders + lockDelays.count { $0.name == name } < Int(capacity)
+    /// The capacities of the claims that take a slot of the lease, based on recorded ends.
+    func takenSlots(of name: String) -> [UInt32] {
+        claims.filter { $0.name == name && $0.grant != nil }.map(\.capacity)
+            + lockDelays.filter { $0.name == name }.map(\.capacity)
     }
 
-    /// The capacity of a lease, taken from its claims or blocked slots, or nil if it has none.
-    func capacity(of name: String) -> UInt32? {
-        claims.first { $0.name == name }?.capacity ?? lockDelays.first { $0.name == name }?.capacity
+    /// Whether a claim with this capacity, and all claims that take a slot, allow one more.
+    func hasFreeSlot(_ name: String, for capacity: UInt32) -> Bool {
+        let slots = takenSlots(of: name) + [capacity]
+        return slots.allSatisfy { slots.count <= Int($0) }
+    }
+
+    /// Whether the claims of a lease are members of a service, or nil if it has neither claims nor blocked slots.
+    func isService(_ name: String) -> Bool? {
+        let capacity = claims.first { $0.name == name }?.capacity ?? lockDelays.first { $0.name == name }?.capacity
+        return capacity.map { $0 == Limits.unlimited }
     }
 
     // MARK: Grants
@@ -56,8 +62,9 @@ extension ReferenceModel {
     /// Grants a free slot to the next waiter, unless this entry has granted this lease already or the budget is
     /// exhausted. If the waiter has expired, only that is recorded. Waiters that have lost their right end instead.
     mutating func grantNextWaiter(of name: String) {
-        guard !grantedByEntry.contains(name), hasFreeSlot(name) else { return }
+        guard !grantedByEntry.contains(name) else { return }
         while let first = claims.first(where: { $0.name == name && $0.grant == nil }), isAlive(first) {
+            guard hasFreeSlot(name, for: first.capacity) else { return }
             if let budget = first.budget { expireService(budget.service) }
             guard allows(first.budget) else { return }
             guard hasLostRight(first) else { return grant(first.id) }
@@ -175,8 +182,9 @@ extension ReferenceModel {
 
     /// Whether this entry may grant the claim: it is first in the queue of a lease with a free slot.
     private func isGrantable(_ claim: Claim) -> Bool {
-        claim.grant == nil && !grantedByEntry.contains(claim.name) && hasFreeSlot(claim.name)
-            && claims.first { $0.name == claim.name && $0.grant == nil }?.id == claim.id && allows(claim.budget)
+        claim.grant == nil && !grantedByEntry.contains(claim.name)
+            && claims.first { $0.name == claim.name && $0.grant == nil }?.id == claim.id
+            && hasFreeSlot(claim.name, for: claim.capacity) && allows(claim.budget)
     }
 
     /// Records that a claim or a lock-delay has expired. Returns the lease name, or nil if there was nothing to record.

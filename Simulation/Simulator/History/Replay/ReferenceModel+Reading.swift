@@ -7,15 +7,15 @@ extension ReferenceModel {
     func lease(_ name: String, after claim: ClaimID = ClaimID(0)) -> LeaseView {
         let version = records[name]?.shown.version ?? 0
         let unknown = LeaseView(name: name, capacity: 1, holders: [], waiterCount: 0, recordVersion: version)
-        guard exists(name), let capacity = capacity(of: name) else { return unknown }
+        guard exists(name) else { return unknown }
         let holders = claims.filter { $0.name == name && $0.grant != nil && isAlive($0) }
         let shown = holders.filter { $0.id > claim }.prefix(Limits.holdersPerView)
         return LeaseView(
-            name: name, capacity: capacity,
+            name: name, capacity: isService(name) == true ? Limits.unlimited : shown.map(\.capacity).min() ?? 1,
             holders: shown.map { claim in
                 LeaseView.Holder(
                     claimID: claim.id, token: claim.grant?.token ?? FencingToken(0), label: claim.holder,
-                    value: claim.value, ttl: claim.ttl, remaining: claim.deadline - logTime)
+                    value: claim.value, ttl: claim.ttl, remaining: claim.deadline - logTime, capacity: claim.capacity)
             }, holderCount: UInt32(holders.count), waiterCount: UInt32(queue(for: name).count), recordVersion: version)
     }
 
@@ -42,7 +42,7 @@ extension ReferenceModel {
             $0.name == name && $0.grant != nil && isAlive($0) && $0.id > restoredThrough
         }
         if let holder = holders.first(where: { $0.grant?.token == token }) {
-            return .current(validFor: holder.deadline - logTime)
+            return .current(validFor: holder.deadline - logTime, capacity: holder.capacity)
         }
         return .notCurrent(newest: holders.compactMap(\.grant?.token).max())
     }
@@ -50,7 +50,8 @@ extension ReferenceModel {
     /// The waiters in queue order.
     func queueView(for name: String) -> [QueueView.Waiter] {
         queue(for: name).prefix(Limits.holdersPerView).map { claim in
-            QueueView.Waiter(claimID: claim.id, label: claim.holder, remaining: claim.deadline - logTime)
+            QueueView.Waiter(
+                claimID: claim.id, label: claim.holder, remaining: claim.deadline - logTime, capacity: claim.capacity)
         }
     }
 

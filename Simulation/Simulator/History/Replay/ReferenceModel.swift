@@ -20,7 +20,7 @@ struct ReferenceModel {
         var value: [UInt8]
         var principal: String
         var request: RequestID
-        /// The number of slots. All claims of a lease agree on it.
+        /// The claim takes a slot only while at most this many are taken.
         var capacity: UInt32
         var lockDelay: Nanoseconds
         /// The drain budget that the claim needs.

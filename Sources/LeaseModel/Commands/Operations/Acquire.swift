@@ -31,7 +31,8 @@ package struct Acquire: Hashable, Sendable {
     package var ttl: Nanoseconds
     /// A value that observers can read; up to 4 KiB.
     package var value: [UInt8]
-    /// The maximum number of holders: at least 1, or ``Limits/unlimited``.
+    /// The claim holds only while at most this many slots are taken, including its own: at least 1,
+    /// ``Limits/shared`` or ``Limits/unlimited``.
     package var capacity: UInt32
     /// How long to wait in the queue.
     package var wait: Wait

@@ -20,6 +20,8 @@ from ._runtime import Runtime, Session, current_runtime
 from ._transport import Credentials
 
 Result = TypeVar("Result")
+#: The capacity of a reader.
+_SHARED = 2**32 - 2
 
 
 class Client:
@@ -67,21 +69,26 @@ class Client:
 
     def lease(
         self, name: str, *, ttl: float = 15.0, wait: float | None = 0.0, value: str | None = None, capacity: int = 1,
-        lock_delay: float = 0.0, on_lost: Callable[[LeaseLostError], object] | None = None
+        shared: bool = False, lock_delay: float = 0.0, on_lost: Callable[[LeaseLostError], object] | None = None
     ) -> LeaseBlock:
         """Holds a lease during a `with` block, or during each call of a decorated function.
 
         ttl: How long others wait if this process dies, in seconds.
         wait: How long to wait in the queue, in seconds. None waits as long as it takes.
         value: Text that others can read, such as an address.
-        capacity: How many clients can hold the lease at once.
+        capacity: How many holders this one allows at once, including itself: the size of a semaphore.
+        shared: Holds the lease as a reader: beside other readers, but never beside a holder with capacity 1.
         lock_delay: How long the lease stays unavailable after a loss, in seconds.
         on_lost: Called on another thread when the lease is lost, for example `exit_process`.
 
         Raises `HeldError` if another client holds the lease, and `LeaseLostError` at the end of the block if the lease
         was lost before. Raises an error with the code `deadlock` if the thread would wait for a lease that it holds.
         """
-        return self._block(name, ttl, wait, value, capacity, lock_delay, on_lost, is_standby=False)
+        if not isinstance(shared, bool):
+            raise TypeError(f"shared must be bool, not {type(shared).__name__}")
+        if shared and capacity != 1:
+            raise ValueError("shared cannot be combined with a capacity")
+        return self._block(name, ttl, wait, value, _SHARED if shared else capacity, lock_delay, on_lost, is_standby=False)
 
     def lead(
         self, name: str, body: Callable[[Lease], Result], *, ttl: float = 15.0, value: str | None = None,

@@ -55,8 +55,14 @@ class Cluster:
             elif not claim.token and now >= claim.wait_until:
                 claim.reason = "cancelled"
         for claim in self.live():
-            if not claim.token and sum(bool(other.token) for other in self.live(claim.name)) < claim.capacity:
+            if not claim.token and self.has_slot(claim.name, claim.capacity, claim):
                 claim.token = next(self._numbers)
+
+    def has_slot(self, name, capacity, waiter=None):
+        """Whether a waiter, or a new claim, is first in the queue, and it and all holders allow one more holder."""
+        claims = self.live(name)
+        capacities = [capacity] + [claim.capacity for claim in claims if claim.token]
+        return next((claim for claim in claims if not claim.token), None) is waiter and len(capacities) <= min(capacities)
 
     def response(self, status, answer):
         fields = {"leasehold-api": "1", "leasehold-cluster": self.id, "leasehold-log-time": str(int(self.now))}
@@ -108,7 +114,7 @@ class Cluster:
         return 200, {"name": name, "holders": [{"claim": claim.id} for claim in self.live(name) if claim.token]}
 
     def acquire(self, name, ttl="15000ms", wait="0ms", capacity=1, holder="", **_):
-        if not seconds(wait) and len(self.live(name)) >= capacity:
+        if not seconds(wait) and not self.has_slot(name, capacity):
             return error(409, "held", holder=self.live(name)[0].holder)
         claim = types.SimpleNamespace(
             id=str(next(self._numbers)), name=name, holder=holder, ttl=seconds(ttl), capacity=capacity, token=None,

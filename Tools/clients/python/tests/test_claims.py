@@ -218,14 +218,16 @@ class WaiterTests(WorldTest):
         self.world.run(1)
         self.assertEqual(len(self.world.cluster.live("b")), 1)
 
-    def test_owner_can_wait_for_a_slot_that_another_holds(self):
-        other = self.hold("b", capacity=2)
-        self.hold("b", owner="thread", capacity=2)
-        second = self.start("b", owner="thread", capacity=2, wait=math.inf)
+    def test_reader_cannot_wait_for_its_own_lease(self):
+        shared = 2**32 - 2
+        reader = self.hold("b", owner="thread", capacity=shared)
+        self.assertEqual(self.finish(self.start("b", owner="thread", wait=math.inf), 1).error.code, "deadlock")
+        writer = self.start("b", owner="other", wait=math.inf)
         self.world.run(1)
-        self.close(other)
-        self.assertIsNone(self.finish(second).error)
-        self.assertEqual(self.finish(self.start("b", owner="thread", capacity=2, wait=5)).error.code, "deadlock")
+        second = self.start("b", owner="thread", capacity=shared, wait=math.inf)
+        self.assertEqual(self.finish(second, 1).error.code, "deadlock")
+        self.close(reader)
+        self.assertIsNone(self.finish(writer).error)
 
 
 class RecordTests(WorldTest):

@@ -365,7 +365,8 @@ class ErrorTests(ClientTest):
 
     def test_wrong_arguments_are_named(self):
         for options in ({"ttl": 0}, {"ttl": "15s"}, {"wait": -1}, {"wait": float("nan")}, {"wait": True},
-                        {"value": b"bytes"}, {"value": "\ud800"}, {"capacity": 1.5}, {"on_lost": "exit"}):
+                        {"value": b"bytes"}, {"value": "\ud800"}, {"capacity": 1.5}, {"on_lost": "exit"},
+                        {"shared": "yes"}, {"shared": True, "capacity": 2}):
             with self.assertRaisesRegex((TypeError, ValueError), f"^{next(iter(options))} ", msg=ascii(options)):
                 self.client.lease("a", **options)
 

@@ -233,8 +233,9 @@ class ClaimTable:
 
     def _waits_for_itself(self, claim: Claim) -> bool:
         claims = self._by_owner[claim.owner, claim.options.name]
+        # Capacities do not matter: even a reader can wait for its own read, behind a writer.
         # An earlier claim that still waits counts too: a signal handler has interrupted its caller.
-        return claim.options.capacity <= sum(
+        return any(
             other.id is not None and other.cluster == claim.cluster and other.phase is not Phase.LOST
             for other in claims[:claims.index(claim)])
 

@@ -52,11 +52,10 @@ struct CompletionTests {
         #expect(log.machine.completion(of: "a")?.remaining == .seconds(100 + 2_700 - 1_000))
         log.pulse(after: .seconds(1_800) - Nanoseconds(1))
         #expect(log.acquireWithOptions("a", 2, oncePer: Self.hour) == .refused(.alreadyDone(done(1, by: "h1"))))
-        #expect(log.machine.hasCompletions)
         log.now = log.now + Nanoseconds(1)
         #expect(log.acquireWithOptions("a", 3, oncePer: Self.hour) == granted(log.index))
         log.release(log.index, 3)
-        #expect(!log.machine.hasCompletions && log.violations == [])
+        #expect(log.machine.completion(of: "a") == nil && log.violations == [])
     }
 
     /// A failed machine must not cost the run of the next period. The machine that took over acquired at the same time.
@@ -150,11 +149,11 @@ struct CompletionTests {
 
     @Test func periodIsLimitedAndRequiresCapacityOne() {
         var log = TestLog()
-        for (period, capacity) in [(59, 1), (86_401, 1), (60, 2)] as [(Int64, UInt32)] {
+        for (period, capacity) in [(59, 1), (31 * 86_400 + 1, 1), (60, 2)] as [(Int64, UInt32)] {
             #expect(
                 log.acquireWithOptions("a", 1, capacity: capacity, oncePer: .seconds(period)) == .refused(.malformed))
         }
-        #expect(log.acquireWithOptions("a", 1, oncePer: .seconds(86_400)) == granted(4) && log.violations == [])
+        #expect(log.acquireWithOptions("a", 1, oncePer: .seconds(31 * 86_400)) == granted(4) && log.violations == [])
     }
 }
 

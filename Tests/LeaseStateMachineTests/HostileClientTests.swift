@@ -93,24 +93,6 @@ struct HostileClientTests {
         let error = log.machine.authorizationError(for: try CommandView(bytes.span.bytes))
         #expect(error == .denied(principal: "client/a", .manage, name: ""))
     }
-
-    // Takes too long in an unoptimised build.
-    #if !DEBUG
-    @Test func successesOfOnePrincipalDoNotEvictOthers() throws {
-        var log = log()
-        log.checksInvariants = false
-        for index in 0...Limits.completions {
-            let principal = index == 0 ? "client/victim" : "client/a"
-            log.acquire(Acquire(name: "\(index)", holder: "h", ttl: .seconds(1), oncePer: .seconds(60)), as: principal)
-            log.apply(Command(log.header(of: principal), .complete(ClaimReference(id: ClaimID(log.index)))))
-            if index == 10 { log.machine = try StateMachine(snapshot: log.machine.snapshotBytes()) }
-        }
-        let isStored = ["0", "25000", "25001"].map {
-            log.machine.completion(ofLeaseNamed: Array($0.utf8).span.bytes) != nil
-        }
-        #expect(isStored == [true, true, false])
-    }
-    #endif
 }
 
 extension TestLog {

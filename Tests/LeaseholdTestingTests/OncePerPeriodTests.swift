@@ -71,6 +71,40 @@ struct OncePerPeriodTests {
         await second.stop()
     }
 
+    @Test func forcedRunDoesNotUseUpThePeriod() async throws {
+        let client = cluster.client()
+        func force() async throws -> Bool? {
+            try await client.withLease("reports/daily", oncePer: .seconds(3_600), force: true, ttl: .seconds(15)) { _ in
+                true
+            }
+        }
+        #expect(try await force() == true)
+        #expect(try await run(client, "a") == "a")
+        #expect(try await force() == true)
+        #expect(try await run(client, "b") == nil)
+        #expect(try await client.jobs().jobs.map(\.lastSuccess?.isForced) == [true])
+        await client.stop()
+    }
+
+    @Test func jobsOutliveTheirPeriodUntilTheyAreForgotten() async throws {
+        let client = cluster.client(holder: "one")
+        try await client.withLease("reports/a", oncePer: .seconds(60), ttl: .seconds(15)) { _ in }
+        await #expect(throws: JobFailed()) {
+            try await client.withLease("reports/b", oncePer: .seconds(31 * 86_400), ttl: .seconds(15)) { _ -> Void in
+                throw JobFailed()
+            }
+        }
+        await cluster.advance(by: .seconds(90))
+        let overdue = try await client.jobs(prefix: "reports/").jobs.filter(\.isOverdue)
+        #expect(overdue.map(\.name) == ["reports/a"] && overdue.first?.lastSuccess?.holder == "one")
+        #expect(try await client.jobs(limit: 1).hasMore)
+        let rest = try await client.jobs(after: "reports/a")
+        #expect(rest.jobs.map(\.lastFailure?.reason) == [.released] && !rest.hasMore)
+        #expect(try await client.administrator(named: "ann").forgetJob("reports/a"))
+        #expect(try await client.jobs().jobs.map(\.name) == ["reports/b"])
+        await client.stop()
+    }
+
     @Test func invalidPeriodIsRefused() async throws {
         let client = cluster.client()
         await #expect(throws: LeaseholdError.refused(.malformed)) {

@@ -74,6 +74,18 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
+      # Node 2 is cut off, and has missed the last success.
+      - {series: 'leasehold_jobs_overdue{job="leasehold", instance="1"}', values: 0x19 2x20}
+      - {series: 'leasehold_jobs_overdue{job="leasehold", instance="2"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x40}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="2"}', values: 0x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdJobsOverdue, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdJobsOverdue", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
       # Five years, and one day.
       - {series: 'leasehold_certificate_expiry_timestamp_seconds{job="leasehold", folder="tls"}', values: 2593200x40}
       - {series: 'leasehold_certificate_lifetime_seconds{job="leasehold", folder="tls"}', values: 157680000x40}

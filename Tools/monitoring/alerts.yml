@@ -82,6 +82,13 @@ groups:
         annotations:
           summary: "Requests are refused with {{ $labels.code }}."
           description: "See leasehold_held_back_total for the principal. Compare the load with leasehold settings and leasehold quota show."
+      - alert: LeaseholdJobsOverdue
+        expr: max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Scheduled jobs without a success for a period and a quarter: {{ $value }}."
+          description: "Run leasehold jobs. Repair the job and run it with --force, or retire it with leasehold forget-job."
       - alert: LeaseholdCertificateExpires
         expr: >-
           leasehold_certificate_expiry_timestamp_seconds - time()

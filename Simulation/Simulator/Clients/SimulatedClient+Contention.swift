@@ -31,6 +31,7 @@ extension SimulatedClient {
         let isScheduled = period.below(100) < UInt64(contention.oncePer ?? 0)
         let longer = period.duration(in: .seconds(60)...(.seconds(90)))
         if isScheduled, acquire.capacity == 1 { acquire.oncePer = period.chance(1, in: 2) ? longer : .seconds(60) }
+        acquire.isForced = acquire.oncePer != nil && period.chance(1, in: 5)
         if random.below(100) < UInt64(contention.budgets) { acquire.budget = budget(for: acquire.name, &random, world) }
         return acquire
     }

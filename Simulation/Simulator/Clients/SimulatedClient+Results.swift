@@ -62,6 +62,7 @@ extension SimulatedClient {
             recordLeaseQuery(call, answer.metadata.index, world) { _ in .history(answer.tenures) }
         case .done(.queue(let answer)):
             recordLeaseQuery(call, answer.metadata.index, world) { _ in .queue(answer.waiters) }
+        case .done(.jobs(let answer)): recordLeaseQuery(call, answer.metadata.index, world) { _ in .jobs(answer.page) }
         case .done: break
         }
     }

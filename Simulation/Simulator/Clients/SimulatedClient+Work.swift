@@ -34,7 +34,7 @@ extension SimulatedClient {
             if random.chance(1, in: 3) { abandonRequest(now) }
         } else if usesRecords(world) {
             performRecordOperation(world, now)
-        } else if !performAdministration(world, now) {
+        } else if !performAdministration(world, now), !manageJobs(world, now) {
             performRandomOperation(world, now)
         }
     }

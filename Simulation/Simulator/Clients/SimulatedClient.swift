@@ -261,6 +261,7 @@ package final class SimulatedClient: SimulatedProcess {
         case rights
         case bearerTokens
         case records
+        case jobs
     }
 
     func randomSource(_ stream: RandomStream, _ count: UInt64) -> RandomSource {

@@ -53,7 +53,7 @@ extension Plan {
         var settings: [SettingsChange.Setting] = []
         func milliseconds(_ range: ClosedRange<Int>) -> UInt64 { UInt64(random.integer(in: range)) * 1_000_000 }
         func number(_ range: ClosedRange<Int>) -> UInt64 { UInt64(random.integer(in: range)) }
-        for key in SettingKey.allCases where key != .automation {
+        for key in SettingKey.allCases where key != .automation && key != .jobs {
             // Draw values for every setting, so that a change of one rule does not affect the others.
             let isOn = random.chance(1, in: 3)
             let value: UInt64
@@ -72,7 +72,7 @@ extension Plan {
             case .claimsPerLease: value = number(1...work.names)
             // The clients' values have four bytes, and half of their claims have none.
             case .valueBytes: value = number(1...40)
-            case .claimsPerPrincipal, .tenuresPerLease, .tenures, .automation: continue
+            case .claimsPerPrincipal, .tenuresPerLease, .tenures, .automation, .jobs: continue
             }
             if isOn { settings.append(.init(key: key.rawValue, value: value)) }
         }

@@ -309,6 +309,10 @@ extension PlantedBug {
         case .periodFromRelease:
             Trial(
                 [17, 18], "swarm", seeds: 500, "the period of completed work starts at the release, not at the grant")
+        case .forcedRunUsesPeriod:
+            Trial([17, 18], "swarm", seeds: 500, "the success of a forced run satisfies scheduled runs")
+        case .doneJobEvicted:
+            Trial([17, 18], "swarm", seeds: 500, "a new job evicts a success that still satisfies acquires")
         case .expiryByOwnClock:
             Trial([6], "swarm", seeds: 50, "each replica expires claims by its own clock")
         case .expiryByWallClock:

@@ -44,6 +44,8 @@ package struct Command: Hashable, Sendable {
         case changeBearerTokens(BearerTokenChange)
         /// Writes or deletes the record of a lease, and optionally acquires, renews or releases the lease.
         case writeRecord(RecordWrite)
+        /// Removes what the cluster remembers about a scheduled job. Encoded as the name with a two-byte length.
+        case forgetJob(name: String)
     }
 
     /// The format version that this build reads and writes.
@@ -107,6 +109,7 @@ extension Command.Operation {
         case .changeRights: .changeRights
         case .changeBearerTokens: .changeBearerTokens
         case .writeRecord: .writeRecord
+        case .forgetJob: .forgetJob
         }
     }
 
@@ -138,6 +141,7 @@ extension Command.Operation {
         case .changeRights(let change): change.encode(into: &bytes)
         case .changeBearerTokens(let change): change.encode(into: &bytes)
         case .writeRecord(let write): write.encode(into: &bytes)
+        case .forgetJob(let name): bytes.append(prefixedText: name)
         }
     }
 
@@ -157,6 +161,7 @@ extension Command.Operation {
         case .changeRights(let change): self = .changeRights(RightsChange(change))
         case .changeBearerTokens(let change): self = .changeBearerTokens(BearerTokenChange(change))
         case .writeRecord(let write): self = .writeRecord(RecordWrite(write))
+        case .forgetJob(let job): self = .forgetJob(name: Text.string(job.name))
         }
     }
 }

@@ -16,6 +16,7 @@ package enum CommandKind: UInt8, Sendable, CaseIterable {
     case changeRights = 13
     case changeBearerTokens = 14
     case writeRecord = 15
+    case forgetJob = 16
 
     /// Whether a ``RequestHeader`` precedes the operation.
     package var hasHeader: Bool { CommandTraits(self).deduplication != .never }
@@ -78,7 +79,7 @@ package struct CommandTraits: Sendable {
         case .transfer: self.init(.urgent, .toClaim(.hold), .always)
         case .writeRecord: self.init(action.renewsOrReleases ? .urgent : .normal, .toName(.hold), .always)
         case .forceEnd: self.init(.normal, .toClaim(.manage), .ifRoom)
-        case .quota: self.init(.normal, .toName(.manage), .always)
+        case .quota, .forgetJob: self.init(.normal, .toName(.manage), .always)
         case .settings: self.init(.normal, .administer, .withReserve)
         case .endQuarantine: self.init(.normal, .administer, .always)
         case .changeRights: self.init(.urgent, .administratorCertificate, .withReserve)

@@ -78,6 +78,7 @@ package struct CommandView: ~Escapable {
         case .changeRights(let change): change.validationError
         case .changeBearerTokens(let change): change.validationError
         case .writeRecord(let write): write.validationError(under: settings)
+        case .forgetJob(let job): job.name.leaseNameError
         }
     }
 }
@@ -98,6 +99,8 @@ package enum OperationView: ~Escapable {
     case changeRights(RightsChangeView)
     case changeBearerTokens(BearerTokenChangeView)
     case writeRecord(RecordWriteView)
+    /// The view has only a name.
+    case forgetJob(ClaimView)
 
     @_lifetime(copy reader)
     fileprivate init(_ kind: CommandKind, _ reader: inout ByteReader) throws(ByteDecodingError) {
@@ -116,6 +119,7 @@ package enum OperationView: ~Escapable {
         case .changeRights: self = .changeRights(try RightsChangeView(&reader))
         case .changeBearerTokens: self = .changeBearerTokens(try BearerTokenChangeView(&reader))
         case .writeRecord: self = .writeRecord(try RecordWriteView(&reader))
+        case .forgetJob: self = .forgetJob(ClaimView(name: try reader.slice(Int(try reader.uint16()))))
         }
     }
 
@@ -134,6 +138,7 @@ package enum OperationView: ~Escapable {
             case .quota(let quota): ClaimView(name: quota.prefix)
             case .complete(let claim): claim
             case .writeRecord(let write): write.claim
+            case .forgetJob(let job): job
             default: ClaimView(name: RawSpan())
             }
         }

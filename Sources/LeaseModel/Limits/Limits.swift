@@ -41,7 +41,7 @@ package enum Limits {
     /// reserve, an operator could not raise a limit once it is reached.
     package static let operatorReserve: UInt64 = 16
     /// One principal uses up to a quarter of the claims, of the records, of the bytes for values, and of the stored
-    /// client instances, requests and successes. So no client can take them from all others. Anonymous clients count as
+    /// client instances, requests and jobs. So no client can take them from all others. Anonymous clients count as
     /// many, and have no such limit.
     package static func principalShare(of limit: UInt64) -> UInt64 { max(1, limit / 4) }
     /// A request's sequence number is less than 1,048,576 above its client's lowest unanswered one, otherwise
@@ -92,10 +92,7 @@ package enum Limits {
     /// ``LeaseError/overloaded``.
     package static let budgetsPerService = 1_000
     /// The range of ``Acquire/oncePer``, otherwise ``LeaseError/malformed``.
-    package static let oncePer: ClosedRange<Nanoseconds> = .seconds(60)...(.seconds(86_400))
-    /// Up to 100,000 successes are stored. One more evicts the success that would expire next, whose work may then be
-    /// repeated within its period. Successes beyond the share of a principal are not stored.
-    package static let completions = 100_000
+    package static let oncePer: ClosedRange<Nanoseconds> = .seconds(60)...(.seconds(31 * 86_400))
     /// The range within which settings can limit TTLs. The upper bound also applies to lock-delays and to the grace
     /// period of a break, otherwise ``LeaseError/malformed``.
     package static let ttl: ClosedRange<Nanoseconds> = .milliseconds(500)...(.seconds(86_400))

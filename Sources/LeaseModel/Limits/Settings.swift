@@ -40,12 +40,17 @@ package struct Settings: Hashable, Sendable {
     package var valueBytes: UInt64
     /// 1 if the leader changes the membership to match the declared nodes, 0 if that is paused.
     package var automation: UInt64
+    /// The maximum number of remembered scheduled jobs. A new job takes the place of one whose last success no longer
+    /// satisfies any acquire. If there is none, the new job is not remembered, and its work may be repeated within its
+    /// period. Lowering the limit removes no job.
+    package var jobs: UInt64
 
     package static let initial = Settings(
         level: 1, expirationsPerEntry: 500, ttlMinimum: .milliseconds(500), ttlMaximum: .seconds(86_400),
         retention: .seconds(600), pulse: .milliseconds(500), claims: 16_000_000, instances: 1_000_000,
         requestsPerInstance: 16_384, requests: 8_000_000, endedClaims: 262_144, claimsPerLease: 20_000,
-        claimsPerPrincipal: 16_000_000, tenuresPerLease: 16, tenures: 100_000, valueBytes: 1 << 30, automation: 1)
+        claimsPerPrincipal: 16_000_000, tenuresPerLease: 16, tenures: 100_000, valueBytes: 1 << 30, automation: 1,
+        jobs: 100_000)
 }
 
 /// The number of a setting in encoded commands and snapshots. Numbers are never reused.
@@ -67,6 +72,7 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
     case requests = 15
     case valueBytes = 16
     case automation = 17
+    case jobs = 18
 
     /// The name on the command line and in the audit log.
     package var name: String {
@@ -88,6 +94,7 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
         case .tenures: "tenures"
         case .valueBytes: "value-bytes"
         case .automation: "automation"
+        case .jobs: "jobs"
         }
     }
 
@@ -119,6 +126,7 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
         case .tenures: 0...10_000_000
         case .valueBytes: 1...1 << 40
         case .automation: 0...1
+        case .jobs: 1...100_000
         }
     }
 }
@@ -145,6 +153,7 @@ extension Settings {
             case .tenures: tenures
             case .valueBytes: valueBytes
             case .automation: automation
+            case .jobs: jobs
             }
         }
         set {
@@ -167,6 +176,7 @@ extension Settings {
             case .tenures: tenures = newValue
             case .valueBytes: valueBytes = newValue
             case .automation: automation = newValue
+            case .jobs: jobs = newValue
             }
         }
     }

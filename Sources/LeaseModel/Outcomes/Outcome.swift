@@ -28,6 +28,8 @@ package enum Outcome: Hashable, Sendable {
     /// The record was written or deleted by the entry with this index. The status is that of the claim that the write
     /// has named or acquired, as of the answering entry.
     case recordWritten(version: UInt64, claim: ClaimID, ClaimStatus)
+    /// The cluster no longer knows the scheduled job.
+    case jobForgotten(wasKnown: Bool)
     /// The command was refused and had no effect.
     case refused(LeaseError)
 }
@@ -68,6 +70,7 @@ package enum Cancellation: Hashable, Sendable {
 ///     13 rights unchanged  version 8
 ///     14 bearer token      result 1 (1 created, 2 revoked, 3 unknown, 4 limit reached), index 8 (zero for none)
 ///     15 record written    version 8, claim 8 (zero for none), status
+///     16 job forgotten     whether it was known 1
 extension Outcome {
     /// Appends the encoded outcome. `statuses` are the results of a renewal, and ignored for other outcomes.
     package func encode(statuses: Span<ClaimStatus> = Span(), into bytes: inout [UInt8]) {
@@ -118,6 +121,9 @@ extension Outcome {
             bytes.append(uint64: version)
             bytes.append(uint64: claim.rawValue)
             status.encode(into: &bytes)
+        case .jobForgotten(let wasKnown):
+            bytes.append(16)
+            bytes.append(wasKnown ? 1 : 0)
         case .refused(let error):
             bytes.append(7)
             error.encode(into: &bytes)
@@ -157,6 +163,7 @@ extension Outcome {
         case 15:
             let (version, claim) = (try reader.uint64(), ClaimID(try reader.uint64()))
             self = .recordWritten(version: version, claim: claim, try ClaimStatus(decoding: &reader))
+        case 16: self = .jobForgotten(wasKnown: try reader.byte() != 0)
         default: throw .unsupported
         }
     }

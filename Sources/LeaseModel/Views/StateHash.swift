@@ -21,7 +21,7 @@ public import LeaseholdBase
         case claimDetails = 11
         case tenure = 12
         case quota = 13
-        case completion = 14
+        case job = 14
         case rights = 15
         case bearerToken = 16
         case record = 17

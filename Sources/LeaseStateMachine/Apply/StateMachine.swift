@@ -55,7 +55,7 @@ package struct StateMachine: Sendable {
     var endedClaimStore: EndedClaimStore
     var historyStore: HistoryStore
     var quotaStore: QuotaStore
-    var completionStore: CompletionStore
+    var jobStore: JobStore
     var recordStore: RecordStore
     /// Who may do what.
     package internal(set) var rights = ClusterRights()
@@ -87,7 +87,7 @@ package struct StateMachine: Sendable {
         endedClaimStore = EndedClaimStore(hash: SeededHash(seed: hashSeed ^ 2))
         historyStore = HistoryStore(hash: SeededHash(seed: hashSeed ^ 3))
         quotaStore = QuotaStore(hash: SeededHash(seed: hashSeed ^ 4))
-        completionStore = CompletionStore(hash: SeededHash(seed: hashSeed ^ 5))
+        jobStore = JobStore(hash: SeededHash(seed: hashSeed ^ 5))
         recordStore = RecordStore(hash: SeededHash(seed: hashSeed ^ 6))
     }
 
@@ -112,9 +112,9 @@ package struct StateMachine: Sendable {
     /// Whether any deadline is pending, so that the leader must append entries regularly. Otherwise a leader change
     /// could delay expirations indefinitely.
     package var hasPendingDeadlines: Bool { claimStore.dueHeap.count > 0 || logTime < quarantineUntil }
-    /// Whether any recorded success is stored. Without regular entries, a leader change could extend its period, and
+    /// Whether any scheduled job is stored. Without regular entries, a leader change could extend its period, and
     /// the next run might be skipped. Entries a few seconds apart are enough.
-    package var hasCompletions: Bool { completionStore.count > 0 }
+    package var hasJobs: Bool { jobStore.count > 0 }
     /// Whether any record has a TTL. It needs regular entries for the same reason.
     package var hasExpiringRecords: Bool { recordStore.expirations.count > 0 }
 
@@ -143,7 +143,7 @@ package struct StateMachine: Sendable {
         position.add(UInt64(bitPattern: longestHold.previous.rawValue))
         position.add(longestHold.since.rawValue)
         let stores = claimStore.digest &+ requestStore.digest &+ endedClaimStore.digest &+ historyStore.digest
-        let others = quotaStore.digest &+ completionStore.digest &+ rights.digest &+ bearerTokens.digest
+        let others = quotaStore.digest &+ jobStore.digest &+ rights.digest &+ bearerTokens.digest
         return Digest(stores &+ others &+ recordStore.digest &+ position.value &+ hash(of: settings))
     }
 
@@ -250,6 +250,7 @@ package struct StateMachine: Sendable {
         case .changeRights(let change): return changeRights(change, into: &output)
         case .changeBearerTokens(let change): return changeBearerTokens(change, by: principal)
         case .writeRecord(let write): return writeRecord(write, command.header, into: &output)
+        case .forgetJob(let job): return forgetJob(named: job.name)
         }
     }
 

@@ -84,6 +84,8 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     var waitDeadline = LogTime.never
     /// The ``EndReason`` of a forced end at the deadline, or zero.
     var forcedEndReason: UInt8 = 0
+    /// Whether the work runs regardless of its period. Set only with a period.
+    var isForced = false
     /// The encoded ``EndNote`` of the forced end.
     var noteLength: UInt16 = 0
     var noteSlot: UInt32 = 0

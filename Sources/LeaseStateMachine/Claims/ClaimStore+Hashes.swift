@@ -49,6 +49,7 @@ extension ClaimStore {
         }
         hash.add(UInt64(bitPattern: details.oncePer.rawValue))
         hash.add(details.requestedAt.rawValue)
+        if details.isForced { hash.add(1) }
         return hash.value
     }
 

@@ -144,6 +144,7 @@ extension ClaimStore {
             bytes.append(uint64: details.waitDeadline.rawValue)
             bytes.append(uint64: UInt64(bitPattern: details.oncePer.rawValue))
             bytes.append(uint64: details.requestedAt.rawValue)
+            if details.oncePer > .zero { bytes.append(details.isForced ? 1 : 0) }
             bytes.append(uint32: details.capacity)
             bytes.append(details.forcedEndReason)
             bytes.append(uint16: details.noteLength)
@@ -339,6 +340,7 @@ extension SnapshotLoader {
         details.oncePer = Nanoseconds(Int64(clamping: try body.uint64()))
         details.requestedAt = LogTime(try body.uint64())
         if details.oncePer == .zero, details.requestedAt == .zero { return }
+        details.isForced = try body.byte() != 0
         guard Limits.oncePer.contains(details.oncePer), details.requestedAt <= machine.logTime,
             !machine.claimStore.leases[lease].isService
         else { throw SnapshotItemError("invalid period of a claim") }

@@ -124,6 +124,7 @@ extension StateMachine {
         if command.oncePer > .zero {
             details.oncePer = command.oncePer
             details.requestedAt = logTime
+            details.isForced = command.isForced
         }
         if isGranted {
             claim.token = FencingToken(appliedIndex.rawValue)

@@ -16,6 +16,9 @@ extension StateMachine {
         output.appendEvent(.ended(reason), slot, of: claimStore, note: note)
         recordEndedClaim(slot, reason, note)
         if claim.phase == .holding { recordTenure(of: slot, reason, note) }
+        if claim.details != .none, claim.phase == .holding {
+            recordRun(of: slot, reason, hasSucceeded: note == .succeeded)
+        }
         quotaStore.remove(slot, of: claimStore)
         if !recordStore.isEmpty, claim.phase == .holding {
             updateRecord(atEndOf: slot, reason, into: &output)
@@ -72,7 +75,6 @@ extension StateMachine {
         countClaimsUnderNewQuotas(atMost: limit)
         if requestStore.removeInactiveInstances(before: retentionFloor, atMost: limit) { marks.hit(.instanceForgotten) }
         if endedClaimStore.removeEndedClaims(before: retentionFloor, atMost: limit) { marks.hit(.endedClaimForgotten) }
-        completionStore.removeExpiredCompletions(before: logTime, atMost: limit)
         // Renewals leave outdated due times behind, at most one per claim. Correcting them keeps `nextDue` accurate.
         claimStore.correctDueTimes(atMost: 64 + 2 * output.statuses.count)
     }

@@ -100,6 +100,16 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case acquireAlreadyDone
     /// A waiter ended because its work had succeeded in the meantime.
     case waiterAlreadyDone
+    /// The success of a forced run was recorded.
+    case forcedSuccessRecorded
+    /// The failure of a scheduled job was recorded.
+    case jobFailureRecorded
+    /// A new job took the place of an old one, because a limit was reached.
+    case jobEvicted
+    /// A new job was not stored, because a limit was reached and no job could be evicted.
+    case jobNotRemembered
+    /// An operator removed a job.
+    case jobForgotten
     /// An operator ended the quarantine after a restore.
     case quarantineEnded
     /// A command was refused when it was applied, because its principal lacks the right.

@@ -47,8 +47,8 @@ extension StateMachine {
     /// shorter quarantine is safe if no claim with a longer hold time was granted after the backup; see
     /// ``suggestedQuarantine``.
     ///
-    /// **Successes.** Recorded successes are removed. The log time that has passed since the backup is unknown, and
-    /// repeating work is better than skipping it.
+    /// **Jobs.** Recorded successes no longer satisfy acquires. The time that has passed since the backup is unknown,
+    /// and repeating work is better than skipping it.
     /// - Parameters:
     ///   - clock: The wall clock of the machine that restores the state.
     ///   - quarantine: How long nothing is granted. With zero, only fencing tokens protect resources.
@@ -64,7 +64,7 @@ extension StateMachine {
         claimStore.budgetStore.markAllChanged()
         _ = updatePendingGrants()
         quarantineUntil = quarantine > .zero ? logTime + min(quarantine, Limits.ttl.upperBound) : .zero
-        completionStore.removeAll()
+        jobStore.endPeriods()
         marks.hit(.restored)
         return base
     }

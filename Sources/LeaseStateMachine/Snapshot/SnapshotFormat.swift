@@ -38,9 +38,10 @@ internal import LeaseholdBase
 ///                deadline), instance 8, sequence 8, granted 8 in log time and 8 in wall-clock time, label length 1,
 ///                principal length 1, value length 2, whether details follow 1, details, label, principal, value;
 ///                in the order of IDs.
-///                Details: lock-delay 8, wait deadline 8, period 8 (zero for none), time of its acquire 8,
-///                capacity 4 (1 for a member of a service), reason of a forced end 1, note length 2, note, budget kind 1
-///                (zero for none), and with a budget amount 4, member 8, service length 2, service
+///                Details: lock-delay 8, wait deadline 8, period 8 (zero for none), time of its acquire 8, with a
+///                period whether the run is forced 1, capacity 4 (1 for a member of a service), reason of a forced
+///                end 1, note length 2, note, budget kind 1 (zero for none), and with a budget amount 4, member 8,
+///                service length 2, service
 ///     instance   instance 8, lowest unanswered 8, last contact 8, principal length 1, principal; least recent first,
 ///                each followed by its requests
 ///     request    sequence 8, content hash 8, claim 8, kind 1, answer length 2, answer; in the order of sequences
@@ -48,11 +49,10 @@ internal import LeaseholdBase
 ///     tenure     claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in wall-clock time,
 ///                reason 1, name length 1, label length 1, note length 2, name, label, note,
 ///                principal length 1, principal; in the order of recording
-///     completion claim 8, token 8, acquired 8, period 8, started 8 and ended 8 in wall-clock time, name length 1,
-///                label length 1, name, label, principal length 1, principal; after the
-///                tenures, in the order of recording
+///     job        period 8, start of the period 8 (all bits set for none), awaited since 8, name and owner with two-byte
+///                lengths, last success and last failure as ``JobRun``; after the tenures, in the byte order of names
 ///     record     ``StoredRecord``, expiration 8, session 8, whether it is deleted with the session 1, creator with a
-///                two-byte length; after the completions, in the byte order of names
+///                two-byte length; after the jobs, in the byte order of names
 ///     end        total size of all payloads before this item 8, checksum of their checksums 4
 enum SnapshotFormat {
     /// The format version that this build reads and writes. No released version wrote an earlier one.
@@ -120,7 +120,7 @@ enum SnapshotItemKind: UInt8 {
     case end = 8
     case tenure = 9
     case quota = 10
-    case completion = 11
+    case job = 11
     case rights = 12
     case rule = 13
     case block = 14

@@ -29,7 +29,7 @@ extension SnapshotLoader {
         case (.endedClaim, .endedClaims): try readEndedClaim(&body)
         case (.tenure, .tenures): try readTenure(&body)
         case (.quota, .settings): try readQuota(&body)
-        case (.completion, .tenures): try readCompletion(&body)
+        case (.job, .tenures): try readJob(&body)
         case (.storedRecord, .tenures): try readStoredRecord(&body)
         case (.rights, .settings): rules.version = try body.uint64()
         case (.rule, .settings): try readRule(&body)

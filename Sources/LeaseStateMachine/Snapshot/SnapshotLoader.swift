@@ -70,7 +70,7 @@ package struct SnapshotLoader: Sendable {
         #if PLANTED_BUGS
         if planted(.requestsMissingFromSnapshot) { machine.requestStore = RequestStore(hash: SeededHash(seed: 1)) }
         if planted(.waitersMissingFromSnapshot) { machine.removeWaiters() }
-        if planted(.successMissingFromSnapshot) { machine.completionStore.removeAll() }
+        if planted(.successMissingFromSnapshot) { machine.jobStore = JobStore(hash: SeededHash(seed: 1)) }
         if planted(.recordsMissingFromSnapshot) { machine.recordStore = RecordStore(hash: SeededHash(seed: 1)) }
         if planted(.snapshotLosesLogTime) { machine.logTime = .zero }
         #endif

@@ -24,7 +24,7 @@ extension StateMachine {
         snapshotProgress = SnapshotProgress(
             index: appliedIndex, logTime: logTime, wallTime: wallTime, chunks: chunks,
             bearerTokens: BearerTokenCapture(bearerTokens),
-            history: HistoryCapture(historyStore, completionStore),
+            history: HistoryCapture(historyStore), jobs: JobCapture(jobStore),
             records: RecordCapture(recordStore))
         marks.hit(.snapshotBegun)
     }
@@ -55,7 +55,8 @@ extension StateMachine {
             case .leases: if claimStore.writeLeases(into: &progress.chunks) { progress.part = .instances }
             case .instances: if requestStore.writeInstances(into: &progress.chunks) { progress.part = .endedClaims }
             case .endedClaims: if endedClaimStore.writeEndedClaims(into: &progress.chunks) { progress.part = .history }
-            case .history: if progress.history.write(into: &progress.chunks) { progress.part = .records }
+            case .history: if progress.history.write(into: &progress.chunks) { progress.part = .jobs }
+            case .jobs: if progress.jobs.write(into: &progress.chunks) { progress.part = .records }
             case .records:
                 isDone = progress.records.write(into: &progress.chunks)
                 if isDone { progress.chunks.finish() }
@@ -129,7 +130,7 @@ package struct SnapshotPosition: Hashable, Sendable {
 }
 
 struct SnapshotProgress: Sendable {
-    enum Part: Sendable { case bearerTokens, leases, instances, endedClaims, history, records }
+    enum Part: Sendable { case bearerTokens, leases, instances, endedClaims, history, jobs, records }
 
     let index: LogIndex
     let logTime: LogTime
@@ -137,6 +138,7 @@ struct SnapshotProgress: Sendable {
     var chunks: SnapshotChunkWriter
     var bearerTokens: BearerTokenCapture
     var history: HistoryCapture
+    var jobs: JobCapture
     var records: RecordCapture
     var part = Part.bearerTokens
 }

@@ -28,5 +28,5 @@ typealias RequestSlot = Slot<RequestRow>
 typealias PrincipalSlot = Slot<PrincipalRow>
 typealias TenureSlot = Slot<TenureRow>
 typealias HistorySlot = Slot<HistoryRow>
-typealias CompletionSlot = Slot<CompletionRow>
+typealias JobSlot = Slot<Job>
 typealias RecordSlot = Slot<RecordStore.Entry>

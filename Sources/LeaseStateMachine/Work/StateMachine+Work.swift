@@ -35,6 +35,7 @@ extension StateMachine {
             work =
                 (recordStore.count + Int(pending.claims) + Int(clamping: settings.expirationsPerEntry)) * Work.reorder
         case .changeRights(.setRules(let rules, _)): work = rules.count * Work.rule
+        case .forgetJob: work = Work.jobRun
         case .settings, .endQuarantine, .changeRights, .changeBearerTokens: work = 0
         }
         return Work.entry + work
@@ -106,6 +107,7 @@ extension StateMachine {
         }
         // The claim may end before it is applied. The estimate of that command cannot see it.
         work *= 2
+        if command.oncePer > .zero { work += Work.jobRun }
         guard let lease = claimStore.lease(named: command.name) else { return work }
         return work + accessWork(lease, at: time) + grantWork(lease, at: time, pending)
     }
@@ -178,6 +180,7 @@ extension StateMachine {
     private func work(ofEnding slot: ClaimSlot, at time: LogTime, _ pending: PendingGrowth) -> Int {
         let claim = claimStore.claims[slot]
         var work = Work.claimChange + budgetWork(ofClaim: slot, pending)
+        work += runWork(of: slot)
         work += budgetWork(ofServiceNamed: claimStore.name(ofLease: claim.lease), pending)
         if claimStore[.waiting, claim.lease].count > 0 {
             work += Work.claimChange + grantWork(claim.lease, at: time, pending)
@@ -199,6 +202,12 @@ extension StateMachine {
         }
         let count = claimStore.claimCount(ofLease: lease)
         return count * Work.visit + (dueCount < 64 ? min(dueCount, count) : count) * Work.claimChange
+            + runWork(of: claimStore.leases[lease].holders.first)
+    }
+
+    /// The work of recording the run of a claim, if there is one and it has a period.
+    private func runWork(of slot: ClaimSlot) -> Int {
+        slot != .none && claimStore.details(ofClaim: slot).oncePer > .zero ? Work.jobRun : 0
     }
 
     private func mayHaveDueWork(_ lease: LeaseSlot, at time: LogTime) -> Bool {

@@ -19,6 +19,8 @@ package enum Work {
     package static let claimChange = 4_000
     /// Storing or deleting one record of the largest size.
     static let record = 10_000
+    /// Recording the run of a scheduled job, or forgetting a job.
+    static let jobRun = 10_000
     /// Checking and indexing one rule.
     static let rule = 5_000
 

@@ -33,6 +33,8 @@ struct AcquireOptions: Sendable {
     let use: LeaseUse
     /// The work under the lease succeeds once in this period.
     let oncePer: Duration?
+    /// The work runs regardless of its period, and does not use it up.
+    var isForced = false
     /// A lost tenure that the cluster may still count as held. It is resumed if possible. Only for leases with
     /// unlimited capacity.
     var previousLease: HeldLease?
@@ -59,6 +61,7 @@ struct AcquireOptions: Sendable {
         if case .whileChecked(let interval) = renewal { checkInterval = Nanoseconds(interval) }
         var acquire = acquire(holder: holder)
         acquire.wantsRecord = use != .registration
+        acquire.isForced = isForced
         return AcquireRequest(acquire: acquire, previous: previousLease, checkInterval: checkInterval, use: use)
     }
 }

@@ -141,6 +141,8 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case successMissingFromSnapshot = "success-missing-from-snapshot"
     case failureRecordsSuccess = "failure-records-success"
     case periodFromRelease = "period-from-release"
+    case forcedRunUsesPeriod = "forced-run-uses-period"
+    case doneJobEvicted = "done-job-evicted"
 
     // MARK: Time
     case expiryByOwnClock = "expiry-by-own-clock"

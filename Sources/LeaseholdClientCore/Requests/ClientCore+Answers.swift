@@ -105,6 +105,7 @@ extension ClientCore {
         case (.lease, .get): .lease(try LeaseResponse(decoding: answer.body))
         case (.page, .list): .page(try LeasePageResponse(decoding: answer.body))
         case (.records, .records): .records(try RecordsResponse(decoding: answer.body))
+        case (.jobs, .jobs): .jobs(try JobsResponse(decoding: answer.body))
         case (.status, .status): .status(try NodeStatus(decoding: answer.body))
         case (.token, .token): .token(try TokenResponse(decoding: answer.body))
         case (.history, .history): .history(try HistoryResponse(decoding: answer.body))

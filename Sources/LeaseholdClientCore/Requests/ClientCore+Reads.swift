@@ -44,6 +44,17 @@ extension ClientCore {
         return requests.handle(index)
     }
 
+    /// Reads a page of the scheduled jobs whose names begin with a prefix, in byte order, after a name.
+    package mutating func listJobs(
+        prefix: String, after: String = "", limit: Int = WireLimits.pageLeases, timeout: Nanoseconds? = nil,
+        now: MonotonicTime
+    ) throws(SubmissionError) -> RequestHandle {
+        guard max(prefix.utf8.count, after.utf8.count) <= Limits.nameBytes else { throw .invalid(.nameInvalid) }
+        let index = try submit(.jobs, .jobs, timeout: timeout, now: now)
+        ListRequest.encode(prefix: prefix, after: after, limit: limit, stale: false, into: &requests[index].body)
+        return requests.handle(index)
+    }
+
     /// Reads the past tenures of a lease.
     package mutating func getHistory(
         of name: String, timeout: Nanoseconds? = nil, now: MonotonicTime

@@ -224,6 +224,7 @@ extension Command.Operation {
             if end.claim.name.utf8.count > Limits.nameBytes { return .nameInvalid }
             return max(end.by.utf8.count, end.note.utf8.count) > Limits.noteBytes ? .malformed : nil
         case .quota(let quota): return (1...Limits.nameBytes).contains(quota.prefix.utf8.count) ? nil : .nameInvalid
+        case .forgetJob(let name): return (1...Limits.nameBytes).contains(name.utf8.count) ? nil : .nameInvalid
         case .settings(let changes): return changes.count > Limits.settingsPerCommand ? .malformed : nil
         default: return nil
         }

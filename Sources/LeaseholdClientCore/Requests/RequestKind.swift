@@ -3,7 +3,7 @@ enum RequestKind: Sendable {
     case acquire, renew, transferLease
     /// Any other command of a caller. ``CommandTraits`` says how it is treated.
     case command
-    case get, list, token, history, queue, status, settings, rights, bearerTokens, checkCaller, records
+    case get, list, token, history, queue, status, settings, rights, bearerTokens, checkCaller, records, jobs
     /// Waits until one of some claims leaves its queue.
     case followClaims
     /// Moves the leadership to another node.
@@ -20,7 +20,7 @@ enum RequestKind: Sendable {
     var isReadOnly: Bool {
         switch self {
         case .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller, .members,
-            .snapshot, .records, .followClaims:
+            .snapshot, .records, .jobs, .followClaims:
             true
         case .acquire, .renew, .transferLease, .command, .transferLeadership, .changeMembers, .keepAlive, .undo: false
         }

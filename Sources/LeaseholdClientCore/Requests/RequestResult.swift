@@ -41,6 +41,8 @@ package enum RequestAnswer: Sendable, Equatable {
     indirect case page(LeasePageResponse)
     /// To ``ClientCore/getRecords(_:timeout:now:)``.
     indirect case records(RecordsResponse)
+    /// To ``ClientCore/listJobs(prefix:after:limit:timeout:now:)``.
+    indirect case jobs(JobsResponse)
     /// To ``ClientCore/getStatus(of:timeout:now:)``.
     indirect case status(NodeStatus)
     /// To ``ClientCore/check(_:of:timeout:now:)``.

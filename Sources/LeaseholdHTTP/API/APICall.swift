@@ -52,7 +52,8 @@ struct APICall: HTTPCall {
         _ request: APIRequest, to core: inout ClientCore, timeout: Nanoseconds, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         switch request {
-        case .release(let claim): return try core.release(claim, timeout: timeout, now: now)
+        case .release(let claim, let hasSucceeded):
+            return try core.release(claim, hasSucceeded: hasSucceeded, timeout: timeout, now: now)
         case .transfer(let claim, let successor):
             return try core.transfer(claim, to: successor, timeout: timeout, now: now)
         case .cancel(let cancel): return try core.cancel(cancel, timeout: timeout, now: now)
@@ -67,6 +68,9 @@ struct APICall: HTTPCall {
                 prefix: prefix, after: after, limit: limit, stale: stale, timeout: timeout,
                 now: now)
         case .history(let name): return try core.getHistory(of: name, timeout: timeout, now: now)
+        case .jobs(let prefix, let after, let limit):
+            return try core.listJobs(prefix: prefix, after: after, limit: limit, timeout: timeout, now: now)
+        case .forgetJob(let name): return try core.submit(.forgetJob(name: name), timeout: timeout, now: now)
         case .records(let read): return try core.getRecords(read, timeout: timeout, now: now)
         case .writeRecord(let write): return try core.writeRecord(write, timeout: timeout, now: now)
         case .forceEnd(let end) where end.claim.id.rawValue == 0:
@@ -82,11 +86,13 @@ struct APICall: HTTPCall {
 
     /// Returns the answer of the cluster, or throws the reason why there is none.
     private func answer(_ result: RequestResult) throws(HTTPError) -> RequestAnswer {
-        let isRecord = if case .writeRecord = request { true } else { false }
-        return try channel.answer(
-            result,
-            advice:
-                "it may or may not take effect: check with GET /leasehold/v1/\(isRecord ? "records" : "leases")/NAME")
+        let path =
+            switch request {
+            case .writeRecord: "records/NAME"
+            case .forgetJob: "jobs"
+            default: "leases/NAME"
+            }
+        return try channel.answer(result, advice: "it may or may not take effect: check with GET /leasehold/v1/\(path)")
     }
 
     private mutating func handleAnswer(
@@ -101,7 +107,7 @@ struct APICall: HTTPCall {
             var response = HTTPResponse(.recordWritten(write.name, version: version))
             if write.content != nil { response.fields = [("ETag", "\"\(version)\"")] }
             return response
-        case (.release(let claim), .outcome(.released(_, let reason))): return HTTPResponse(.released(claim, reason))
+        case (.release(let claim, _), .outcome(.released(_, let reason))): return HTTPResponse(.released(claim, reason))
         case (.transfer(let claim, _), .outcome(.transferred(let successor, let token))):
             return HTTPResponse(.transferred(claim.name, to: successor, token))
         case (.cancel(let cancel), .outcome(.cancelled(let cancellation))):
@@ -128,6 +134,12 @@ struct APICall: HTTPCall {
             let leases = page.page.leases.map { LeaseReport($0, page.metadata, stale: stale).json }
             let last = page.page.hasMore ? page.page.leases.last?.name : nil
             return HTTPResponse(.object([("leases", .array(leases)), ("next", .nullable(last.map(JSON.string)))]))
+        case (.jobs, .jobs(let found)):
+            let last = found.page.hasMore ? found.page.jobs.last?.name : nil
+            return HTTPResponse(
+                .object([("jobs", .array(found.page.jobs.map(\.json))), ("next", .nullable(last.map(JSON.string)))]))
+        case (.forgetJob(let name), .outcome(.jobForgotten(let wasKnown))):
+            return HTTPResponse(.jobForgotten(name, wasKnown: wasKnown))
         case (.history, .history(let history)):
             return HTTPResponse(.object([("tenures", HistoryReport(tenures: history.tenures).json)]))
         case (.forceEnd(let end), .lease(let found)): return try endOnlyHolder(end, found.lease, &core, now)

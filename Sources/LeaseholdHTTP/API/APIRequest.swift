@@ -21,7 +21,7 @@ package enum APIRequest: Hashable, Sendable {
     /// Unless the request blocks, the response comes as soon as there is a claim.
     case acquire(Acquire, blocks: Bool = true)
     case renew(RenewRequest)
-    case release(ClaimReference)
+    case release(ClaimReference, hasSucceeded: Bool = false)
     case transfer(ClaimReference, to: ClaimID)
     case cancel(Cancel)
     case update(Update)
@@ -30,6 +30,8 @@ package enum APIRequest: Hashable, Sendable {
     case leases(prefix: String, after: String, limit: Int, stale: Bool)
     case service(name: String, after: ClaimID, stale: Bool)
     case history(name: String)
+    case jobs(prefix: String, after: String, limit: Int)
+    case forgetJob(name: String)
     case forceEnd(ForcedEnd)
     case records(RecordsRequest)
     case writeRecord(RecordWrite)
@@ -52,7 +54,7 @@ package enum APIRequest: Hashable, Sendable {
             let blocks = arguments.value("block") == nil ? true : try arguments.boolean("block")
             self = .acquire(try Self.acquire(name, arguments, caller: caller), blocks: blocks)
         case .renew: self = try Self.renew(reference, arguments)
-        case .release: self = .release(reference)
+        case .release: self = .release(reference, hasSucceeded: try arguments.boolean("succeeded"))
         case .transfer: self = .transfer(reference, to: ClaimID(try arguments.identifier("to") ?? 0))
         case .cancel:
             let text = try arguments.text("request") ?? ""
@@ -78,6 +80,11 @@ package enum APIRequest: Hashable, Sendable {
                 limit: try arguments.number("limit", in: 1...WireLimits.pageLeases) ?? WireLimits.pageLeases,
                 stale: try arguments.boolean("stale"))
         case .history: self = .history(name: name)
+        case .jobs:
+            self = .jobs(
+                prefix: try arguments.text("prefix") ?? "", after: try arguments.text("after") ?? "",
+                limit: try arguments.number("limit", in: 1...WireLimits.pageLeases) ?? WireLimits.pageLeases)
+        case .forgetJob: self = .forgetJob(name: name)
         case .record:
             var read = RecordsRequest(name: name)
             read.isStale = try arguments.boolean("stale")
@@ -139,10 +146,16 @@ package enum APIRequest: Hashable, Sendable {
         guard lockDelay <= Limits.ttl.upperBound else {
             throw .usage("'lock_delay' can be at most \(formatDuration(Limits.ttl.upperBound))")
         }
-        return Acquire(
+        var acquire = Acquire(
             name: name, holder: try arguments.text("holder") ?? caller,
             ttl: try arguments.duration("ttl") ?? .seconds(15),
             value: try value(arguments) ?? [], capacity: capacity, wait: wait, lockDelay: lockDelay)
+        (acquire.oncePer, acquire.isForced) = (try arguments.duration("once_per"), try arguments.boolean("force"))
+        if let period = acquire.oncePer, !Limits.oncePer.contains(period) || capacity != 1 {
+            throw .usage("'once_per' takes a duration from 1m to 31d, and needs capacity 1")
+        }
+        if acquire.isForced, acquire.oncePer == nil { throw .usage("'force' needs 'once_per': the period of the job") }
+        return acquire
     }
 
     private static func value(_ arguments: APIArguments) throws(HTTPError) -> [UInt8]? {
@@ -186,9 +199,11 @@ package enum APIRequest: Hashable, Sendable {
         if let ttl = write.ttl, ttl != .zero, !Limits.recordTTL.contains(ttl) {
             throw .usage("'ttl' takes 0s, or 1s to \(formatDuration(Limits.recordTTL.upperBound))")
         }
-        let releases = try arguments.boolean("release")
+        let (releases, hasSucceeded) = (try arguments.boolean("release"), try arguments.boolean("succeeded"))
+        guard releases || !hasSucceeded else { throw .usage("'succeeded' needs 'release'") }
         if let claim = try arguments.identifier("Leasehold-Claim") {
-            write.claim = releases ? .release(ClaimID(claim)) : .keep(ClaimID(claim))
+            let id = ClaimID(claim)
+            write.claim = hasSucceeded ? .complete(id) : releases ? .release(id) : .keep(id)
         } else if releases {
             throw .usage("'release' needs the field Leasehold-Claim")
         }

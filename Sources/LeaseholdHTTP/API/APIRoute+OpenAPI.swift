@@ -125,6 +125,8 @@ extension APIRoute {
         ("members", "claim token holder value remaining_ms"),
         ("record", recordKeys), ("records", recordKeys), ("automation", "state message"),
         ("leases", leaseKeys), ("last_success", "holder token claim granted_at_ms ended_at_ms remaining_ms"),
+        ("jobs", "name period_ms overdue failing done_for_ms last_success last_failure"),
+        ("last_failure", runKeys + " reason"),
         (
             "tenures",
             "token claim holder principal granted_at_ms ended_at_ms duration_ms reason by note successor succeeded"
@@ -136,6 +138,7 @@ extension APIRoute {
                 + "certificate_expires_soon certificate_rejected plaintext_connections disk"
         ),
     ]
+    private static let runKeys = "holder token claim granted_at_ms ended_at_ms forced"
     private static let recordKeys = "name version created_version bytes ttl_ms content"
     private static let numbers = [
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
@@ -143,7 +146,8 @@ extension APIRoute {
         "level_available", "voters", "failures_tolerated", "declared",
     ]
     private static let booleans = [
-        "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon",
+        "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon", "overdue",
+        "failing", "forced", "forgotten",
     ]
     private static let alwaysPresent = ["name", "claim", "error", "message", "position", "event", "index", "capacity"]
 
@@ -164,9 +168,10 @@ extension APIRoute {
         }
         if key == "claims" { return .object([("type", .string("array")), ("items", .object([]))]) }
         if let nested = nestedKeys.first(where: { $0.key == key }) {
-            let object = objectSchema(nested.keys)
+            // The success of a job outlives its period, so it has no remaining time.
+            let object = objectSchema(key == "last_success" && keys.contains("period_ms") ? runKeys : nested.keys)
             // The only objects that are not in a list.
-            if key == "last_success" || key == "record" || key == "automation" {
+            if key == "last_success" || key == "last_failure" || key == "record" || key == "automation" {
                 return .object([("anyOf", .array([object, .object([("type", .string("null"))])]))])
             }
             return .object([("type", .string("array")), ("items", object)])

@@ -5,6 +5,7 @@ package enum APIOperation: String, Hashable, Sendable, CaseIterable {
     case lease, leases, history, service, watch, status, cluster
     case record, records, putRecord, deleteRecord
     case breakLease, revoke
+    case jobs, forgetJob
     case openAPI, live, ready, metrics, page
 
     /// Whether the response contains nothing about the cluster. Such requests need no identity, and any host name will
@@ -57,6 +58,8 @@ package struct APIRoute: Sendable {
     private static let heldLease = "name claim token holder ttl_ms valid_ms_from_request"
     static let leaseKeys = "name capacity holders waiter_count record_version index"
     private static let content = APIParameter("content", .boolean, "include the contents of records")
+    private static let succeeded = APIParameter(
+        "succeeded", .boolean, "with the release of a claim with once_per: record that its work has succeeded")
     private static let recordWrite = [
         APIParameter("Leasehold-Claim", .identifier, "the claim ID that holds the lease; required while it is held"),
         APIParameter(
@@ -64,6 +67,7 @@ package struct APIRoute: Sendable {
             "the version that the record must have, as in ETag. With a claim, * accepts any version"),
         APIParameter("If-None-Match", .pattern(#"^\*$"#), "*: the record must not exist"),
         APIParameter("release", .boolean, "release the claim in the same step"),
+        succeeded,
     ]
     private static let forcedEnd = [
         APIParameter("claim", .identifier, "the claim ID; required if several clients hold the lease"),
@@ -85,6 +89,9 @@ package struct APIRoute: Sendable {
                     "how many holders this claim allows at once; shared for a reader, unlimited for a member (default 1)"
                 ),
                 APIParameter("lock_delay", .duration(), "how long an expired lease stays blocked for others"),
+                APIParameter(
+                    "once_per", .duration(), "refuse with already_done after a success in this period: 1m to 31d"),
+                APIParameter("force", .boolean, "with once_per: run regardless of the period, and do not use it up"),
             ] + value, result: heldLease + " record"),
         APIRoute(
             .post, prefix + "renew", .renew, "Extend a claim by another TTL, or many at once",
@@ -97,7 +104,7 @@ package struct APIRoute: Sendable {
                     "while all claims wait, hold the response this long: at most a third of their TTL, and 20s"),
             ], result: heldLease),
         APIRoute(
-            .post, prefix + "release", .release, "Release a lease, or leave its queue", [name, claim],
+            .post, prefix + "release", .release, "Release a lease, or leave its queue", [name, claim, succeeded],
             result: "name claim released reason"),
         APIRoute(
             .post, prefix + "transfer", .transfer, "Transfer a lease to a client that waits for it",
@@ -157,6 +164,16 @@ package struct APIRoute: Sendable {
             recordWrite + [APIParameter("ttl", .duration(), "delete it after this long without a holder; 0s: never")],
             result: "name version"),
         APIRoute(.delete, prefix + "records/", .deleteRecord, "Delete a record", recordWrite, result: "name version"),
+        APIRoute(
+            .get, prefix + "jobs", .jobs, "List scheduled jobs with their last success and last failure",
+            [
+                APIParameter("prefix", .text, "the beginning of the names"),
+                APIParameter("after", .text, "continue after this name, from next"),
+                APIParameter("limit", .number(1...1_000), "the most jobs to return (default 1000)"),
+            ], result: "jobs next"),
+        APIRoute(
+            .post, prefix + "forget-job", .forgetJob, "Forget a scheduled job, so that it is no longer overdue", [name],
+            result: "name forgotten"),
         APIRoute(
             .get, prefix + "status", .status, "Read the status of all nodes",
             result:

@@ -68,7 +68,8 @@ extension CallChannel {
 
     /// The error for a claim that neither holds its lease nor waits for it.
     func error(for status: ClaimStatus, of claim: ClaimReference) -> HTTPError {
-        HTTPError(
+        if case .ended(_, .alreadyDone(let success)) = status { return httpError(.alreadyDone(success)) }
+        return HTTPError(
             ErrorReport(notExtended: status, claim.id, of: claim.name, describe: context.describe)
                 ?? .ended(.expired, describe: context.describe))
     }

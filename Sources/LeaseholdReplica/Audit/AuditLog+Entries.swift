@@ -65,7 +65,8 @@ extension AuditLog {
         switch outcome {
         case .acquired, .renewed, .released, .cancelled, .updated, .endForced, .transferred, .recordWritten: return
         // Nothing has changed. A repeated command returns the token of an earlier entry.
-        case .rightsUnchanged, .bearerToken(.unknown), .bearerToken(.limitReached): return
+        case .rightsUnchanged, .bearerToken(.unknown), .bearerToken(.limitReached), .jobForgotten(wasKnown: false):
+            return
         case .bearerToken(.created(let id)) where id.rawValue != header.index.rawValue: return
         case .refused(.denied): break
         case .refused: return
@@ -85,6 +86,7 @@ extension AuditLog {
         case .quota(let quota):
             write(change, "set_quota", name: quota.prefix, outcome: quota.maxClaims.map { "\($0)" } ?? "unlimited")
         case .endQuarantine: write(change, "end_quarantine")
+        case .forgetJob(let name): write(change, "forget_job", name: name)
         case .changeRights(.setRules(let rules, _)):
             let replaced = output.replacedRules ?? []
             for rule in replaced where !rules.contains(rule) { write(change, "remove_rule", rule) }

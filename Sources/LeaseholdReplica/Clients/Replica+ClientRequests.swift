@@ -90,7 +90,8 @@ extension Replica {
         }
         switch operation {
         case .command: handleCommand(body, requester, as: principal, now: now)
-        case .get, .list, .token, .history, .queue, .settings, .members, .rights, .bearerTokens, .readIndex, .records:
+        case .get, .list, .token, .history, .queue, .settings, .members, .rights, .bearerTokens, .readIndex, .records,
+            .jobs:
             handleRead(operation ?? .get, body, requester, as: principal, now: now)
         case .checkCaller: handleCallerCheck(body, requester, as: principal, now: now)
         case .status:

@@ -24,7 +24,7 @@ extension Replica {
         case .get:
             guard let request = try? GetRequest(decoding: body) else { return nil }
             return readError(for: principal, name: request.name)
-        case .list:
+        case .list, .jobs:
             guard let request = try? ListRequest(decoding: body) else { return nil }
             return readError(for: principal, name: request.prefix)
         case .token:
@@ -55,7 +55,7 @@ extension Replica {
         case .records(let request):
             return unsafe machine.authorizationError(for: principal, .read, name: Array(request.name.utf8).span.bytes)
         case .get(let name, _), .list(let name, _, _, _), .token(_, let name), .history(let name),
-            .queue(let name):
+            .queue(let name), .jobs(let name, _, _):
             return unsafe machine.authorizationError(for: principal, .read, name: name.span.bytes)
         }
     }

@@ -9,7 +9,7 @@ extension StateMachine {
     func estimatedResponseBytes(_ operation: RequestOperation, _ body: RawSpan, for principal: RawSpan, isAllowed: Bool)
         -> Int
     {
-        if operation == .list { return ReplicaLimits.forwardedPageBytes }
+        if operation == .list || operation == .jobs { return ReplicaLimits.forwardedPageBytes }
         // The estimate decides whether the request is refused. It must not reveal the size of a lease (or whether there
         // is one) to a client that may not read it.
         guard isAllowed else { return ReplicaLimits.forwardedResponseBytes }

@@ -11,6 +11,9 @@ extension Replica {
         page.addGauge("leasehold_leases_held", "Claims that hold a lease.", machine.claimCount - machine.waiterCount)
         page.addGauge("leasehold_claims_waiting", "Claims that wait in a queue.", machine.waiterCount)
         page.addGauge("leasehold_records", "Stored records.", machine.recordCount)
+        page.addGauge(
+            "leasehold_jobs_overdue", "Scheduled jobs without a success for a period and a quarter.",
+            machine.overdueJobCount)
         page.addGauge("leasehold_sessions", "Sessions, which lock keys.", machine.sessionCount)
         page.addGauge("leasehold_idempotency_keys", "Stored requests with a key.", machine.keyedRequestCount)
         output.metrics.value.write(to: &page)

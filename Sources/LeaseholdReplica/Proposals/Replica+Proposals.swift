@@ -262,7 +262,7 @@ extension Replica {
         #endif
         if machine.hasPendingDeadlines { return machine.settings.pulse }
         let idle =
-            machine.hasCompletions || machine.hasExpiringRecords
+            machine.hasJobs || machine.hasExpiringRecords
             ? ReplicaLimits.completionPulseInterval : machine.settings.retention / 4
         return max(machine.settings.pulse, idle)
     }

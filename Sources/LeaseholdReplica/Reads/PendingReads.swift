@@ -15,6 +15,8 @@ enum ReadQuery: Sendable {
     case queue(name: [UInt8])
     /// One record, or a page of them.
     indirect case records(RecordsRequest)
+    /// A page of scheduled jobs.
+    case jobs(prefix: [UInt8], after: [UInt8], limit: Int)
     /// The replicated settings, and the quotas for names that this principal may read.
     case settings(reader: [UInt8])
     case members

@@ -79,10 +79,13 @@ extension Replica {
             let query = ReadQuery.get(
                 name: try checked(request.name), after: request.after)
             return (query, request.stale)
-        case .list:
+        case .list, .jobs:
             guard let request = try? ListRequest(decoding: body) else { throw .malformed }
             guard request.after.byteCount <= Limits.nameBytes else { throw .invalidName }
             let prefix = request.prefix.byteCount > 0 ? try checked(request.prefix) : []
+            if operation == .jobs {
+                return (.jobs(prefix: prefix, after: request.after.copiedBytes, limit: request.limit), false)
+            }
             let query = ReadQuery.list(
                 prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
                 principalsFor: request.wantsPrincipals ? principal.copiedBytes : nil)
@@ -239,6 +242,13 @@ extension Replica {
             frame = responseHeader(for: requester, .records).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
             readRecords(request, isForwarded: isForwarded(requester)).encode(into: &output.bytes)
+        case .jobs(let prefix, let after, let limit):
+            frame = responseHeader(for: requester, .jobs).begin(in: &output.bytes)
+            metadata.encode(into: &output.bytes)
+            let page = unsafe machine.jobPage(
+                prefix: prefix.span.bytes, after: after.span.bytes, limit: limit,
+                maxBytes: ReplicaLimits.forwardedPageBytes)
+            page.encode(into: &output.bytes)
         case .settings(let reader):
             frame = responseHeader(for: requester, .settings).begin(in: &output.bytes)
             let quotas = machine.quotas.filter { use in

@@ -38,7 +38,9 @@ extension ErrorReport {
             self.init("denied", "\(reason); use a certificate from leasehold cert admin")
         case .denied: self.init("denied", "\(reason); an administrator can add a rule with leasehold rights set")
         case .alreadyDone(let completion):
-            self.init("held", "the work was already done by \(completion.holder) under token \(completion.token)")
+            self.init(
+                "already_done", "\(completion.holder) has already done the work in this period; skip this run",
+                details: completion.members)
         case .requestReused: self.init("internal", "the request ID was used before with different content")
         case .versionMismatch(let current):
             self.init(error.code, reason, details: [("version", .decimalString(current))])

@@ -47,13 +47,7 @@ package struct LeaseReport: Hashable, Sendable {
     package var memberJSON: JSON { .array(lease.holders.map { Self.json($0, age: staleness) }) }
 
     private static func json(_ recent: RecentCompletion) -> JSON {
-        .object([
-            ("holder", .string(recent.completion.holder)), ("token", .decimalString(recent.completion.token.rawValue)),
-            ("claim", .decimalString(recent.completion.claimID.rawValue)),
-            ("granted_at_ms", .number(recent.completion.startedAt.rawValue / 1_000_000)),
-            ("ended_at_ms", .number(recent.completion.endedAt.rawValue / 1_000_000)),
-            ("remaining_ms", .number(recent.remaining.milliseconds)),
-        ])
+        .object(recent.completion.members + [("remaining_ms", .number(recent.remaining.milliseconds))])
     }
 
     /// A holder in JSON.

@@ -41,6 +41,8 @@ package import LeaseholdBase
     case records = 19
     /// Asks for a notice when one of some claims leaves its queue: ``FollowClaimsRequest``.
     case followClaims = 20
+    /// Reads scheduled jobs by prefix. Has the body of a ``ListRequest``, whose flags are ignored.
+    case jobs = 21
 
     /// Whether a follower may forward the operation to the leader.
     ///
@@ -48,7 +50,7 @@ package import LeaseholdBase
     package var isForwardable: Bool {
         switch self {
         case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
-            .bearerTokens, .readIndex, .checkCaller, .records:
+            .bearerTokens, .readIndex, .checkCaller, .records, .jobs:
             true
         case .status, .snapshot, .watch, .cancelWatch, .followClaims: false
         }

@@ -50,6 +50,8 @@ package import LeaseholdBase
     case records = 22
     /// A ``FollowedClaims``. A second one may follow, with the same correlation ID.
     case followedClaims = 23
+    /// A ``JobsResponse``.
+    case jobs = 24
 }
 
 /// The header of every response.

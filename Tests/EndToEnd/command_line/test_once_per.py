@@ -7,6 +7,7 @@ import pytest
 
 from harness import processes
 from harness.cluster import Cluster
+from harness.command_line import check_documented
 from harness.timing import wait_for
 
 
@@ -86,3 +87,20 @@ def test_stopped_job_is_no_success_although_it_exits_with_0(line, runs):
     stopped.terminate()
     assert mail(stopped)[0] == 0, "exit status of the stopped job"
     assert line.value(None, "get", "cron/stopped")["last_success"] is None, "last success of the stopped job"
+
+
+def test_jobs_shows_the_last_success_and_failure_until_the_job_is_forgotten(line):
+    assert mail(start(line, "first", "listed/a", "exit 3"))[0] == 3
+    assert "failing" in line.table("jobs", "listed/")
+    assert mail(start(line, "second", "listed/a", "true")) == (0, "")
+    (job,) = check_documented(line, "jobs", "listed/")
+    assert (job["last_failure"]["holder"], job["last_failure"]["reason"]) == ("first", "failed")
+    assert (job["last_success"]["holder"], job["failing"], job["period_ms"]) == ("second", False, 60_000)
+    assert [check_documented(line, "forget-job", "listed/a")["forgotten"] for _ in range(2)] == [True, False]
+    assert line.value(None, "jobs", "listed/") == []
+
+
+def test_force_needs_a_period_of_at_most_31_days(line):
+    for flags, advice in (([], "give its period"), (["--once-per", "32d"], "1m to 31d")):
+        status, _, error = line.run("run", "cron/a", "--force", *flags, "--", "true")
+        assert status == 64 and advice in error, f"result with {flags}: {error}"

@@ -26,6 +26,7 @@ extension ModelRun {
                 .forceEnd(
                     ForcedEnd(claim: reference(), mode: end(), by: random.chance(1, in: 30) ? "" : "ops", note: "n")))
         case 22: random.chance(1, in: 10) ? Command(header(), .quota(quota())) : transfer()
+        case 23 where random.chance(1, in: 6): Command(header(), .forgetJob(name: name()))
         case 19 where random.chance(1, in: 4): rights()
         case 23 where model.logTime < model.quarantineEnd && random.chance(1, in: 2): Command(header(), .endQuarantine)
         default: Command(header(), .acquire(acquire()))
@@ -141,8 +142,9 @@ extension ModelRun {
         // Mostly for the same leases, because clients must request the same work.
         if random.chance(name.utf8.count == 2 ? 4 : 1, in: 5), acquire.capacity == 1 || random.chance(1, in: 40) {
             acquire.oncePer = .seconds(
-                [60, 60, 90, 86_400, random.chance(1, in: 10) ? 59 : 60][random.integer(in: 0...4)])
+                [60, 60, 90, 31 * 86_400, random.chance(1, in: 10) ? 59 : 60][random.integer(in: 0...4)])
         }
+        acquire.isForced = random.chance(1, in: acquire.oncePer == nil ? 100 : 5)
         if random.chance(1, in: 8) { acquire.budget = budget() }
         return acquire
     }
@@ -241,7 +243,8 @@ extension ModelRun {
         case .writeRecord(var write):
             write.flags += 1
             return Command(header, .writeRecord(write))
-        case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights, .changeBearerTokens: return command
+        case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights, .changeBearerTokens, .forgetJob:
+            return command
         }
     }
 }

@@ -48,6 +48,7 @@ struct ModelRun {
         settings.claimsPerPrincipal = random.chance(1, in: 8) ? 1 + random.below(5) : 100
         settings.tenuresPerLease = random.below(5)
         settings.tenures = random.below(12)
+        settings.jobs = [1, 2, 8, 100][Int(seed % 4)]
         first = StateMachine(settings: settings, hashSeed: seed)
         second = StateMachine(settings: settings, hashSeed: ~seed &* 7919)
         model.settings = settings
@@ -124,6 +125,7 @@ struct ModelRun {
 
     private mutating func compareReads(_ machine: StateMachine, _ model: ReferenceModel) {
         if usesRecords { compareRecords(machine, model) }
+        compareJobs(machine, model)
         let prefix = random.chance(1, in: 2) ? "" : ["a", "a/", "b", "a/b", "é"][random.integer(in: 0...4)]
         let expected = model.page(prefix: prefix, after: "", limit: Limits.leasesPerPage).leases
         var found: [LeaseView] = []
@@ -163,6 +165,19 @@ struct ModelRun {
         for view in expected.prefix(2) where machine.lease(named: view.name) != view {
             differences.append("get of \(view.name) differs from list")
         }
+    }
+
+    private mutating func compareJobs(_ machine: StateMachine, _ model: ReferenceModel) {
+        for (prefix, after, limit) in [("", "", 100), ("a", "a", 1)] {
+            let page = machine.jobPage(
+                prefix: Array(prefix.utf8).span.bytes, after: Array(after.utf8).span.bytes, limit: limit, maxBytes: .max
+            )
+            let expected = model.jobPage(prefix: prefix, after: after, limit: limit)
+            if page != expected { differences.append("entry \(index): jobs \(page) instead of \(expected)") }
+        }
+        let overdue = model.jobPage(after: "", limit: 100).jobs.count(where: \.isOverdue)
+        if overdue > 0 { coverage.note("job overdue") }
+        if machine.overdueJobCount != overdue { differences.append("entry \(index): \(overdue) jobs are overdue") }
     }
 
     /// Checks that the copies have not changed, and that changing them does not affect the original.
@@ -226,6 +241,7 @@ extension ModelRun {
         case .endForced: coverage.note("forced end")
         case .transferred: coverage.note("transferred")
         case .quotaChanged: coverage.note("quota")
+        case .jobForgotten: coverage.note("job forgotten")
         case .quarantineEnded: coverage.note("quarantine ended")
         case .rightsChanged, .rightsUnchanged: coverage.note("rights")
         case .bearerToken: coverage.note("bearer token")

@@ -49,7 +49,7 @@ struct LogCoverage {
         "acquired waiting", "duplicate waiting", "duplicate ending", "renewed waiting", "renewed ending",
         "quota", "quota_exceeded", "forced end scheduled", "forced end", "transferred", "event broken",
         "event revoked",
-        "event granted to waiter", "already_done", "quarantine ended",
+        "event granted to waiter", "already_done", "quarantine ended", "job forgotten", "job overdue",
         "rights", "denied", "budget_exceeded", "budget_invalid",
     ]
 

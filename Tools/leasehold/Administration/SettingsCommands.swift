@@ -68,6 +68,7 @@ extension SettingKey {
         case .tenuresPerLease: "past tenures kept for one lease"
         case .tenures: "past tenures kept for all leases"
         case .valueBytes: "total bytes of all values"
+        case .jobs: "remembered scheduled jobs"
         case .automation: "1: members follow --nodes; 0: paused"
         }
     }

@@ -6,6 +6,7 @@ extension CommandGroup {
         CommandGroup("Get started", [.dev, .run, .status]),
         CommandGroup("Hold leases", [.acquire, .renew, .release, .update, .transfer, .cancel]),
         CommandGroup("Read and watch leases", [.get, .list, .watch, .leadObserve, .history, .check]),
+        CommandGroup("Manage scheduled jobs", [.jobs, .forgetJob]),
         CommandGroup(
             "Use services and records",
             [.serviceRegister, .serviceLookup, .recordGet, .recordList, .recordPut, .recordDelete]),

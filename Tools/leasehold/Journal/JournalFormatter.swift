@@ -116,7 +116,7 @@ package enum JournalFormatter {
         case .acquire(let acquire):
             "acquire \(acquire.name) for \(acquire.holder) ttl \(formatDuration(acquire.ttl)) value "
                 + "\(acquire.value.count) bytes"
-                + (acquire.oncePer.map { " once per \(formatDuration($0))" } ?? "")
+                + (acquire.oncePer.map { " once per \(formatDuration($0))\(acquire.isForced ? " forced" : "")" } ?? "")
         case .renew(let items): "renew " + items.map { "\($0.name) claim \($0.claimID)" }.joined(separator: ", ")
         case .release(let claim): "release \(claim.name) claim \(claim.id)"
         case .cancel(let cancel): "cancel \(cancel.name) of \(cancel.target)"
@@ -135,6 +135,7 @@ package enum JournalFormatter {
         case .writeRecord(let write):
             (write.content.map { "write \($0.count) bytes to" } ?? "delete") + " the record of \(write.name)"
                 + (write.version.map { " version \($0)" } ?? "") + " claim \(write.claim)"
+        case .forgetJob(let name): "forget the job \(name)"
         case .endQuarantine: "end the quarantine"
         case .changeRights(.setRules(let rules, _)): "set \(rules.count) rules"
         case .changeRights(.block(let principal)): "block \(principal)"

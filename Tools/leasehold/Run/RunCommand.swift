@@ -15,7 +15,8 @@ extension Subcommand {
                 choices: ["forever"]),
             .value(
                 "once-per", "PERIOD",
-                "run once per PERIOD on one machine: 1m to 24h; others wait, by default for PERIOD"),
+                "run once per PERIOD on one machine: 1m to 31d; others wait, by default for PERIOD"),
+            .boolean("force", "with --once-per: run now, by hand; the next scheduled run is not skipped"),
             .boolean("quiet", "print nothing if another client holds the lease; the exit status is still 75"),
             .boolean("record", "give the command the record of the lease as a file, and save its changes"),
             .value("holder", "LABEL", "a label of the holder, for people (default HOST:PID)"),

@@ -50,12 +50,16 @@ struct RunOptions {
         endpoints = try arguments.endpoints()
         command = arguments.commandLine
         acquire.wantsRecord = arguments.has("record")
+        acquire.isForced = arguments.has("force")
     }
 
     private static func period(_ arguments: Arguments) throws(CommandError) -> Nanoseconds? {
-        guard let text = arguments.text("once-per") else { return nil }
+        guard let text = arguments.text("once-per") else {
+            guard arguments.has("force") else { return nil }
+            throw CommandError(.usage, "--force runs a scheduled job by hand: give its period with --once-per")
+        }
         guard let period = parseDuration(text), Limits.oncePer.contains(period) else {
-            throw CommandError(.usage, "--once-per takes a duration from 1m to 24h, not '\(text)'")
+            throw CommandError(.usage, "--once-per takes a duration from 1m to 31d, not '\(text)'")
         }
         return period
     }

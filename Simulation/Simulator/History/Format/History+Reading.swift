@@ -176,6 +176,7 @@ extension Acquire {
         }
         if fields.has("lockDelay") { lockDelay = try fields.time("lockDelay") }
         if fields.has("oncePer") { oncePer = try fields.time("oncePer") }
+        isForced = fields.has("forced")
         if fields.has("budget") { budget = try BudgetRule(try fields.fields("budget")) }
     }
 }

@@ -136,6 +136,7 @@ extension Acquire {
         }
         if lockDelay != .zero { members.append(field("lockDelay", lockDelay)) }
         if let oncePer { members.append(field("oncePer", oncePer)) }
+        if isForced { members.append(field("forced", true)) }
         if let budget { members.append(("budget", .object(budget.members))) }
         return members
     }
@@ -216,6 +217,7 @@ extension Outcome {
         case .transferred(let claim, let token):
             return [field("is", "transferred"), field("claim", claim.rawValue), field("token", token.rawValue)]
         case .quotaChanged: return [field("is", "quota")]
+        case .jobForgotten: return [field("is", "jobForgotten")]
         case .quarantineEnded(let remaining): return [field("is", "quarantine"), field("remaining", remaining)]
         case .rightsChanged(let version), .rightsUnchanged(let version):
             return [field("is", "rights"), field("version", version)]

@@ -1,7 +1,7 @@
 package import LeaseModel
 package import LeaseholdBase
 
-/// A linearizable read of a token's validity, of past tenures or of a queue.
+/// A linearizable read of a token's validity, of past tenures, of a queue or of scheduled jobs.
 package struct LeaseQuery: Sendable {
     /// The answer to a query.
     package enum Answer: Hashable, Sendable {
@@ -11,7 +11,12 @@ package struct LeaseQuery: Sendable {
         case history([TenureView])
         /// The waiters.
         case queue([QueueView.Waiter])
+        /// The scheduled jobs after the name of the query.
+        case jobs(JobViewPage)
     }
+
+    /// Few, so that some pages are not the last one.
+    static let jobsPerPage = 4
 
     /// The client's number, starting at 1.
     package var client: Int
@@ -79,6 +84,7 @@ extension ReferenceModel {
         case .tokenStatus(_, let token): .tokenStatus(tokenStatus(of: token, query.name), of: token)
         case .history: .history(history(of: query.name))
         case .queue: .queue(queueView(for: query.name))
+        case .jobs: .jobs(jobPage(after: query.name, limit: LeaseQuery.jobsPerPage))
         }
     }
 }

@@ -12,11 +12,8 @@ extension ReferenceModel {
         if let isService = isService(acquire.name), isService != (acquire.capacity == Limits.unlimited) {
             return .refused(.capacityMismatch)
         }
-        if let period = acquire.oncePer, let success = workCompletions.first(where: { $0.name == acquire.name }),
-            success.satisfies(period, from: logTime)
-        {
-            return .refused(.alreadyDone(success.completion))
-        }
+        let schedule = acquire.oncePer.map { Schedule(period: $0, from: logTime, isForced: acquire.isForced) }
+        if let success = success(of: acquire.name, satisfying: schedule) { return .refused(.alreadyDone(success)) }
         if let budget = acquire.budget, let member = budget.member, !isMember(member, of: budget.service) {
             return .refused(.claimUnknown)
         }
@@ -35,7 +32,7 @@ extension ReferenceModel {
         var claim = Claim(
             id: id, name: acquire.name, holder: acquire.holder, ttl: acquire.ttl, deadline: logTime + acquire.ttl,
             value: acquire.value, principal: header.principal, request: header.request, capacity: acquire.capacity,
-            lockDelay: acquire.lockDelay, budget: acquire.budget, oncePer: acquire.oncePer.map { ($0, logTime) })
+            lockDelay: acquire.lockDelay, budget: acquire.budget, oncePer: schedule)
         if case .upTo(let time) = acquire.wait { claim.waitDeadline = logTime + time }
         claims.append(claim)
         if holds { grant(id) } else { recordEvent(.queued, claim) }
@@ -70,7 +67,11 @@ extension ReferenceModel {
             return .malformed
         }
         if let period = acquire.oncePer {
-            guard period >= .seconds(60), period <= .seconds(86_400), acquire.capacity == 1 else { return .malformed }
+            guard period >= .seconds(60), period <= .seconds(31 * 86_400), acquire.capacity == 1 else {
+                return .malformed
+            }
+        } else if acquire.isForced {
+            return .malformed
         }
         return acquire.budget.flatMap { validationError(of: $0, for: acquire.name) }
     }
@@ -177,21 +178,14 @@ extension ReferenceModel {
     mutating func complete(_ claim: ClaimReference, _ header: RequestHeader) -> Outcome {
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: claim.id)
-        guard let offset = activeClaimIndex(claim.id, claim.name, header.principal), let grant = claims[offset].grant,
-            let asked = claims[offset].oncePer, claim.id > restoredThrough, !hasLostRight(claims[offset])
+        guard let offset = activeClaimIndex(claim.id, claim.name, header.principal), claims[offset].grant != nil,
+            claims[offset].oncePer != nil, claim.id > restoredThrough, !hasLostRight(claims[offset])
         else { return release(claim, header) }
         let former = claims[offset]
-        let success = WorkCompletion(
-            name: former.name, requestedAt: asked.from, period: asked.period,
-            completion: Completion(
-                claimID: former.id, token: grant.token, holder: former.holder, startedAt: grant.wallTime,
-                endedAt: wallTime))
-        workCompletions.removeAll { $0.name == former.name }
-        workCompletions.append(success)
         endClaim(former, .released, note: .succeeded, freesSlot: true)
         for waiter in queue(for: former.name) {
-            guard let asked = waiter.oncePer, success.satisfies(asked.period, from: asked.from) else { continue }
-            endClaim(waiter, .cancelled, note: .alreadyDone(success.completion))
+            guard let success = success(of: former.name, satisfying: waiter.oncePer) else { continue }
+            endClaim(waiter, .cancelled, note: .alreadyDone(success))
         }
         grantNextWaiter(of: former.name)
         return .released(claim: claim.id, .released)

@@ -108,6 +108,7 @@ extension ReferenceModel {
                 logTimes: grant.at..<min(claim.deadline, logTime),
                 grantedAt: grant.wallTime, endedAt: wallTime, reason: reason, note: note,
                 principal: claim.principal), of: claim.name)
+        recordRun(of: claim, reason, hasSucceeded: note == .succeeded)
         if !records.isEmpty { updateRecords(afterEndOf: claim, reason) }
         let isInvoluntary = [.expired, .revoked, .broken, .restored].contains(reason) && !freesSlot
         let from = min(claim.deadline, logTime)

@@ -40,6 +40,7 @@ extension ReferenceModel {
             return isUnknown ? need(.manage, "") : need(.manage, end.claim)
         case .writeRecord(let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil
         case .quota(let quota): return need(.manage, quota.prefix)
+        case .forgetJob(let name): return need(.manage, name)
         case .settings, .endQuarantine, .changeBearerTokens: return need(.administer, "")
         case .changeRights:
             let isAdministrator = who.hasPrefix("admin/") && !rights.blocked.contains(who)

@@ -26,7 +26,7 @@ struct ReferenceModel {
         /// The drain budget that the claim needs.
         var budget: BudgetRule?
         /// The period in which the work must succeed once, and the time of the request.
-        var oncePer: (period: Nanoseconds, from: LogTime)?
+        var oncePer: Schedule?
         /// When the claim stops waiting, or nil.
         var waitDeadline: LogTime?
         /// The start of the tenure, or nil while it waits.
@@ -46,22 +46,6 @@ struct ReferenceModel {
     struct ScheduledEnd {
         var reason: EndReason
         var note: EndNote
-    }
-
-    /// The last successful work under a lease.
-    struct WorkCompletion {
-        var name: String
-        /// When the holder had requested the lease.
-        var requestedAt: LogTime
-        var period: Nanoseconds
-        /// The completion as reported to clients.
-        var completion: Completion
-
-        /// Whether it satisfies a request for work once per period. The shorter of the two periods counts, reduced to
-        /// three quarters.
-        func satisfies(_ period: Nanoseconds, from time: LogTime) -> Bool {
-            time - requestedAt < min(period, self.period) * 3 / 4
-        }
     }
 
     /// A slot that stays blocked after an involuntary end.
@@ -140,8 +124,8 @@ struct ReferenceModel {
     var claims: [Claim] = []
     /// Slots blocked by lock-delays.
     var lockDelays: [LockDelay] = []
-    /// The last completion of each lease with work once per period.
-    var workCompletions: [WorkCompletion] = []
+    /// Scheduled jobs. Their order never matters.
+    var jobs: [Job] = []
     /// Past tenures in the order in which they were recorded.
     var pastTenures: [(name: String, tenure: TenureView)] = []
     /// Records by name. Their order never matters.
@@ -236,6 +220,7 @@ struct ReferenceModel {
         case .forceEnd(let forcedEnd): return forceEnd(forcedEnd, header)
         case .transfer(let request): return transfer(request, header)
         case .quota(let quota): return change(quota)
+        case .forgetJob(let name): return forgetJob(name)
         }
     }
 
@@ -311,7 +296,7 @@ struct ReferenceModel {
     /// Turns the state into that of a cluster that was restored from a backup. Its log starts after `base`.
     mutating func restore(from base: LogIndex, quarantine: Nanoseconds) {
         for claim in claims where claim.grant == nil { endClaim(claim, .restored) }
-        workCompletions = []
+        for position in jobs.indices { jobs[position].requestedAt = nil }
         index = base
         restoredThrough = ClaimID(base.rawValue)
         quarantineEnd = quarantine == .zero ? .zero : logTime + quarantine
@@ -403,7 +388,7 @@ extension Command {
         switch operation {
         case .release, .complete, .cancel, .forceEnd: true
         case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens, .writeRecord:
+            .changeBearerTokens, .writeRecord, .forgetJob:
             false
         }
     }

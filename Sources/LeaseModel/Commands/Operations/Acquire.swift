@@ -45,6 +45,9 @@ package struct Acquire: Hashable, Sendable {
     /// enough, the acquire is refused with ``LeaseError/alreadyDone(_:)``, immediately or while it waits. Requires
     /// capacity 1.
     package var oncePer: Nanoseconds?
+    /// Whether the work runs although it has succeeded in this period. Its success then satisfies no other acquire.
+    /// Requires ``oncePer``.
+    package var isForced = false
     /// Whether a grant is answered with the record of the lease (``GrantedRecord``).
     package var wantsRecord = false
 
@@ -80,9 +83,12 @@ package struct AcquireView: ~Escapable {
     package let service: RawSpan
     /// Zero without a period.
     package var oncePer = Nanoseconds.zero
+    package var isForced = false
 
     /// The bit of the options that announces a period.
     fileprivate static var hasPeriod: UInt8 { 0x80 }
+    /// The bit of the options for ``Acquire/isForced``.
+    fileprivate static var forced: UInt8 { 0x20 }
 
     @_lifetime(copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
@@ -96,7 +102,8 @@ package struct AcquireView: ~Escapable {
         name = try reader.slice(nameBytes)
         holder = try reader.slice(holderBytes)
         value = try reader.slice(valueBytes)
-        let budgetKind = options & ~Self.hasPeriod
+        isForced = options & Self.forced != 0
+        let budgetKind = options & ~(Self.hasPeriod | Self.forced)
         if budgetKind > 0 { budget = try PackedBudgetRule(budgetKind, &reader) }
         service = try reader.slice(budgetKind > 0 ? Int(try reader.uint16()) : 0)
         guard options & Self.hasPeriod != 0 else { return }
@@ -124,6 +131,7 @@ package struct AcquireView: ~Escapable {
         if let error = settings.error(forTTL: ttl) { return error }
         guard capacity > 0, lockDelay <= Limits.ttl.upperBound else { return .malformed }
         guard oncePer == .zero || Limits.oncePer.contains(oncePer) && capacity == 1 else { return .malformed }
+        if isForced, oncePer == .zero { return .malformed }
         guard let budget else { return nil }
         // A lease that depends on its own members could never be granted.
         guard budget.isValid, !service.hasSameBytes(as: name) else { return .budgetInvalid }
@@ -133,7 +141,7 @@ package struct AcquireView: ~Escapable {
 
 /// Layout: TTL 8, wait 8, lock-delay 8, capacity 4, options 1, name length 2, holder length 2, value length 4, name,
 /// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 128 with a period. A budget adds amount 4,
-/// member 8, service length 2, service. A period adds 8 bytes, which are not zero.
+/// member 8, service length 2, service. A period adds 8 bytes, which are not zero. A forced run adds 32 to the options.
 extension Acquire {
     init(_ view: borrowing AcquireView, wantsRecord: Bool) {
         self.init(
@@ -142,6 +150,7 @@ extension Acquire {
             budget: view.budget.map { BudgetRule($0, of: Text.string(view.service)) },
             oncePer: view.oncePer > .zero ? view.oncePer : nil)
         self.wantsRecord = wantsRecord
+        isForced = view.isForced
     }
 
     func encode(into bytes: inout [UInt8]) {
@@ -151,7 +160,8 @@ extension Acquire {
         bytes.append(duration: lockDelay)
         bytes.append(uint32: capacity)
         let terms = budget.map { PackedBudgetRule($0) }
-        bytes.append((terms?.kind.rawValue ?? 0) | (oncePer == nil ? 0 : AcquireView.hasPeriod))
+        let schedule = (oncePer == nil ? 0 : AcquireView.hasPeriod) | (isForced ? AcquireView.forced : 0)
+        bytes.append((terms?.kind.rawValue ?? 0) | schedule)
         bytes.append(uint16: UInt16(clamping: name.utf8.count))
         bytes.append(uint16: UInt16(clamping: holder.utf8.count))
         bytes.append(uint32: UInt32(value.count))

@@ -1,0 +1,75 @@
+internal import LeaseModel
+internal import LeaseholdBase
+
+/// The scheduled jobs as of a snapshot.
+struct JobCapture: Sendable {
+    private let store: JobStore
+    /// The name of the last job that was written.
+    private var lastName: [UInt8] = []
+
+    init(_ store: JobStore) { self.store = store }
+
+    /// Writes jobs until the limit of this turn is reached. Returns whether all are written.
+    mutating func write(into chunks: inout SnapshotChunkWriter) -> Bool {
+        let (store, after) = (store, lastName)
+        var isDone = true
+        unsafe store.visit(prefix: RawSpan(), after: after.span.bytes) { job in
+            isDone = !chunks.hasReachedTurnLimit
+            guard isDone else { return false }
+            let item = job.snapshotItem
+            unsafe chunks.add(item.span.bytes, to: .tenures)
+            lastName = job.name
+            return true
+        }
+        return isDone
+    }
+}
+
+extension Job {
+    fileprivate var snapshotItem: [UInt8] {
+        var bytes: [UInt8] = []
+        let start = SnapshotFormat.beginItem(.job, in: &bytes)
+        bytes.append(uint64: UInt64(bitPattern: period.rawValue))
+        bytes.append(uint64: (periodStart ?? .never).rawValue)
+        bytes.append(uint64: awaitedSince.rawValue)
+        unsafe bytes.append(shortBytes: name.span.bytes)
+        unsafe bytes.append(shortBytes: owner.span.bytes)
+        lastSuccess.encode(into: &bytes)
+        lastFailure.encode(into: &bytes)
+        SnapshotFormat.endItem(start, in: &bytes)
+        return bytes
+    }
+}
+
+extension SnapshotLoader {
+    mutating func readJob(_ body: inout ByteReader) throws {
+        let period = Nanoseconds(Int64(clamping: try body.uint64()))
+        let (periodStart, awaitedSince) = (LogTime(try body.uint64()), LogTime(try body.uint64()))
+        let name = try body.slice(Int(try body.uint16()))
+        let owner = try body.slice(Int(try body.uint16()))
+        let job = Job(
+            name: name.array, owner: owner.array, period: period,
+            periodStart: periodStart == .never ? nil : periodStart, awaitedSince: awaitedSince,
+            lastSuccess: try JobRun?(decoding: &body), lastFailure: try JobRun?(decoding: &body))
+        guard name.leaseNameError == nil, machine.jobStore.job(named: name) == nil,
+            owner.byteCount <= Limits.principalBytes, owner.isPrintableText,
+            SettingKey.jobs.range.contains(UInt64(machine.jobStore.count + 1))
+        else { throw SnapshotItemError("job exceeds a limit") }
+        guard Limits.oncePer.contains(period), awaitedSince <= machine.logTime,
+            job.periodStart == nil || periodStart <= awaitedSince && job.lastSuccess != nil
+        else { throw SnapshotItemError("invalid period or time of a job") }
+        let runs = [job.lastSuccess, job.lastFailure].compactMap { $0?.tenure }
+        guard !runs.isEmpty, runs.allSatisfy({ isValid(run: $0) }) else {
+            throw SnapshotItemError("invalid run of a job")
+        }
+        machine.jobStore.store(job)
+    }
+
+    private func isValid(run: Completion) -> Bool {
+        let holder = Array(run.holder.utf8)
+        guard canHaveIssued(run.token, to: run.claimID), (1...Limits.holderBytes).contains(holder.count) else {
+            return false
+        }
+        return unsafe holder.span.bytes.isPrintableText
+    }
+}

@@ -1,0 +1,230 @@
+internal import LeaseModel
+internal import LeaseholdBase
+
+/// What the cluster remembers about the work under a lease that is needed once per period. It outlives the lease.
+struct Job: Sendable {
+    /// The name of the lease, in UTF-8.
+    let name: [UInt8]
+    /// The principal of the first run. The job counts against its share.
+    let owner: [UInt8]
+    /// See ``JobView/period``.
+    var period: Nanoseconds
+    /// When the last success that was not forced had requested the lease. The period counts from here, so that neither
+    /// a long run nor a failover to another machine delays the next run. Nil without such a success, and after a
+    /// restore.
+    var periodStart: LogTime?
+    /// When the last success ended. Without a success, when the first failure ended.
+    var awaitedSince: LogTime
+    var lastSuccess: JobRun?
+    var lastFailure: JobRun?
+
+    /// From this time on, the job satisfies no acquire.
+    var doneUntil: LogTime { periodStart.map { $0 + Self.coveredTime(ofPeriod: period) } ?? .zero }
+
+    /// The additional quarter of the period is for runs that start late, or take longer than the previous one.
+    var overdueAt: LogTime { awaitedSince + period / 4 * 5 }
+
+    /// From this time on, a new job may take the place of this one.
+    var evictableAt: LogTime { max(doneUntil, awaitedSince) }
+
+    /// Returns the success that satisfies an acquire made at `time` with this period, or nil. The shorter of the two
+    /// periods counts, because repeating work is better than skipping it.
+    func success(satisfyingRequestAt time: LogTime, oncePer period: Nanoseconds) -> Completion? {
+        guard let periodStart, time < periodStart + Self.coveredTime(ofPeriod: min(period, self.period)) else {
+            return nil
+        }
+        return lastSuccess?.tenure
+    }
+
+    /// Three quarters of the period. With the full period, the next scheduled run would be skipped on a machine whose
+    /// clock is ahead.
+    private static func coveredTime(ofPeriod period: Nanoseconds) -> Nanoseconds { period / 4 * 3 }
+
+    fileprivate var digest: UInt128 {
+        var hash = StateHash(.job)
+        unsafe hash.add(name.span.bytes)
+        unsafe hash.add(owner.span.bytes)
+        hash.add(UInt64(bitPattern: period.rawValue))
+        hash.add((periodStart ?? .never).rawValue)
+        hash.add(awaitedSince.rawValue)
+        for run in [lastSuccess, lastFailure] {
+            hash.add(UInt64(run?.reason.rawValue ?? 0))
+            guard let run else { continue }
+            hash.add(run.isForced ? 1 : 0)
+            hash.add(run.tenure.claimID.rawValue)
+            hash.add(run.tenure.token.rawValue)
+            unsafe hash.add(Array(run.tenure.holder.utf8).span.bytes)
+        }
+        return hash.value
+    }
+}
+
+/// All scheduled jobs, with indexes by name, by the time at which they are overdue, and in the order of eviction.
+///
+/// A copy shares its memory with the original. The first change after a copy takes O(jobs) for the references.
+struct JobStore: Sendable {
+    private var jobs: [Job?] = []
+    private var freeSlots: [JobSlot] = []
+    private var byName = JobOrder { $0.name }
+    private var byEviction = JobOrder { $0.evictionKey }
+    /// A principal has no control characters, so the zero ends it.
+    private var byOwnerAndEviction = JobOrder { $0.owner + [0] + $0.evictionKey }
+    private var byOverdueTime = TimeIndex<Job>()
+    /// The number of jobs of each principal.
+    private(set) var principalUsage: PrincipalUsage
+    /// The sum of the hashes of all jobs.
+    private(set) var digest: UInt128 = 0
+
+    init(hash: SeededHash) { principalUsage = PrincipalUsage(hash: hash) }
+
+    var count: Int { byName.count }
+
+    // MARK: Lookups
+
+    /// - Complexity: O(log jobs).
+    func job(named name: RawSpan) -> Job? { byName.slot(withKey: name, in: jobs).flatMap { jobs[$0.index] } }
+
+    /// Calls the closure for the jobs whose names begin with `prefix` and come after `after`, in byte order, until it
+    /// returns false.
+    func visit(prefix: RawSpan, after: RawSpan = RawSpan(), _ body: (Job) -> Bool) {
+        let startsAfter = after.byteCount > 0 && !after.precedes(prefix)
+        byName.visit(from: startsAfter ? after : prefix, strictly: startsAfter, in: jobs) { job in
+            unsafe job.name.span.bytes.hasPrefix(prefix) && body(job)
+        }
+    }
+
+    /// The job with the earliest ``Job/evictableAt``, and among those with the first name.
+    /// - Parameter owner: A principal that has jobs, or nil for the jobs of all.
+    /// - Complexity: O(log jobs).
+    func firstToEvict(of owner: [UInt8]?) -> Job? {
+        var first: Job?
+        let (order, start) = owner.map { (byOwnerAndEviction, $0 + [0]) } ?? (byEviction, [])
+        unsafe order.visit(from: start.span.bytes, strictly: false, in: jobs) { job in
+            first = job
+            return false
+        }
+        return first
+    }
+
+    /// - Complexity: O(overdue jobs).
+    func overdueCount(at time: LogTime) -> Int {
+        var count = 0
+        byOverdueTime.visit(through: time.rawValue) { _ in
+            count += 1
+            return true
+        }
+        return count
+    }
+
+    // MARK: Changes
+
+    /// Adds a job, or replaces the one with the same name.
+    mutating func store(_ job: Job) {
+        unsafe remove(named: job.name.span.bytes)
+        if freeSlots.isEmpty {
+            freeSlots.append(JobSlot(UInt32(jobs.count)))
+            jobs.append(nil)
+        }
+        let slot = freeSlots.removeLast()
+        jobs[slot.index] = job
+        byName.insert(job, at: slot, in: jobs)
+        byEviction.insert(job, at: slot, in: jobs)
+        byOwnerAndEviction.insert(job, at: slot, in: jobs)
+        // This index is only counted, so the order of equal times does not matter.
+        byOverdueTime.insert(slot, key: job.overdueAt.rawValue, tie: 0)
+        unsafe principalUsage.add(count: 1, for: job.owner.span.bytes)
+        digest &+= job.digest
+    }
+
+    /// Removes the job with a name. Returns whether there was one.
+    @discardableResult mutating func remove(named name: RawSpan) -> Bool {
+        guard let slot = byName.slot(withKey: name, in: jobs), let job = jobs[slot.index].take() else { return false }
+        freeSlots.append(slot)
+        byName.remove(job, at: slot)
+        byEviction.remove(job, at: slot)
+        byOwnerAndEviction.remove(job, at: slot)
+        byOverdueTime.remove(slot)
+        unsafe principalUsage.add(count: -1, for: job.owner.span.bytes)
+        digest &-= job.digest
+        return true
+    }
+
+    /// Lets every job run again. Its last success and failure stay.
+    /// - Complexity: O(jobs × log jobs).
+    mutating func endPeriods() {
+        for case var job? in jobs where job.periodStart != nil {
+            job.periodStart = nil
+            store(job)
+        }
+    }
+
+    /// Returns a description of each violated invariant.
+    func violations() -> [String] {
+        var violations = byOverdueTime.violations()
+        var (sum, stored): (UInt128, Int) = (0, 0)
+        for case (let index, let job?) in jobs.enumerated() {
+            let slot = JobSlot(UInt32(index))
+            (sum, stored) = (sum &+ job.digest, stored + 1)
+            let isIndexed = [byName, byEviction, byOwnerAndEviction].allSatisfy { order in
+                unsafe order.slot(withKey: order.key(job).span.bytes, in: jobs) == slot
+            }
+            if !isIndexed || byOverdueTime.entry(of: slot)?.key != job.overdueAt.rawValue {
+                violations.append("the job in slot \(slot) is missing in an index")
+            }
+        }
+        let counts = [byName.count, byEviction.count, byOwnerAndEviction.count, byOverdueTime.count]
+        if counts.contains(where: { $0 != stored }) { violations.append("\(stored) jobs have \(counts) index entries") }
+        if sum != digest { violations.append("the digest of the jobs is wrong") }
+        return violations
+    }
+}
+
+extension Job {
+    /// Sorts by ``evictableAt``, and then by name.
+    fileprivate var evictionKey: [UInt8] {
+        var key: [UInt8] = []
+        key.reserveCapacity(8 + name.count)
+        key.append(uint64: evictableAt.rawValue.byteSwapped)
+        return key + name
+    }
+}
+
+/// The slots of jobs in the byte order of a key that is unique for each job. The keys are computed, not stored.
+private struct JobOrder: Sendable {
+    let key: @Sendable (Job) -> [UInt8]
+    private var index = NameIndex<Job>()
+
+    init(key: @escaping @Sendable (Job) -> [UInt8]) { self.key = key }
+
+    var count: Int { index.count }
+
+    func slot(withKey key: RawSpan, in jobs: [Job?]) -> JobSlot? {
+        guard let slot = index.closest(to: key) else { return nil }
+        return difference(between: key, and: slot, in: jobs) == nil ? slot : nil
+    }
+
+    func visit(from start: RawSpan, strictly: Bool, in jobs: [Job?], _ body: (Job) -> Bool) {
+        let difference = index.closest(to: start).flatMap { self.difference(between: start, and: $0, in: jobs) }
+        var cursor = index.cursor(from: start, strictly: strictly, difference: difference)
+        while let slot = index.next(&cursor), let job = jobs[slot.index], body(job) {}
+    }
+
+    mutating func insert(_ job: Job, at slot: JobSlot, in jobs: [Job?]) {
+        let bytes = key(job)
+        let key = unsafe bytes.span.bytes
+        let path = index.path(to: key)
+        let difference = path.slot.flatMap { self.difference(between: key, and: JobSlot($0), in: jobs) }
+        index.insert(slot, key: key, difference: difference, at: path)
+    }
+
+    mutating func remove(_ job: Job, at slot: JobSlot) {
+        let bytes = key(job)
+        unsafe index.remove(slot, key: bytes.span.bytes)
+    }
+
+    private func difference(between other: RawSpan, and slot: JobSlot, in jobs: [Job?]) -> CriticalBit? {
+        guard let job = jobs[slot.index] else { preconditionFailure("an indexed slot is in use") }
+        let bytes = key(job)
+        return unsafe CriticalBit(between: other, and: bytes.span.bytes)
+    }
+}

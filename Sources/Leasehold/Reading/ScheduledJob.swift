@@ -1,0 +1,115 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdWire
+
+/// Work that runs once per period, with its last success and its last failure.
+///
+/// The cluster knows a job from the end of its first run, until ``LeaseAdministrator/forgetJob(_:timeout:)``.
+public struct ScheduledJob: Hashable, Sendable {
+    /// One run of a job.
+    public struct Run: Hashable, Sendable {
+        /// The label of the client that ran the job.
+        public let holder: String
+        /// The fencing token of the run.
+        public let token: Lease.Token
+        /// When the lease was granted.
+        public let grantedAt: WallClockTime
+        /// When the cluster recorded the end of the run.
+        public let endedAt: WallClockTime
+        /// Why the tenure ended. In a failure, `released` means that the body threw or the command failed.
+        public let reason: TenureEndReason
+        /// Whether the run was forced, and so did not use up the period.
+        public let isForced: Bool
+
+        init(_ run: JobRun) {
+            holder = run.tenure.holder
+            token = Lease.Token(run.tenure.token)
+            grantedAt = WallClockTime(run.tenure.startedAt)
+            endedAt = WallClockTime(run.tenure.endedAt)
+            reason = TenureEndReason(LossReason(run.reason, nil))
+            isForced = run.isForced
+        }
+    }
+
+    /// The name of the job's lease.
+    public let name: String
+    /// The period of the last success that was not forced. Before that, the period of the first run.
+    public let period: Duration
+    /// The last run that succeeded.
+    public let lastSuccess: Run?
+    /// The last run that failed or lost its lease. It stays after a later success.
+    public let lastFailure: Run?
+    /// Whether the last run has failed.
+    public let isFailing: Bool
+    /// Whether a period and a quarter have passed since the last success. Without a success, the time counts from the
+    /// first failure.
+    public let isOverdue: Bool
+    /// How much longer runs are skipped because of a success. Zero if the job can run.
+    public let doneFor: Duration
+
+    init(_ job: JobView) {
+        (name, period, doneFor) = (job.name, Duration(job.period), Duration(job.doneFor))
+        (lastSuccess, lastFailure) = (job.lastSuccess.map(Run.init), job.lastFailure.map(Run.init))
+        (isFailing, isOverdue) = (job.isFailing, job.isOverdue)
+    }
+}
+
+/// A page of scheduled jobs, in the byte order of their names.
+public struct JobPage: Hashable, Sendable {
+    /// The jobs.
+    public let jobs: [ScheduledJob]
+    /// Whether there are more jobs after the last of this page.
+    public let hasMore: Bool
+}
+
+extension LeaseClient {
+    /// Reads a page of the scheduled jobs whose names begin with a prefix.
+    ///
+    /// ```swift
+    /// let overdue = try await client.jobs(prefix: "reports/").jobs.filter(\.isOverdue)
+    /// ```
+    /// - Parameters:
+    ///   - prefix: The beginning of the names, or an empty string for all jobs.
+    ///   - after: The page begins after this name.
+    ///   - limit: The most jobs in the page, at most 1,000. A page also ends at about 64 KiB.
+    ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
+    public func jobs(
+        prefix: String = "", after: String = "", limit: Int = 1_000, timeout: Duration? = nil
+    ) async throws -> JobPage {
+        let request = CoreRequest<JobViewPage>(.jobs) { core, timeout, now throws(SubmissionError) in
+            try core.listJobs(
+                prefix: prefix, after: after, limit: min(max(limit, 1), 1_000), timeout: timeout, now: now)
+        } answer: {
+            if case .jobs(let response) = $0 { response.page } else { nil }
+        }
+        let page = try await thread.call(request, timeout: timeout)
+        return JobPage(jobs: page.jobs.map(ScheduledJob.init), hasMore: page.hasMore)
+    }
+}
+
+extension LeaseAdministrator {
+    /// Forgets a scheduled job that was retired, so that it is no longer overdue.
+    ///
+    /// A job that is still scheduled runs at its next request, even within the period of its last success.
+    /// - Parameters:
+    ///   - name: The name of the job's lease.
+    ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
+    /// - Returns: Whether the cluster knew the job.
+    @discardableResult
+    public func forgetJob(_ name: String, timeout: Duration? = nil) async throws -> Bool {
+        let request = CoreRequest<Bool>(.forgetJob) { core, timeout, now throws(SubmissionError) in
+            try core.submit(.forgetJob(name: name), timeout: timeout, now: now)
+        } answer: {
+            if case .outcome(.jobForgotten(let wasKnown)) = $0 { wasKnown } else { nil }
+        }
+        return try await client.thread.call(request, timeout: timeout)
+    }
+}
+
+extension LeaseClient.Event.Request {
+    /// Scheduled jobs were read.
+    public static let jobs = Self("jobs")
+    /// An administrator has asked to forget a scheduled job.
+    public static let forgetJob = Self("forget_job")
+}

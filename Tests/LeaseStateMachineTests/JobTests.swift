@@ -1,0 +1,163 @@
+import LeaseModel
+import LeaseStateMachine
+import LeaseholdBase
+import Testing
+
+/// Forced runs, and what the cluster remembers about scheduled jobs.
+struct JobTests {
+    private static let hour = Nanoseconds.seconds(3_600)
+    private var log = TestLog()
+
+    private var jobs: [JobView] {
+        log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 1_000, maxBytes: .max).jobs
+    }
+
+    @discardableResult private mutating func apply(_ operation: Command.Operation, as principal: String = "")
+        -> Outcome?
+    {
+        var header = log.header()
+        header.principal = principal
+        return log.apply(Command(header, operation))
+    }
+
+    /// Acquires the lease of a job, and returns the claim. Nil if the acquire is refused.
+    @discardableResult private mutating func start(
+        _ name: String, isForced: Bool = false, period: Nanoseconds = hour, as principal: String = ""
+    ) -> ClaimReference? {
+        var acquire = Acquire(
+            name: name, holder: "h\(log.index + 1)", ttl: .seconds(10), wait: .forever, oncePer: period)
+        acquire.isForced = isForced
+        guard case .acquired(let claim, _) = apply(.acquire(acquire), as: principal) else { return nil }
+        return ClaimReference(id: claim, name: name)
+    }
+
+    /// Runs a job with success. Returns false if the run is skipped.
+    @discardableResult private mutating func run(
+        _ name: String, isForced: Bool = false, period: Nanoseconds = hour, as principal: String = ""
+    ) -> Bool {
+        guard let claim = start(name, isForced: isForced, period: period, as: principal) else { return false }
+        return apply(.complete(claim), as: principal) == .released(claim: claim.id, .released)
+    }
+
+    private mutating func limitJobs(to limit: UInt64) {
+        var settings = Settings.initial
+        settings.jobs = limit
+        log = TestLog(settings: settings)
+    }
+
+    @Test mutating func forcedRunNeitherObeysNorUsesThePeriod() {
+        let runs = [run("a", isForced: true), run("a"), run("a")]
+        #expect(runs == [true, true, false])
+        log.pulse(after: .seconds(2_000))
+        let hasRun = run("a", isForced: true, period: .seconds(86_400))
+        #expect(hasRun && jobs[0].lastSuccess?.isForced == true)
+        #expect(jobs[0].doneFor == .seconds(700) && jobs[0].period == Self.hour)
+        #expect(jobs[0].overdueIn == .seconds(4_500) && log.violations == [])
+    }
+
+    @Test mutating func forcedRunWaitsForTheLeaseAndSatisfiesNoWaiter() throws {
+        start("a", isForced: true)
+        start("a")
+        start("a", isForced: true)
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        log.complete(1, 1)
+        #expect(log.events == ["released a 1", "granted a 2"])
+        log.complete(2, 1)
+        #expect(log.events == ["released a 2", "granted a 3"] && log.violations == [])
+    }
+
+    @Test mutating func forcedRunNeedsAPeriod() {
+        var acquire = Acquire(name: "a", holder: "h", ttl: .seconds(10))
+        acquire.isForced = true
+        let outcome = apply(.acquire(acquire))
+        #expect(outcome == .refused(.malformed))
+    }
+
+    @Test mutating func holderThatEndsWithoutASuccessIsAFailure() {
+        for name in ["expired", "released", "revoked"] { start(name) }
+        log.release(2)
+        log.forceEnd(3, .revokedNow)
+        log.pulse(after: .seconds(10))
+        #expect(jobs.map(\.lastFailure?.reason) == [.expired, .released, .revoked])
+        #expect(jobs.map(\.lastFailure?.tenure.holder) == ["h1", "h2", "h3"])
+        #expect(jobs.map(\.isFailing) == [true, true, true])
+        run("expired")
+        #expect(jobs[0].lastFailure?.reason == .expired && !jobs[0].isFailing && log.violations == [])
+    }
+
+    @Test mutating func waitersUnusedGrantsAndTransfersAreNoFailures() {
+        for _ in 1...4 { start("a") }
+        log.release(4)
+        log.transfer(1, to: 2, 1)
+        log.acquireWithOptions("a", 2, wait: .upTo(.seconds(1)), oncePer: Self.hour)
+        log.pulse(after: .seconds(1))
+        for sequence in [3, 2] as [UInt64] { apply(.cancel(Cancel(target: .of(1, sequence), name: "a"))) }
+        #expect(log.machine.leaseCount == 0 && jobs == [] && log.violations == [])
+    }
+
+    @Test mutating func jobIsOverdueAfterAPeriodAndAQuarterUntilItSucceedsOrIsForgotten() {
+        for name in ["a", "b"] { run(name, period: .seconds(28 * 86_400)) }
+        log.pulse(after: .seconds(35 * 86_400) - Nanoseconds(1))
+        #expect(log.machine.overdueJobCount == 0)
+        log.pulse(after: Nanoseconds(1))
+        start("a")
+        log.release(log.index)
+        #expect(log.machine.overdueJobCount == 2 && jobs.map(\.isOverdue) == [true, true])
+        #expect(jobs.map(\.lastSuccess?.tenure.holder) == ["h1", "h3"])
+        run("a", isForced: true)
+        #expect(log.machine.overdueJobCount == 1)
+        let outcomes = [apply(.forgetJob(name: "b")), apply(.forgetJob(name: "b"))]
+        #expect(outcomes == [.jobForgotten(wasKnown: true), .jobForgotten(wasKnown: false)])
+        #expect(log.machine.overdueJobCount == 0 && jobs.map(\.name) == ["a"] && log.violations == [])
+    }
+
+    @Test mutating func newJobEvictsOnlyAJobThatCanRunAgain() {
+        limitJobs(to: 3)
+        run("a")
+        run("b", period: .seconds(120))
+        run("c", period: .seconds(60))
+        let runs = [run("d"), run("d"), run("c", period: .seconds(60))]
+        #expect(runs == [true, true, false] && jobs.map(\.name) == ["a", "b", "c"])
+        log.pulse(after: .seconds(90))
+        run("d")
+        #expect(jobs.map(\.name) == ["a", "b", "d"] && log.violations == [])
+    }
+
+    @Test mutating func principalWithAFullShareEvictsOnlyItsOwnJobs() throws {
+        limitJobs(to: 8)
+        apply(
+            .changeRights(.setRules([RightsRule(principal: "*", right: .hold, prefix: "")], replacing: 0)),
+            as: "admin/a")
+        // One name is the beginning of the other.
+        run("victim", as: "client/ab")
+        for number in 0..<10 {
+            log.pulse(after: Self.hour)
+            run("job\(number)", as: "client/a")
+            log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        }
+        #expect(jobs.map(\.name) == ["job8", "job9", "victim"] && log.violations == [])
+    }
+
+    @Test mutating func snapshotKeepsJobsAndRestoreEndsOnlyTheirPeriods() throws {
+        for name in ["b", "é", "a"] {
+            start(name)
+            log.release(log.index)
+            run(name, isForced: name == "b")
+        }
+        let (before, digest) = (jobs, log.machine.digest)
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes(chunkBytes: 64))
+        #expect(jobs == before && log.machine.digest == digest)
+        start("running")
+        log.index = try log.machine.restore(at: .zero, quarantine: .zero).rawValue
+        log.pulse(after: .seconds(10))
+        #expect(jobs.map(\.lastSuccess) == before.map(\.lastSuccess))
+        #expect(jobs.map(\.lastFailure) == before.map(\.lastFailure))
+        #expect(jobs.map(\.doneFor) == [.zero, .zero, .zero] && log.violations == [])
+    }
+
+    @Test mutating func pageEndsAtItsSize() {
+        for name in ["a", "b", "c"] { run(name) }
+        let page = log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 1_000, maxBytes: 150)
+        #expect(page.jobs.map(\.name) == ["a", "b"] && page.hasMore)
+    }
+}

@@ -10,7 +10,7 @@ from typing import Any, Callable, Sequence, TypeVar
 
 from ._arguments import check_callback, check_seconds, check_text, refuse_unfinished_result
 from ._core.claim import Options
-from ._core.errors import LeaseLostError
+from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.http import Endpoint, quote_path
 from ._core.messages import encode_json
 from ._core.records import path_with_name
@@ -120,6 +120,38 @@ class Client:
                 # A traceback keeps this frame, and must not keep a block whose end was interrupted.
                 del block
 
+    def once_per(
+        self, name: str, period: float, body: Callable[[Lease], Result], *, force: bool = False, ttl: float = 15.0,
+        wait: float | None = None, on_lost: Callable[[LeaseLostError], object] | None = None
+    ) -> Result | None:
+        """Calls a function under a lease, unless any process has done so with success in this period.
+
+        Returns what the function returns, or None if the run was skipped. If the function raises an exception or the
+        lease is lost, the next process runs it. So does a success that cannot be recorded.
+
+        period: The time between two runs in seconds, from one minute to 31 days.
+        force: Runs the function even after a success, and makes no other process skip its run.
+        wait: How long to wait while another process runs the function, in seconds. The default is one period.
+        """
+        what = "the function for once_per()"
+        check_callback(body, what, "the lease")
+        period = check_seconds(period, "period")
+        has_begun = False
+        try:
+            # No variable keeps the block: a traceback keeps this frame, and must not keep an interrupted block.
+            with self._block(
+                name, ttl, period if wait is None else wait, None, 1, 0.0, on_lost, is_standby=False, once_per=period,
+                is_forced=bool(force)
+            ) as lease:
+                has_begun = True
+                result = refuse_unfinished_result(body(lease), what)
+                lease._claim.has_succeeded = lease.is_valid
+                return result
+        except LeaseholdError as error:
+            if has_begun or error.code != "already_done":
+                raise
+            return None
+
     def get(self, name: str) -> dict[str, Any]:
         """Reads who holds a lease: `holders`, `waiter_count` and more."""
         return self.call("GET", path_with_name("leases", check_text(name, "name")))
@@ -149,7 +181,8 @@ class Client:
 
     def _block(
         self, name: str, ttl: float, wait: float | None, value: str | None, capacity: int, lock_delay: float,
-        on_lost: Callable[[LeaseLostError], object] | None, is_standby: bool
+        on_lost: Callable[[LeaseLostError], object] | None, is_standby: bool, once_per: float = 0.0,
+        is_forced: bool = False
     ) -> LeaseBlock:
         if on_lost is not None:
             check_callback(on_lost, "on_lost", "the error")
@@ -160,7 +193,7 @@ class Client:
             wait=math.inf if wait is None or wait == math.inf else check_seconds(wait, "wait", may_be_zero=True),
             value=None if value is None else check_text(value, "value"), capacity=capacity,
             lock_delay=check_seconds(lock_delay, "lock_delay", may_be_zero=True), is_standby=is_standby,
-            exits_process=on_lost is exit_process)
+            exits_process=on_lost is exit_process, once_per=once_per, is_forced=is_forced)
 
         def prepare() -> tuple[Session, Options]:
             # A decorated function may be called in a forked process.

@@ -219,7 +219,7 @@ class LeaseBlock:
             return self._lease
         except BaseException as error:
             # After a failure of the cluster, the caller has waited long enough.
-            has_failed = isinstance(error, LeaseholdError) and error.code not in ("held", "deadlock")
+            has_failed = isinstance(error, LeaseholdError) and error.code not in ("held", "deadlock", "already_done")
             session.close(claim, 0.0 if has_failed else min(options.timeout, _LEAVE_SECONDS))
             raise
 

@@ -32,6 +32,10 @@ class Options(NamedTuple):
     is_standby: bool = False
     #: Whether the process must have ended when the validity ends.
     exits_process: bool = False
+    #: The period in which the work needs to succeed once, or 0.
+    once_per: float = 0.0
+    #: Whether the work runs regardless of its period.
+    is_forced: bool = False
 
 
 class Phase(enum.Enum):
@@ -85,6 +89,8 @@ class Claim:
     cleanup: Request | None = None
     #: The reason of a loss that only the release has revealed.
     revealed_loss: str | None = None
+    #: Whether the release records a success. The caller sets it before it closes the claim.
+    has_succeeded: bool = False
 
     @property
     def silence(self) -> float:

@@ -175,6 +175,8 @@ class ClaimTable:
             body["value"] = options.value
         if options.lock_delay:
             body["lock_delay"] = format_duration(options.lock_delay)
+        if options.once_per:
+            body.update(once_per=format_duration(options.once_per), force=options.is_forced)
 
         def handle_result(result: Result, now: float) -> None:
             claim.request, claim.cluster = None, request.cluster
@@ -419,11 +421,13 @@ class ClaimTable:
 
     def _release(self, claim: Claim, now: float) -> None:
         if claim.id is not None:
-            body = {"name": claim.options.name, "claim": claim.id}
+            body: dict[str, Any] = {"name": claim.options.name, "claim": claim.id}
+            if claim.has_succeeded:
+                body["succeeded"] = True
             self._send_cleanup("release", body, claim.cluster, claim.options.ttl, claim, None, now)
 
     def _send_cleanup(
-        self, path: str, body: dict[str, str], cluster: str | None, ttl: float, claim: Claim | None,
+        self, path: str, body: dict[str, Any], cluster: str | None, ttl: float, claim: Claim | None,
         acquire: Request | None, now: float
     ) -> None:
         def handle_result(result: Result, now: float) -> None:

@@ -28,7 +28,7 @@ _CLUSTER_CODES = frozenset({"disk_low", "quarantined"})
 _CONCLUSIVE_CODES = frozenset({
     "held", "ended", "claim_unknown", "version_mismatch", "capacity_mismatch", "budget_exceeded", "not_waiting",
     "usage", "name_invalid", "holder_invalid", "value_too_long", "record_too_long", "version_required",
-    "name_reserved", "transfer_blocked"})
+    "name_reserved", "transfer_blocked", "already_done"})
 #: What the parser of a response raises if a key is missing or has the wrong type.
 _PARSE_ERRORS = (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError)
 

@@ -1,0 +1,156 @@
+"""Scheduled jobs over HTTP and from Python, and the examples of their page in the manual."""
+
+import json
+import os
+import re
+import sys
+
+import pytest
+
+from harness import processes
+from harness.access import new_token, set_rules
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.gateway import API, Caller, SecureCluster, followers, metrics_of, queue_length, reachable, start_http
+from harness.paths import TOP
+from harness.python_client import environment
+from harness.timing import wait_for
+
+PAGE = TOP / "Tools/manual/use/scheduled-jobs.md"
+
+
+@pytest.fixture(scope="module")
+def cluster(module_stage):
+    cluster = Cluster(module_stage, "jobs", http=True)
+    cluster.start()
+    return cluster
+
+
+@pytest.fixture
+def address(cluster):
+    return followers(cluster)[0].http_address
+
+
+@pytest.fixture
+def caller(address):
+    return Caller(address)
+
+
+def examples(language):
+    return re.findall(rf"^```{language}\n(.*?)^```", PAGE.read_text(), re.MULTILINE | re.DOTALL)
+
+
+def run_job(caller, name, succeeded=True, **options):
+    claim = caller.post("acquire", name=name, **{"once_per": "31d", "ttl": "10m", **options})["claim"]
+    assert caller.post("release", name=name, claim=claim, succeeded=succeeded)["released"]
+
+
+def jobs(caller, prefix):
+    return caller.get(f"{API}jobs?prefix={prefix}")["jobs"]
+
+
+def python(address, code):
+    """The command and the environment of a program that has a `client`."""
+    start = f"import leasehold\nclient = leasehold.Client('http://{address}')\n"
+    return [sys.executable, "-B", "-c", start + code], environment()
+
+
+def test_commands_of_the_manual_run_once_and_then_by_hand(stage, cluster):
+    os.symlink(stage.binary, f"{stage.directory}/leasehold")
+    line = CommandLine(stage.binary, cluster.endpoints, PATH=f"{stage.directory}:{os.environ['PATH']}")
+    status, output, error = processes.run(["bash", "-c", examples("sh")[0]], 60, env=line.environment)
+    assert status == 0, error
+    assert re.fullmatch(r"scheduled\nby hand\nNAME .*\ncron/report +24h +ok .*\(forced\) .*\(failed\)\n", output), output
+
+
+def test_requests_of_the_manual_record_a_success(address):
+    status, output, error = processes.run(["bash", "-ec", examples("sh")[1].replace("127.0.0.1:7601", address)], 60)
+    assert status == 0, error
+    (job,) = json.loads(output.splitlines()[-1])["jobs"]
+    assert job["period_ms"] == 31 * 86_400_000 and 23 < job["done_for_ms"] / 86_400_000 <= 23.25
+
+
+def test_python_example_runs_after_a_failure_and_then_only_by_force(address, caller):
+    (example,) = examples("python")
+    code = f"""
+make_report = lambda token: 1 / 0
+try:
+    {example}
+except ZeroDivisionError:
+    make_report = lambda token: "made"
+{example}print(report)
+{example}print(report)
+print(client.once_per("reports/weekly", 7 * 86400, lambda lease: "by hand", force=True))
+"""
+    command, variables = python(address, code)
+    assert processes.run(command, 60, env=variables) == (0, "made\nNone\nby hand\n", "")
+    (job,) = jobs(caller, "reports/weekly")
+    assert (job["last_success"]["forced"], job["last_failure"]["reason"]) == (True, "failed")
+
+
+def test_waiters_learn_of_a_success_with_a_record(address, caller):
+    job = {"name": "waited", "once_per": "31d", "wait": "31d", "ttl": "10m"}
+    claim = caller.post("acquire", holder="first", **job)["claim"]
+    polling = caller.post("acquire", 202, block=False, **job)["claim"]
+    blocked = [Caller(address), Caller(address)]
+    for other, fields in zip(blocked, ({}, {"Idempotency_Key": "waited"})):
+        # A waiter learns of the success at its next renewal.
+        other.send("POST", API + "acquire", {**job, "ttl": "6s"}, **fields)
+    command, variables = python(address, "exit(client.once_per('waited', 31 * 86400, lambda lease: 1, ttl=6))")
+    program = processes.start(command, env=variables)
+    wait_for(lambda: queue_length(caller, "waited") == 4, 30, "four waiters")
+    path = API + "records/waited?release=true&succeeded=true"
+    assert caller.ask("PUT", path, "offset", Leasehold_Claim=claim, If_None_Match="*")[0] == 200
+    errors = [json.load(other.connection.getresponse()) for other in blocked]
+    errors += [caller.post("renew", 409, name="waited", claim=polling), caller.post("acquire", 409, **job)]
+    assert [(error["error"], error["holder"]) for error in errors] == [("already_done", "first")] * 4
+    assert program.wait(30) == 0, "exit status of the Python program, which must skip its run"
+    assert jobs(caller, "waited")[0]["last_failure"] is None
+
+
+def test_invalid_options_are_explained(caller):
+    for options in ({"force": True}, {"once_per": "59s"}, {"once_per": "31d1s"}, {"once_per": "1h", "capacity": 2}):
+        assert "once_per" in caller.post("acquire", 400, name="invalid", **options)["message"]
+
+
+def test_long_list_comes_in_pages(stage, cluster, caller):
+    names = [f"paged/{number:03}/{'n' * 240}" for number in range(120)]
+    for name in names:
+        run_job(caller, name, holder="h" * 255)
+    first = caller.get(f"{API}jobs?prefix=paged/")
+    second = caller.get(f"{API}jobs?prefix=paged/&after={first['next']}")
+    assert [job["name"] for job in first["jobs"] + second["jobs"]] == names and second["next"] is None
+    assert [job["name"] for job in CommandLine(stage.binary, cluster.endpoints).value(None, "jobs", "paged/")] == names
+
+
+def test_reading_needs_the_right_to_the_prefix_and_forgetting_needs_manage(stage):
+    cluster = SecureCluster(stage)
+    set_rules(stage, cluster.admin, "client/worker hold own/\nclient/worker manage own/old\n")
+    _, secret = new_token(cluster.admin)
+    caller = Caller(cluster.nodes[1].http_address, tls=cluster.trust, token=secret)
+    for name in ("own/new", "own/old"):
+        run_job(caller, name)
+    for prefix in ("", "other/"):
+        assert caller.get(f"{API}jobs?prefix={prefix}", 403)["error"] == "denied"
+    assert caller.post("forget-job", 403, name="own/new")["error"] == "denied"
+    assert caller.post("forget-job", name="own/old")["forgotten"]
+    assert [job["name"] for job in jobs(caller, "own/")] == ["own/new"]
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(240)
+def test_metric_counts_an_overdue_job_after_a_restart_until_it_is_forgotten(stage):
+    node = start_http(stage).nodes[1]
+    run_job(Caller(node.http_address), "minutely", once_per="1m")
+    node.kill()
+    node.start()
+    wait_for(lambda: reachable(node.http_address), 30, "the restart")
+
+    def overdue():
+        return metrics_of(Caller(node.http_address)).get("leasehold_jobs_overdue")
+
+    wait_for(lambda: overdue() == 0, 30, "the metric")
+    wait_for(lambda: overdue() == 1, 150, "an overdue job", 1)
+    assert jobs(Caller(node.http_address), "")[0]["overdue"]
+    Caller(node.http_address).post("forget-job", name="minutely")
+    wait_for(lambda: overdue() == 0, 30, "the end of the alert")

@@ -26,7 +26,7 @@ extension Lease {
     ///   - content: At most 16 KiB.
     ///   - ttl: How long the record is kept without a holder: 1 second to 366 days, or zero for no limit. By default,
     ///     it keeps its TTL. A new record has none.
-    ///   - version: The version that the record must have; zero if it must not exist. Required if the lease has a
+    ///   - version: The version that the record must have; zero if it must not exist. Required if the claim has a
     ///     capacity above 1.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
     /// - Returns: The new version.

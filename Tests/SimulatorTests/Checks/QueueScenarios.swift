@@ -233,7 +233,7 @@ enum QueueScenarios {
                     "a", FencingToken(token), of: Int(token), "client \(token)", until: 100, capacity: 2, &$0)
             }
         },
-        .init(11, "the former holder of a recreated lease counts toward its capacity") {
+        .init(11, "a permit of a semaphore is granted beside an exclusive holder") {
             var exclusion = ExclusionCheck()
             exclusion.recordGrant("a", FencingToken(5), of: 3, "client 1", until: 100, &$0)
             exclusion.recordGrant("a", FencingToken(6), of: 4, "client 2", until: 200, capacity: 2, &$0)

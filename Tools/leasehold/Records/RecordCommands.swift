@@ -85,7 +85,7 @@ extension Subcommand {
         summary: "Write the record of a lease, for its next holder.",
         details: """
             While the lease is held, only its holder can write, with --claim. So a former holder never overwrites the
-            progress of its successor. Holders of a lease with a capacity above 1 also need --if-version. If nobody
+            progress of its successor. Holders with a capacity above 1 also need --if-version. If nobody
             holds the lease, --if-version is enough. Exit 75 if another client holds the lease, or if the version is
             not the current one.
             """,

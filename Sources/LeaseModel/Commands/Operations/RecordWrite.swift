@@ -2,7 +2,7 @@ package import LeaseholdBase
 
 /// A change of a record, and optionally of a claim on its lease. If one condition fails, nothing changes.
 ///
-/// While a claim holds the lease, the write must name that claim. If the lease has a capacity above 1, the write must
+/// While a claim holds the lease, the write must name that claim. If the claim has a capacity above 1, the write must
 /// also name the version that it replaces. The version alone is enough if the lease has no holder, or if its name is in
 /// a ``ReservedNamespace``.
 package struct RecordWrite: Hashable, Sendable {

@@ -122,7 +122,14 @@ package enum ReplicaLimits {
     package static let watches = 20_000
     /// Requests that follow one waiting claim. A further one replaces the oldest, whose client then asks again.
     package static let followersPerClaim = 4
-    /// A node whose state may be older than this refuses to follow claims, with `not_ready`.
+    /// New requests that wait for a change of a partition group, in one ``groupFollowerLifetime``. Further clients learn
+    /// of a change when they ask again.
+    package static let groupFollowers = 16_384
+    /// How long such a request is kept at least.
+    package static let groupFollowerLifetime: Nanoseconds = .milliseconds(2_500)
+    /// What a read of an assignment costs beside its content, in bytes of local reads.
+    package static let assignmentBytes = 256
+    /// A node whose state may be older than this refuses to follow claims or groups, with `not_ready`.
     package static let maxFollowerStaleness: Nanoseconds = .seconds(1)
     /// Watches of one connection. Further ones are refused with `too_many_watches`.
     package static let watchesPerConnection = 1_000

@@ -39,7 +39,7 @@ struct OutputTests {
                 64,
                 """
                 usage name_invalid holder_invalid value_too_long ttl_out_of_range capacity_mismatch \
-                budget_invalid record_too_long version_required name_reserved deadlock \
+                budget_invalid partition_count_mismatch record_too_long version_required name_reserved deadlock \
                 not_supported member_unknown member_refused bearer_token_unknown level_unsupported
                 """
             ),

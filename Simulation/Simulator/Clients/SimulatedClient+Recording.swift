@@ -65,7 +65,7 @@ extension SimulatedClient {
         case .done(.token), .done(.history), .done(.queue), .done(.status), .done(.settings), .done(.rights),
             .done(.bearerTokens), .done(.callerStatus), .done(.claimChanged), .done(.leadershipTransferred),
             .done(.members),
-            .done(.snapshot), .done(.records), .done(.jobs):
+            .done(.snapshot), .done(.records), .done(.jobs), .done(.assignment):
             return
         }
         guard let number = call.historyIndex else { return }

@@ -35,6 +35,7 @@ extension SimulatedClient {
         if case .done = result { counters.completed += 1 }
         if Self.isFromLog(result) { counters.committed += 1 }
         defer { if probe?.requestInFlight == handle { handleProbeResult(result, turn.now) } }
+        defer { handleWorkerResult(result, of: call, world) }
         switch result {
         case .unknown: counters.outcomeUnknown += 1
         case .notDone: counters.notDone += 1
@@ -103,7 +104,8 @@ extension SimulatedClient {
             if let number = call.historyIndex, case .acquire(let acquire, _) = world.history.operations[number].input {
                 requested = acquire
             }
-            guard beginTenure(lease, facts, from: requested, world) else { return }
+            let isOfWorker = workerClaimIndex(of: call.handle) != nil
+            guard beginTenure(lease, facts, from: requested, isOfWorker: isOfWorker, world) else { return }
         }
         guard case .holding(let token, _) = acquired.status, acquired.heldUntil > now else {
             return rememberEndedClaim(reference)

@@ -63,7 +63,11 @@ extension SimulatedClient {
     func steadyNow(_ world: World) -> MonotonicTime { reading(at: world.now).monotonic }
 
     /// Starts work under a lease. Returns false if the lease is useless by now.
-    func beginTenure(_ lease: LeaseHandle, _ facts: HeldLease, from acquire: Acquire?, _ world: World) -> Bool {
+    /// - Parameter isOfWorker: Whether the work runs until the worker of a partition group stops it.
+    func beginTenure(
+        _ lease: LeaseHandle, _ facts: HeldLease, from acquire: Acquire?, isOfWorker: Bool, _ world: World
+    ) -> Bool {
+        let holdsUntilStopped = holdsUntilStopped || isOfWorker
         tenureCount += 1
         var random = randomSource(.tenure, tenureCount)
         let now = steadyNow(world)
@@ -79,6 +83,7 @@ extension SimulatedClient {
         }
         tenure.isOncePerPeriod = acquire?.oncePer != nil
         tenure.isRegistration = acquire?.capacity == Limits.unlimited
+        tenure.hasAttemptedTransfer = isOfWorker
         // Stalled work does not end by itself.
         if !holdsUntilStopped, hangs == nil || checkpoint == nil { tenure.releaseAt = releaseAt }
         if !holdsUntilStopped, let hangs { tenure.workStallsAt = now + hangs }
@@ -129,6 +134,7 @@ extension SimulatedClient {
     func endTenure(_ tenure: SimulatedTenure, _ reason: LossReason, isRevoked: Bool, _ world: World) -> Bool {
         guard let position = heldTenures.firstIndex(where: { $0 === tenure }) else { return false }
         heldTenures.remove(at: position)
+        if partitions.worker != nil { world.scheduleTurn(self) }
         _ = tenure.validity.finish(reason, isReleased: reason == .released)
         if acceptsNewWork, tenure.random.chance(1, in: 2) {
             let at = steadyNow(world) + tenure.random.duration(in: .milliseconds(10)...(.seconds(6)))

@@ -15,6 +15,7 @@ extension SimulatedClient {
             release(tenure, world, now)
         }
         maintainManualClaims(world, now)
+        runWorker(world, now)
         cancelProbeWait(now)
         continueProbe(world, now)
         continueSnapshotSave(world, now)

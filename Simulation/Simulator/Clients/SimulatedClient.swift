@@ -66,6 +66,7 @@ package final class SimulatedClient: SimulatedProcess {
         case release(ClaimID, isAwaited: Bool)
         case transfer(ClaimID)
         case records(RecordCall, invokedAt: UInt64)
+        case assignment(WorkerID)
         /// A step of the HTTP interface, for an acquire with a key.
         indirect case keyedAcquire(any HTTPCall)
         case other
@@ -143,6 +144,9 @@ package final class SimulatedClient: SimulatedProcess {
     var lateRenewals: [(claim: ClaimReference, at: MonotonicTime)] = []
     var watches: [ClientWatch] = []
     var records = RecordKnowledge()
+    var partitions = PartitionState()
+    /// Whether the client runs workers of a partition group.
+    var hasWorkers = false
     /// False once the client only finishes what it has started.
     package var acceptsNewWork = true
     /// True once a graceful shutdown was requested.
@@ -177,7 +181,7 @@ package final class SimulatedClient: SimulatedProcess {
 
     override var deadline: MonotonicTime {
         guard let core else { return .never }
-        var due = core.deadline
+        var due = min(core.deadline, workerDeadline)
         if let probe, probe.isStepDue { due = min(due, probe.retryAt ?? .zero) }
         if acceptsNewWork, !isStopping { due = min(due, nextOperationAt) }
         if let stopDeadline { due = min(due, stopDeadline) }
@@ -218,6 +222,7 @@ package final class SimulatedClient: SimulatedProcess {
         lapsedRegistrations = []
         recentAcquires = []
         records = RecordKnowledge()
+        partitions = PartitionState()
         snapshotSave = nil
         callsInFlight = []
         connections = []
@@ -262,6 +267,7 @@ package final class SimulatedClient: SimulatedProcess {
         case bearerTokens
         case records
         case jobs
+        case partitions
     }
 
     func randomSource(_ stream: RandomStream, _ count: UInt64) -> RandomSource {

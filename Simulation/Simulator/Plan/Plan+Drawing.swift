@@ -49,6 +49,7 @@ extension Plan {
         drawAccess()
         drawIdentities()
         drawRecords()
+        drawPartitionGroup()
         if founders == nil, members == nil, choices.below(4, .plan, 90) == 0 {
             upgrade = 2 + Int(choices.below(3, .plan, 93))
         }

@@ -56,6 +56,7 @@ extension Plan {
             RangeCheck("work.names", work.names, 1...1_000), RangeCheck("upgrade", upgrade ?? 1, 1...1_000),
         ] + snapshotRangeChecks + (work.contention?.rangeChecks ?? []) + (watching?.rangeChecks ?? [])
             + (access?.rangeChecks ?? []) + (identities?.rangeChecks ?? []) + (records?.rangeChecks ?? [])
+            + (partitionGroup?.rangeChecks ?? [])
             + (http?.rangeChecks ?? []) + (flood?.rangeChecks ?? [])
     }
 

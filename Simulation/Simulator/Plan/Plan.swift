@@ -48,6 +48,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var identities: IdentityPlan?
     /// The use of records. Nil means none.
     package var records: RecordPlan?
+    /// The partition group, if clients run workers.
+    package var partitionGroup: PartitionPlan?
     /// Gateways and their clients. Nil means none.
     package var http: HTTPPlan?
     /// A principal that floods the nodes. Nil means none.

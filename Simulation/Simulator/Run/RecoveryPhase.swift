@@ -79,6 +79,14 @@ struct RecoveryPhase {
             operating.finishUpgrade(world)
             expect("the level is not raised") { [world] in world.raisableLevel == nil }
         }
+        if world.plan.partitionGroup != nil {
+            // Outsiders may still hold partitions, and workers that have failed wait up to 5 s.
+            let phase = self
+            expect("the partition group does not settle", within: longest + .seconds(10)) { [world] in
+                world.isGroupSettled || phase.isDiskLow
+            }
+            for client in world.clients { client.stopWorkers(world) }
+        }
         expect("clients are still waiting", within: longest) { [world] in world.clients.allSatisfy(\.isIdle) }
         if livenessFailures.isEmpty { world.limitClientsToOneNode() }
         runProbes()

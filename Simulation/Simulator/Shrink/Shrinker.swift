@@ -160,6 +160,7 @@ package struct Shrinker {
         step("no flood") { $0.flood = nil }
         step("no HTTP") { $0.http = nil }
         step("no proxies") { $0.http?.hasProxies = false }
+        step("no partition group") { $0.partitionGroup = nil }
         step("no records") { $0.records = nil }
         step("no bearer tokens") { $0.identities?.bearerTokenInterval = nil }
         step("no changes of rights") { $0.identities?.rightsInterval = nil }

@@ -159,6 +159,7 @@ package final class World {
         let client = SimulatedClient(
             processIndex: index, number: clients.count + 1, workload: workload ?? .init(plan.work),
             choices: choices, clock: clock(of: index))
+        client.hasWorkers = plan.partitionGroup != nil
         clients.append(client)
         add(client)
         start(client)

@@ -406,6 +406,12 @@ extension PlantedBug {
             Trial([42], "flood", seeds: 100, "commands of a principal without rights and claims are logged")
         case .readBeforeApply:
             Trial([17, 18], "flood", seeds: 1000, "a read is answered before its read index is applied")
+        case .assignmentIgnoresOwners:
+            Trial([18], "swarm", seeds: 200, "the assignment moves partitions that could stay with their owners")
+        case .partitionCountUnchecked:
+            Trial([17], "swarm", seeds: 200, "the acquire of a partition succeeds with another count than the group's")
+        case .partitionNeverGivenUp:
+            Trial([22], "swarm", seeds: 300, "a worker keeps partitions that are assigned to another")
         case .bootstrapWithoutUnreachable:
             Trial([43], "declared", seeds: 200, "a bootstrap does not wait for declared nodes that do not answer")
         case .liveMemberReplaced:

@@ -88,6 +88,10 @@ package enum Limits {
     package static let blockedPrincipals = 1_000
     /// There are up to 10,000 bearer tokens, otherwise ``BearerTokenOutcome/limitReached``.
     package static let bearerTokens = 10_000
+    /// A partition group has up to 4,096 partitions, otherwise ``LeaseError/malformed``.
+    package static let partitionsPerGroup = 4_096
+    /// A partition group has up to 1,024 members, otherwise ``LeaseError/quotaExceeded(prefix:limit:)``.
+    package static let membersPerGroup = 1_024
     /// A service has up to 1,000 claims that wait or hold under its disruption budgets, otherwise
     /// ``LeaseError/overloaded``.
     package static let budgetsPerService = 1_000

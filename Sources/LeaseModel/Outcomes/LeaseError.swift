@@ -58,6 +58,8 @@ package enum LeaseError: Error, Hashable, Sendable {
     case recordQuotaExceeded(prefix: String)
     /// The name is in a ``ReservedNamespace``, which does not allow the command.
     case nameReserved
+    /// The worker names another number of partitions than the members and owners of its group.
+    case partitionCountMismatch(current: Int)
     /// No rule gives this principal the right to this lease or prefix. For reads, `readable` has the prefixes of the
     /// names that it may read.
     case denied(principal: String, Right, name: String, readable: [String] = [])
@@ -114,6 +116,7 @@ package enum LeaseError: Error, Hashable, Sendable {
         case .versionMismatch: "version_mismatch"
         case .versionRequired: "version_required"
         case .nameReserved: "name_reserved"
+        case .partitionCountMismatch: "partition_count_mismatch"
         }
     }
 
@@ -139,6 +142,7 @@ package enum LeaseError: Error, Hashable, Sendable {
 ///     budgetExceeded  available 4, expected 4, service with a two-byte length
 ///     alreadyDone     ``Completion``
 ///     versionMismatch      version 8
+///     partitionCountMismatch  count 2
 ///     recordQuotaExceeded  prefix with a two-byte length
 ///     denied          right 1, principal and name with a two-byte length each, count 1, readable prefixes like the name
 extension LeaseError {
@@ -166,6 +170,7 @@ extension LeaseError {
             bytes.append(prefixedText: service)
         case .alreadyDone(let completion): completion.encode(into: &bytes)
         case .versionMismatch(let version): bytes.append(uint64: version)
+        case .partitionCountMismatch(let count): bytes.append(uint16: UInt16(clamping: count))
         case .recordQuotaExceeded(let prefix): bytes.append(prefixedText: prefix)
         case .denied(let principal, let right, let name, let readable):
             bytes.append(right.rawValue)
@@ -205,7 +210,6 @@ extension LeaseError {
         case 14: self = .settingInvalid
         case 15: self = .quarantined(remaining: try reader.nanoseconds())
         case 16: self = .notWaiting
-        case 40: self = .transferBlocked
         case 17:
             let limit = try reader.uint64()
             self = .quotaExceeded(prefix: try reader.prefixedText(), limit: limit)
@@ -227,6 +231,8 @@ extension LeaseError {
         case 24: self = .versionRequired
         case 25: self = .recordQuotaExceeded(prefix: try reader.prefixedText())
         case 26: self = .nameReserved
+        case 27: self = .partitionCountMismatch(current: Int(try reader.uint16()))
+        case 28: self = .transferBlocked
         default: throw .unsupported
         }
     }
@@ -249,7 +255,6 @@ extension LeaseError {
         case .settingInvalid: 14
         case .quarantined: 15
         case .notWaiting: 16
-        case .transferBlocked: 40
         case .quotaExceeded: 17
         case .budgetExceeded: 18
         case .budgetInvalid: 19
@@ -260,6 +265,8 @@ extension LeaseError {
         case .versionRequired: 24
         case .recordQuotaExceeded: 25
         case .nameReserved: 26
+        case .partitionCountMismatch: 27
+        case .transferBlocked: 28
         }
     }
 }

@@ -189,6 +189,7 @@ package struct StateMachine: Sendable {
     private mutating func beginEntry(at stamp: EntryStamp, _ output: inout ApplyOutput) {
         precondition(stamp.index > appliedIndex, "entries must be applied once and in order")
         output.removeAll()
+        if !claimStore.groupStore.changes.isEmpty { claimStore.groupStore.changes.removeAll() }
         (claimStore.work, requestStore.work) = (Work.entry, 0)
         appliedIndex = stamp.index
         logTime = max(logTime, stamp.logTime)

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 /// A doubly linked list of a lease's claims in one phase, in the order of their IDs.
@@ -97,9 +98,12 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     var oncePer = Nanoseconds.zero
     /// When the acquire was applied. Set only with a period.
     var requestedAt = LogTime.zero
+    /// The worker of a partition group. Its ID is ``WorkerID/none`` for other claims.
+    var worker = GroupWorker(id: .none, partitionCount: 0)
 
     var isEmpty: Bool {
         lockDelay == .zero && waitDeadline == .never && forcedEndReason == 0 && budget == .none && oncePer == .zero
             && capacity == 1
+            && worker.id == .none
     }
 }

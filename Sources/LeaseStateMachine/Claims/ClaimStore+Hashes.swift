@@ -50,6 +50,8 @@ extension ClaimStore {
         hash.add(UInt64(bitPattern: details.oncePer.rawValue))
         hash.add(details.requestedAt.rawValue)
         if details.isForced { hash.add(1) }
+        hash.add(details.worker.id.rawValue)
+        hash.add(UInt64(details.worker.partitionCount))
         return hash.value
     }
 

@@ -37,6 +37,7 @@ extension ClaimStore {
         }
         if sum != digest { violations.append("the digest of the claims is wrong") }
         return violations + orderViolations() + budgetViolations() + countViolations() + capacityViolations()
+            + groupViolations()
     }
 
     /// Recounts the waiters and the size of all values.

@@ -146,6 +146,7 @@ extension ClaimStore {
             bytes.append(uint64: details.requestedAt.rawValue)
             if details.oncePer > .zero { bytes.append(details.isForced ? 1 : 0) }
             bytes.append(uint32: details.capacity)
+            details.worker.encode(into: &bytes)
             bytes.append(details.forcedEndReason)
             bytes.append(uint16: details.noteLength)
             bytes.append(bytes: texts.bytes(details.noteSlot, length: Int(details.noteLength)))
@@ -304,6 +305,13 @@ extension SnapshotLoader {
         guard holderBytes > 0, holder.isPrintableText, principal.isPrintableText, valueBytes <= Limits.valueBytes,
             request.instance.rawValue > 0, request.sequence.rawValue > 0
         else { throw SnapshotItemError("claim exceeds a limit") }
+        if details.worker != ClaimDetails().worker {
+            let name = machine.claimStore.name(ofLease: lease)
+            guard details.worker.mayClaim(name, capacity: capacity),
+                details.lockDelay == .zero, claim.phase != .lockDelayed,
+                machine.claimStore.groupStore.refusal(ofClaimOn: name, by: details.worker) == nil
+            else { throw SnapshotItemError("invalid worker of a claim") }
+        }
         lastClaim = id
         let slot = machine.claimStore.add(
             claim, to: lease, holder: holder, principal: principal, value: value, details: details)
@@ -316,6 +324,7 @@ extension SnapshotLoader {
             lockDelay: Nanoseconds(Int64(clamping: try body.uint64())), waitDeadline: LogTime(try body.uint64()))
         try readPeriod(&body, into: &details)
         try readCapacity(&body, into: &details)
+        details.worker = try GroupWorker(decoding: &body)
         details.forcedEndReason = try body.byte()
         let note = try body.slice(Int(try body.uint16()))
         guard details.lockDelay <= Limits.ttl.upperBound, note.byteCount <= Limits.storedNoteBytes,

@@ -41,6 +41,7 @@ struct ClaimStore: Sendable {
     /// The state of the snapshot in progress.
     var capture = ClaimCapture()
     var budgetStore: BudgetStore
+    var groupStore = GroupStore()
     /// Claims up to this ID are from a cluster whose backup was restored.
     var restoredThrough = ClaimID(0)
     /// The ``Work`` of the current entry.
@@ -182,6 +183,7 @@ struct ClaimStore: Sendable {
         let slot = claims.insert(claim)
         if value.byteCount > 0 { claims[slot].valueSlot = values.insert(value, owner: slot.rawValue) }
         link(slot)
+        if claim.details != .none { recordGroupChange(byClaim: slot, count: 1) }
         if claim.phase != .lockDelayed {
             claimByID.insert(slot, hash: hash(claim.id.rawValue))
             claimByRequest.insert(
@@ -205,6 +207,7 @@ struct ClaimStore: Sendable {
         dueHeap.remove(slot)
         if claim.phase == .lockDelayed { work += Work.claimChange } else { removeFromIndexes(slot) }
         recordUsage(of: claim, count: -1, bytes: -Int(claim.valueLength))
+        if claim.details != .none { recordGroupChange(byClaim: slot, count: -1) }
         unlink(slot)
         texts.remove(claim.textSlot, length: Int(claim.holderLength) + Int(claim.principalLength))
         removeValue(of: claim)

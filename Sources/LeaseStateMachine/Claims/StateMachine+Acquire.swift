@@ -22,6 +22,10 @@ extension StateMachine {
         if let lease, claimStore.leases[lease].isService != (command.capacity == Limits.unlimited) {
             return .refused(.capacityMismatch)
         }
+        if let worker = command.worker, let error = claimStore.groupStore.refusal(ofClaimOn: command.name, by: worker) {
+            marks.hit(.workerRefused)
+            return .refused(error)
+        }
         if let error = completionError(for: command) { return .refused(error) }
         if let member = command.budget?.member, member.rawValue > 0 {
             // The member that a budget names must belong to the service. Otherwise the budget cannot detect its end.
@@ -126,6 +130,7 @@ extension StateMachine {
             details.requestedAt = logTime
             details.isForced = command.isForced
         }
+        if let worker = command.worker { details.worker = worker }
         if isGranted {
             claim.token = FencingToken(appliedIndex.rawValue)
             #if PLANTED_BUGS

@@ -134,6 +134,7 @@ extension ClaimStore {
             claim.grantedAtWallTime = stamp.wallTime
         }
         updateDetails(of: slot) { $0.waitDeadline = .never }
+        recordGroupChange(byClaim: slot, count: 0)
         let queue = queue(ofLease: claims[slot].lease)
         queues[queue].lastGrant = stamp.index
         queues[queue].hasPendingGrant = false

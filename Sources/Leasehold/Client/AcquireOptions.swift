@@ -12,12 +12,14 @@ enum LeaseUse: Sendable {
     case leadership
     /// The registration of a service member.
     case registration
+    /// The body of `withPartitions` runs under the lease. It never ends by itself.
+    case partition
 
     /// Whether the lease is released by the call that runs its body, after the body has returned.
-    var hasBody: Bool { self == .scoped || self == .leadership }
+    var hasBody: Bool { self == .scoped || self == .leadership || self == .partition }
 
     /// Whether the lease ends as soon as its client drains.
-    var endsWhenDraining: Bool { self == .leadership || self == .registration }
+    var endsWhenDraining: Bool { self == .leadership || self == .registration || self == .partition }
 }
 
 /// The parameters of an acquire, for all functions of the client that need a lease.
@@ -38,6 +40,8 @@ struct AcquireOptions: Sendable {
     /// A lost tenure that the cluster may still count as held. It is resumed if possible. Only for leases with
     /// unlimited capacity.
     var previousLease: HeldLease?
+    /// The worker of a partition group.
+    var worker: GroupWorker?
 
     init(
         _ name: String, _ ttl: Duration, _ value: some Sequence<UInt8>, _ wait: LeaseWait, for use: LeaseUse,
@@ -62,6 +66,7 @@ struct AcquireOptions: Sendable {
         var acquire = acquire(holder: holder)
         acquire.wantsRecord = use != .registration
         acquire.isForced = isForced
+        acquire.worker = worker
         return AcquireRequest(acquire: acquire, previous: previousLease, checkInterval: checkInterval, use: use)
     }
 }

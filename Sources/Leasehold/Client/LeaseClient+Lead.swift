@@ -70,7 +70,7 @@ extension LeaseClient {
     }
 
     /// Reports what a body threw after the client had cancelled it, unless it only reports that.
-    private func reportErrorAtEnd(_ error: any Error, of tenure: SharedTenure) {
+    func reportErrorAtEnd(_ error: any Error, of tenure: SharedTenure) {
         if error is CancellationError || (error as? LeaseholdError)?.isStop == true { return }
         thread.callbackQueue.notify(
             .bodyFailed(name: tenure.name, token: tenure.token, error: "\(error)", retryAfter: nil))

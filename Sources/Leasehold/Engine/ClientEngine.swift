@@ -177,6 +177,8 @@ struct ClientEngine: ~Copyable {
             beginDrain(now)
         case .abandon(let call): abandon(call, now)
         case .workChecked(let tenure): tenures.extendRenewalLimit(of: tenure, &loop.cores[0], now: now)
+        case .workCancelled(let tenure, let grace):
+            if let work = tenure.work { cancelBody(work, of: tenure, tenure.lostError(.reassigned), now + grace) }
         case .stop(let deadline): beginStop(deadline, now)
         case .watch(let subscription): watch(subscription, now)
         case .unwatch(let subscription): unwatch(subscription, now)
@@ -212,7 +214,7 @@ struct ClientEngine: ~Copyable {
             case .registration:
                 drainedRegistrations.append(tenure)
                 releaseUnused(tenure, now)
-            case .leadership:
+            case .leadership, .partition:
                 // A body that has not begun will not begin.
                 _ = tenure.withValidity { validity, _ in validity.stop() }
                 if let work = tenure.work { thread.callbackQueue.run(work.cancel) }
@@ -312,6 +314,11 @@ struct ClientEngine: ~Copyable {
     ) {
         thread.callbackQueue.run(work.cancel)
         let deadline = now + Nanoseconds(work.policy.grace)
+        // A body whose partition moves may then lose its lease. The policy applies once, at the earlier time.
+        if tenure.use == .partition, let index = cancelledBodies.firstIndex(where: { $0.tenure === tenure }) {
+            guard deadline < cancelledBodies[index].deadline else { return }
+            cancelledBodies.remove(at: index)
+        }
         cancelledBodies.append(
             CancelledBody(tenure: tenure, loss: loss, policy: work.policy, deadline: deadline))
     }

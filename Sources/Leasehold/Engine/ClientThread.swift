@@ -184,7 +184,7 @@ final class ClientThread: Sendable {
             case .submit(_, let continuation), .pause(_, _, let continuation), .drain(let continuation):
                 continuation.resume(returning: .failure(.notDone(reason)))
             case .watch(let subscription): subscription.finish(nil)
-            case .unwatch, .abandon, .workChecked, .leaseDropped, .stop, .clientUnreferenced: break
+            case .unwatch, .abandon, .workChecked, .workCancelled, .leaseDropped, .stop, .clientUnreferenced: break
             }
         }
         for waiter in unhandled.endWaiters { waiter.resume() }

@@ -13,6 +13,8 @@ struct CommandQueue {
         case abandon(Call)
         /// The work under a lease continues.
         case workChecked(SharedTenure)
+        /// A body was cancelled because its partition moves. Its loss policy applies after the grace period.
+        case workCancelled(SharedTenure, grace: Nanoseconds)
         /// The client stops, at this time at the latest.
         case stop(deadline: MonotonicTime)
         case watch(Subscription)

@@ -49,6 +49,9 @@ public enum TenureEndReason: Hashable, Sendable {
     case unauthorized
     /// The client was stopped, and could not release the lease in time.
     case stopped
+    /// The partition is assigned to another worker, or its worker is leaving the group. The lease is held until the body
+    /// has returned, so only a ``LossPolicy`` gets this reason.
+    case reassigned
 }
 
 extension TenureEndReason: CustomStringConvertible {
@@ -69,6 +72,7 @@ extension TenureEndReason: CustomStringConvertible {
         case .claimUnknown: "the cluster does not know the claim"
         case .unauthorized: "the cluster no longer allows it"
         case .stopped: "the client was stopped"
+        case .reassigned: "the partition moves to another worker"
         }
     }
 

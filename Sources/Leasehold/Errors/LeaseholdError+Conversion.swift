@@ -28,6 +28,7 @@ extension LeaseholdError {
         case .quotaExceeded(let prefix, let limit): self = .refused(.quotaExceeded(prefix: prefix, limit: limit))
         case .budgetExceeded(let service, let available, let expected):
             self = .refused(.budgetExceeded(service: service, available: Int(available), expected: Int(expected)))
+        case .partitionCountMismatch(let current): self = .refused(.partitionCountMismatch(current: current))
         case .budgetInvalid: self = .refused(.budgetInvalid)
         case .recordTooLong: self = .refused(.recordTooLong)
         case .versionMismatch(let current): self = .refused(.versionMismatch(current: current))

@@ -15,7 +15,8 @@ extension LeaseholdError {
                 .requestExpired:
                 true
             case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,
-                .notSupported, .malformed, .recordTooLong, .versionMismatch, .versionRequired, .nameReserved:
+                .notSupported, .malformed, .recordTooLong, .versionMismatch, .versionRequired, .nameReserved,
+                .partitionCountMismatch:
                 false
             }
         case .notDone(.stopped), .notDone(.system), .notDone(.leaseLost), .notDone(.deadlock), .unknown(.stopped),

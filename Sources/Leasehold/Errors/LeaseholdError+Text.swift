@@ -48,6 +48,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .transferBlocked: "transfer_blocked"
         case .quotaExceeded, .recordQuotaExceeded: "quota_exceeded"
         case .budgetExceeded: "budget_exceeded"
+        case .partitionCountMismatch: "partition_count_mismatch"
         case .budgetInvalid: "budget_invalid"
         case .recordTooLong: "record_too_long"
         case .versionMismatch: "version_mismatch"
@@ -90,6 +91,8 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
             "\(service) has no registered members, so none can be taken down"
         case .budgetExceeded(let service, let available, let expected):
             "no other member of \(service) may be unavailable now: \(available) of \(expected) are available"
+        case .partitionCountMismatch(let current):
+            "the group has \(current) partitions: use that count, or stop all its workers before you change it"
         case .budgetInvalid:
             "such a budget would allow every request or none, or it counts the holders of the lease itself"
         case .recordTooLong:

@@ -64,6 +64,8 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case budgetExceeded(service: String, available: Int, expected: Int)
         /// The ``DisruptionBudget`` can never be met, is always met, or refers to the lease itself.
         case budgetInvalid
+        /// The members and owners of the partition group use this other number of partitions.
+        case partitionCountMismatch(current: Int)
         /// The content of a record is longer than 16 KiB.
         case recordTooLong
         /// The record has another version than the write names. Zero means that it does not exist.

@@ -152,6 +152,7 @@ extension TenureEndReason {
         case .claimUnknown: "claim_unknown"
         case .unauthorized: "unauthorized"
         case .stopped: "stopped"
+        case .reassigned: "reassigned"
         }
     }
 }

@@ -52,7 +52,11 @@ extension Lease {
         let write = RecordWrite(
             name: name, content: content, version: version, claim: .keep(tenure.details.claim),
             ttl: ttl.map { Nanoseconds($0) })
-        let written = try await thread.write(write, timeout: timeout)
+        // A partition moves by the cancellation of its body, whose last save must still arrive. Like a release, it does
+        // not wait beyond the deadline of the lease.
+        let isPartition = tenure.use == .partition
+        let limit = isPartition ? min(timeout ?? thread.configuration.requestTimeout, tenure.remaining) : timeout
+        let written = try await thread.write(write, timeout: limit, ignoresCancellation: isPartition)
         let saved = content.map { LeaseRecord(name: name, content: $0, version: written, ttl: ttl ?? record?.ttl) }
         tenure.setRecord(saved, version: written)
         return written

@@ -198,6 +198,11 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case powerlessCommandLogged = "powerless-command-logged"
     case readBeforeApply = "read-before-apply"
 
+    // MARK: Partitions
+    case assignmentIgnoresOwners = "assignment-ignores-owners"
+    case partitionCountUnchecked = "partition-count-unchecked"
+    case partitionNeverGivenUp = "partition-never-given-up"
+
     // MARK: Declared nodes
     case bootstrapWithoutUnreachable = "bootstrap-without-unreachable"
     case liveMemberReplaced = "live-member-replaced"

@@ -46,8 +46,8 @@ extension ClientCore {
             return
         }
         switch requests[index].kind {
-        // The caller's request ID, and the followed claims, belong to the old cluster.
-        case _ where requests[index].callerID != nil, .followClaims:
+        // The caller's request ID, the followed claims and a minimum index belong to the old cluster.
+        case _ where requests[index].callerID != nil, .followClaims, .assignment:
             complete(index, with: .notDone(.unreachable(.wrongCluster)))
         // An operator's request is meant for one cluster only.
         case _ where requests[index].traits?.isAdministrative == true, .transferLeadership, .changeMembers, .snapshot:

@@ -93,6 +93,9 @@ extension ClientCore {
         case .followedClaims:
             guard requests[index].kind == .followClaims else { throw .invalid }
             handleFollowedClaims(try FollowedClaims(decoding: answer.body), of: index, isNewest: isNewest)
+        case .assignment:
+            guard requests[index].kind == .assignment else { throw .invalid }
+            handleAssignment(try AssignmentResponse(decoding: answer.body), of: index, isNewest: isNewest)
         default: complete(index, with: .done(try readAnswer(answer, to: requests[index].kind)))
         }
     }

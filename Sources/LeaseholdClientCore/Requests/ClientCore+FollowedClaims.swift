@@ -33,11 +33,15 @@ extension ClientCore {
     mutating func handleFollowedClaims(_ claims: FollowedClaims, of index: Int, isNewest: Bool) {
         guard case .waiting(let ttl) = claims else { return complete(index, with: .done(.claimChanged)) }
         guard isNewest else { return }
-        func rounded(_ time: MonotonicTime) -> MonotonicTime {
-            MonotonicTime(time.rawValue - time.rawValue % Self.followResolution)
-        }
-        let deadline = rounded(Swift.min(requests[index].waitEndsAt, requests[index].followedSince + ttl / 3))
+        let deadline = Self.rounded(Swift.min(requests[index].waitEndsAt, requests[index].followedSince + ttl / 3))
         (requests[index].deadline, requests[index].failures) = (deadline, 0)
-        requests.awaitNotice(index, until: Swift.min(deadline, rounded(context.now + Self.followInterval)))
+        requests.awaitNotice(index, until: Swift.min(deadline, nextFollowTime))
+    }
+
+    /// When a request that begins to wait for a notice asks again.
+    var nextFollowTime: MonotonicTime { Self.rounded(context.now + Self.followInterval) }
+
+    private static func rounded(_ time: MonotonicTime) -> MonotonicTime {
+        MonotonicTime(time.rawValue - time.rawValue % followResolution)
     }
 }

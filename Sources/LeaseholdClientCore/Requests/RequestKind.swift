@@ -6,6 +6,8 @@ enum RequestKind: Sendable {
     case get, list, token, history, queue, status, settings, rights, bearerTokens, checkCaller, records, jobs
     /// Waits until one of some claims leaves its queue.
     case followClaims
+    /// Reads the assignment of a partition group, or waits for its change.
+    case assignment
     /// Moves the leadership to another node.
     case transferLeadership
     case changeMembers, members
@@ -20,7 +22,7 @@ enum RequestKind: Sendable {
     var isReadOnly: Bool {
         switch self {
         case .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller, .members,
-            .snapshot, .records, .jobs, .followClaims:
+            .snapshot, .records, .jobs, .followClaims, .assignment:
             true
         case .acquire, .renew, .transferLease, .command, .transferLeadership, .changeMembers, .keepAlive, .undo: false
         }

@@ -51,6 +51,8 @@ package enum RequestAnswer: Sendable, Equatable {
     indirect case history(HistoryResponse)
     /// To ``ClientCore/getQueue(of:timeout:now:)``.
     indirect case queue(QueueResponse)
+    /// To ``ClientCore/getAssignment(_:wait:timeout:now:)``.
+    indirect case assignment(AssignmentResponse)
     /// To ``ClientCore/getSettings(timeout:now:)``.
     indirect case settings(SettingsResponse)
     /// To ``ClientCore/getRights(timeout:now:)``.

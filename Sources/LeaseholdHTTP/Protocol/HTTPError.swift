@@ -49,6 +49,7 @@ extension HTTPStatus {
         ("key_reused", .unprocessableContent), ("tls_required", .badRequest), ("unauthenticated", .unauthorized),
         ("denied", .forbidden), ("cross_origin", .forbidden), ("not_found", .notFound), ("claim_unknown", .notFound),
         ("method_not_allowed", .methodNotAllowed), ("request_timeout", .requestTimeout), ("held", .conflict),
+        ("partition_count_mismatch", .conflict),
         ("capacity_mismatch", .conflict), ("budget_exceeded", .conflict), ("not_waiting", .conflict),
         ("transfer_blocked", .conflict), ("wrong_cluster", .conflict), ("already_done", .conflict),
         ("ended", .gone), ("request_expired", .gone), ("body_too_long", .contentTooLarge),

@@ -104,6 +104,7 @@ extension Replica {
         case .watch: handleWatchRequest(body, requester, as: principal, now: now)
         case .cancelWatch: handleCancelWatchRequest(body, requester)
         case .followClaims: handleFollowClaimsRequest(body, requester, as: principal, now: now)
+        case .assignment: handleAssignmentRequest(body, requester, as: principal, now: now)
         case nil:
             refuseRequest(
                 requester, with: Refusal(.notSupported, message: "this node does not know that operation"))

@@ -36,6 +36,9 @@ extension Replica {
         case .records:
             guard let request = try? RecordsRequest(decoding: body) else { return nil }
             return unsafe readError(for: principal, name: Array(request.name.utf8).span.bytes)
+        case .assignment:
+            guard let prefix = try? AssignmentRequest(decoding: body).prefix else { return nil }
+            return unsafe readError(for: principal, name: prefix.span.bytes)
         case .watch:
             guard let request = try? WatchRequest(decoding: body) else { return nil }
             return readError(for: principal, name: request.text)

@@ -194,6 +194,8 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case watchStartedAhead
     /// A watch ended or did not begin, because its next event was discarded.
     case watchCompacted
+    /// A client that waited for a change of a partition group got a notice.
+    case groupChangeAnnounced
     /// A watch was refused because of the load.
     case watchRefused
     /// A connection was closed because its client has lost the right to a watch.

@@ -111,7 +111,8 @@ extension Replica {
             guard let after = try? BearerTokensRequest.decode(body) else { throw .malformed }
             return (.bearerTokens(after: after), false)
         case .readIndex: return (.readIndex, false)
-        case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch, .checkCaller, .followClaims:
+        case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch, .checkCaller, .followClaims,
+            .assignment:
             throw .malformed
         }
     }

@@ -21,6 +21,7 @@ struct Watches: Sendable {
     /// The requests that follow each waiting claim, oldest first. An element is removed when its claim leaves the
     /// queue. Never iterated.
     private var followers: [ClaimID: [Requester]] = [:]
+    var groupFollowers = GroupFollowers()
 
     init(log: EventLog, watchers: Watchers) {
         self.log = log

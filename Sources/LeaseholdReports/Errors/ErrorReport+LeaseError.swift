@@ -44,6 +44,8 @@ extension ErrorReport {
         case .requestReused: self.init("internal", "the request ID was used before with different content")
         case .versionMismatch(let current):
             self.init(error.code, reason, details: [("version", .decimalString(current))])
+        case .partitionCountMismatch(let current):
+            self.init(error.code, reason, details: [("partition_count", .number(current))])
         case .settingInvalid: self.init("usage", "the setting is out of range or conflicts with another one")
         case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .notSupported, .budgetInvalid,
             .requestExpired, .malformed, .recordTooLong, .versionRequired, .recordQuotaExceeded, .nameReserved:

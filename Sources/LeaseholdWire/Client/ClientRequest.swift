@@ -43,6 +43,8 @@ package import LeaseholdBase
     case followClaims = 20
     /// Reads scheduled jobs by prefix. Has the body of a ``ListRequest``, whose flags are ignored.
     case jobs = 21
+    /// Reads the assignment of a partition group, or waits for its change: ``AssignmentRequest``.
+    case assignment = 22
 
     /// Whether a follower may forward the operation to the leader.
     ///
@@ -52,7 +54,7 @@ package import LeaseholdBase
         case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
             .bearerTokens, .readIndex, .checkCaller, .records, .jobs:
             true
-        case .status, .snapshot, .watch, .cancelWatch, .followClaims: false
+        case .status, .snapshot, .watch, .cancelWatch, .followClaims, .assignment: false
         }
     }
 }

@@ -52,6 +52,8 @@ package import LeaseholdBase
     case followedClaims = 23
     /// A ``JobsResponse``.
     case jobs = 24
+    /// An ``AssignmentResponse``. A second one may follow, with the same correlation ID.
+    case assignment = 25
 }
 
 /// The header of every response.

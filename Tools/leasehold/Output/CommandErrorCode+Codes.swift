@@ -9,6 +9,7 @@ extension CommandErrorCode {
     package static let valueTooLong = Self("value_too_long", exitStatus: 64)
     package static let ttlOutOfRange = Self("ttl_out_of_range", exitStatus: 64)
     package static let capacityMismatch = Self("capacity_mismatch", exitStatus: 64)
+    package static let partitionCountMismatch = Self("partition_count_mismatch", exitStatus: 64)
     package static let budgetInvalid = Self("budget_invalid", exitStatus: 64)
     package static let recordTooLong = Self("record_too_long", exitStatus: 64)
     package static let versionRequired = Self("version_required", exitStatus: 64)
@@ -64,7 +65,7 @@ extension CommandErrorCode {
     /// All codes, in the order of the documentation.
     package static let allCases: [CommandErrorCode] = [
         .usage, .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,
-        .recordTooLong, .versionRequired, .nameReserved, .deadlock,
+        .partitionCountMismatch, .recordTooLong, .versionRequired, .nameReserved, .deadlock,
         .notSupported, .memberUnknown, .memberRefused, .bearerTokenUnknown, .levelUnsupported, .journalCorrupt,
         .snapshotCorrupt, .unreachable, .noQuorum, .notReady, .overloaded, .diskLow, .losesQuorum, .losesHolders,
         .notCaughtUp, .changeInProgress, .snapshotGone, .snapshotInProgress, .quotaExceeded, .quarantined,

@@ -177,6 +177,11 @@ extension Acquire {
         if fields.has("lockDelay") { lockDelay = try fields.time("lockDelay") }
         if fields.has("oncePer") { oncePer = try fields.time("oncePer") }
         isForced = fields.has("forced")
+        if fields.has("worker") {
+            worker = GroupWorker(
+                id: WorkerID(try fields.number("worker")),
+                partitionCount: Int(try fields.number("partitions", max: UInt64(UInt16.max))))
+        }
         if fields.has("budget") { budget = try BudgetRule(try fields.fields("budget")) }
     }
 }
@@ -280,6 +285,8 @@ extension LeaseError {
         case "already_done": self = .alreadyDone(try fields.completion())
         case "ttl_out_of_range":
             self = .ttlOutOfRange(minimum: try fields.time("minimum"), maximum: try fields.time("maximum"))
+        case "partition_count_mismatch":
+            self = .partitionCountMismatch(current: Int(try fields.number("partitions", max: UInt64(UInt16.max))))
         case "quota_exceeded":
             self = .quotaExceeded(prefix: try fields.string("prefix"), limit: try fields.number("limit"))
         case "budget_exceeded":

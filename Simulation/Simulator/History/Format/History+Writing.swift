@@ -137,6 +137,9 @@ extension Acquire {
         if lockDelay != .zero { members.append(field("lockDelay", lockDelay)) }
         if let oncePer { members.append(field("oncePer", oncePer)) }
         if isForced { members.append(field("forced", true)) }
+        if let worker {
+            members += [field("worker", worker.id.rawValue), field("partitions", UInt64(worker.partitionCount))]
+        }
         if let budget { members.append(("budget", .object(budget.members))) }
         return members
     }
@@ -274,6 +277,7 @@ extension LeaseError {
         case .alreadyDone(let completion): [field("is", code)] + completion.members
         case .ttlOutOfRange(let minimum, let maximum):
             [field("is", code), field("minimum", minimum), field("maximum", maximum)]
+        case .partitionCountMismatch(let count): [field("is", code), field("partitions", UInt64(count))]
         case .quotaExceeded(let prefix, let limit): [field("is", code), field("prefix", prefix), field("limit", limit)]
         case .budgetExceeded(let service, let available, let expected):
             [

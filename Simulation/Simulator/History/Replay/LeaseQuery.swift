@@ -1,7 +1,7 @@
 package import LeaseModel
 package import LeaseholdBase
 
-/// A linearizable read of a token's validity, of past tenures, of a queue or of scheduled jobs.
+/// A read of a token's validity, of past tenures, of a queue, of scheduled jobs or of an assignment.
 package struct LeaseQuery: Sendable {
     /// The answer to a query.
     package enum Answer: Hashable, Sendable {
@@ -13,6 +13,8 @@ package struct LeaseQuery: Sendable {
         case queue([QueueView.Waiter])
         /// The scheduled jobs after the name of the query.
         case jobs(JobViewPage)
+        /// The partitions that a worker should own. The name is that of the group.
+        case assignment([Int], of: WorkerID)
     }
 
     /// Few, so that some pages are not the last one.
@@ -85,6 +87,7 @@ extension ReferenceModel {
         case .history: .history(history(of: query.name))
         case .queue: .queue(queueView(for: query.name))
         case .jobs: .jobs(jobPage(after: query.name, limit: LeaseQuery.jobsPerPage))
+        case .assignment(_, let worker): .assignment(assignment(of: worker, in: query.name), of: worker)
         }
     }
 }

@@ -12,6 +12,7 @@ extension ReferenceModel {
         if let isService = isService(acquire.name), isService != (acquire.capacity == Limits.unlimited) {
             return .refused(.capacityMismatch)
         }
+        if let worker = acquire.worker, let error = refusal(of: worker, on: acquire.name) { return .refused(error) }
         let schedule = acquire.oncePer.map { Schedule(period: $0, from: logTime, isForced: acquire.isForced) }
         if let success = success(of: acquire.name, satisfying: schedule) { return .refused(.alreadyDone(success)) }
         if let budget = acquire.budget, let member = budget.member, !isMember(member, of: budget.service) {
@@ -34,6 +35,7 @@ extension ReferenceModel {
             value: acquire.value, principal: header.principal, request: header.request, capacity: acquire.capacity,
             lockDelay: acquire.lockDelay, budget: acquire.budget, oncePer: schedule)
         if case .upTo(let time) = acquire.wait { claim.waitDeadline = logTime + time }
+        claim.worker = acquire.worker
         claims.append(claim)
         if holds { grant(id) } else { recordEvent(.queued, claim) }
         return .acquired(claim: id, status(of: id))
@@ -73,6 +75,7 @@ extension ReferenceModel {
         } else if acquire.isForced {
             return .malformed
         }
+        if let worker = acquire.worker, !isValid(worker, in: acquire) { return .malformed }
         return acquire.budget.flatMap { validationError(of: $0, for: acquire.name) }
     }
 

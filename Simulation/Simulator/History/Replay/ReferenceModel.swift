@@ -27,6 +27,8 @@ struct ReferenceModel {
         var budget: BudgetRule?
         /// The period in which the work must succeed once, and the time of the request.
         var oncePer: Schedule?
+        /// The worker of a partition group.
+        var worker: GroupWorker?
         /// When the claim stops waiting, or nil.
         var waitDeadline: LogTime?
         /// The start of the tenure, or nil while it waits.

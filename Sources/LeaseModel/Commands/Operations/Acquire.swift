@@ -50,6 +50,9 @@ package struct Acquire: Hashable, Sendable {
     package var isForced = false
     /// Whether a grant is answered with the record of the lease (``GrantedRecord``).
     package var wantsRecord = false
+    /// The worker of a partition group that registers, or acquires a partition. Such a claim has no lock-delay, budget
+    /// or period, and a registration does not wait.
+    package var worker: GroupWorker?
 
     package init(
         name: String, holder: String, ttl: Nanoseconds, value: [UInt8] = [], capacity: UInt32 = 1,
@@ -84,11 +87,14 @@ package struct AcquireView: ~Escapable {
     /// Zero without a period.
     package var oncePer = Nanoseconds.zero
     package var isForced = false
+    package var worker: GroupWorker?
 
     /// The bit of the options that announces a period.
     fileprivate static var hasPeriod: UInt8 { 0x80 }
     /// The bit of the options for ``Acquire/isForced``.
     fileprivate static var forced: UInt8 { 0x20 }
+    /// The bit of the options that announces a worker.
+    fileprivate static var hasWorker: UInt8 { 0x40 }
 
     @_lifetime(copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
@@ -103,9 +109,10 @@ package struct AcquireView: ~Escapable {
         holder = try reader.slice(holderBytes)
         value = try reader.slice(valueBytes)
         isForced = options & Self.forced != 0
-        let budgetKind = options & ~(Self.hasPeriod | Self.forced)
+        let budgetKind = options & ~(Self.hasPeriod | Self.forced | Self.hasWorker)
         if budgetKind > 0 { budget = try PackedBudgetRule(budgetKind, &reader) }
         service = try reader.slice(budgetKind > 0 ? Int(try reader.uint16()) : 0)
+        if options & Self.hasWorker != 0 { worker = try GroupWorker(decoding: &reader) }
         guard options & Self.hasPeriod != 0 else { return }
         oncePer = try reader.duration()
         guard oncePer > .zero else { throw .invalid }
@@ -132,6 +139,11 @@ package struct AcquireView: ~Escapable {
         guard capacity > 0, lockDelay <= Limits.ttl.upperBound else { return .malformed }
         guard oncePer == .zero || Limits.oncePer.contains(oncePer) && capacity == 1 else { return .malformed }
         if isForced, oncePer == .zero { return .malformed }
+        if let worker {
+            guard worker.mayClaim(name, capacity: capacity), lockDelay == .zero, budget == nil, oncePer == .zero,
+                capacity == 1 || wait == .none
+            else { return .malformed }
+        }
         guard let budget else { return nil }
         // A lease that depends on its own members could never be granted.
         guard budget.isValid, !service.hasSameBytes(as: name) else { return .budgetInvalid }
@@ -140,8 +152,9 @@ package struct AcquireView: ~Escapable {
 }
 
 /// Layout: TTL 8, wait 8, lock-delay 8, capacity 4, options 1, name length 2, holder length 2, value length 4, name,
-/// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 128 with a period. A budget adds amount 4,
-/// member 8, service length 2, service. A period adds 8 bytes, which are not zero. A forced run adds 32 to the options.
+/// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 32 for a forced run, 64 with a worker and
+/// 128 with a period. A budget adds amount 4, member 8, service length 2, service. A worker adds ID 8, count 2. A period
+/// adds 8 bytes, which are not zero.
 extension Acquire {
     init(_ view: borrowing AcquireView, wantsRecord: Bool) {
         self.init(
@@ -151,6 +164,7 @@ extension Acquire {
             oncePer: view.oncePer > .zero ? view.oncePer : nil)
         self.wantsRecord = wantsRecord
         isForced = view.isForced
+        worker = view.worker
     }
 
     func encode(into bytes: inout [UInt8]) {
@@ -160,8 +174,11 @@ extension Acquire {
         bytes.append(duration: lockDelay)
         bytes.append(uint32: capacity)
         let terms = budget.map { PackedBudgetRule($0) }
-        let schedule = (oncePer == nil ? 0 : AcquireView.hasPeriod) | (isForced ? AcquireView.forced : 0)
-        bytes.append((terms?.kind.rawValue ?? 0) | schedule)
+        var options = terms?.kind.rawValue ?? 0
+        if isForced { options |= AcquireView.forced }
+        if worker != nil { options |= AcquireView.hasWorker }
+        if oncePer != nil { options |= AcquireView.hasPeriod }
+        bytes.append(options)
         bytes.append(uint16: UInt16(clamping: name.utf8.count))
         bytes.append(uint16: UInt16(clamping: holder.utf8.count))
         bytes.append(uint32: UInt32(value.count))
@@ -172,6 +189,7 @@ extension Acquire {
             terms.encodeAmountAndMember(into: &bytes)
             bytes.append(prefixedText: budget.service)
         }
+        worker?.encode(into: &bytes)
         if let oncePer { bytes.append(duration: oncePer) }
     }
 }

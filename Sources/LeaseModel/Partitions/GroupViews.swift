@@ -1,0 +1,102 @@
+package import LeaseholdBase
+
+/// What one worker needs to know about its group.
+package struct WorkerAssignment: Hashable, Sendable {
+    /// Differs whenever the members or their order differ.
+    package var membersVersion: UInt64
+    /// The partitions that the worker should own, in ascending order. Empty if it is not a member.
+    package var partitions: [Int]
+
+    package init(membersVersion: UInt64, partitions: [Int]) {
+        self.membersVersion = membersVersion
+        self.partitions = partitions
+    }
+
+    /// Appends the members' version 8, count 2, and each partition 2.
+    package func encode(into bytes: inout [UInt8]) {
+        bytes.append(uint64: membersVersion)
+        bytes.append(uint16: UInt16(clamping: partitions.count))
+        for partition in partitions { bytes.append(uint16: UInt16(clamping: partition)) }
+    }
+
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        membersVersion = try reader.uint64()
+        partitions = []
+        for _ in 0..<(try reader.uint16()) {
+            let partition = Int(try reader.uint16())
+            guard partition > partitions.last ?? -1, partition < Limits.partitionsPerGroup else { throw .invalid }
+            partitions.append(partition)
+        }
+    }
+}
+
+/// A partition group with its owners and its assignment. A group that does not exist has no partitions.
+package struct GroupView: Hashable, Sendable {
+    /// A worker that is a member or owns a partition.
+    package struct Worker: Hashable, Sendable {
+        /// ``WorkerID/none`` for a client that holds a partition without being a worker.
+        package var id: WorkerID
+        /// Up to ``GroupView/labelBytes``.
+        package var label: String
+
+        package init(id: WorkerID, label: String) { (self.id, self.label) = (id, label) }
+    }
+
+    package struct Partition: Hashable, Sendable {
+        /// An index into ``GroupView/workers``. Nil if the lease is not held.
+        package var owner: Int?
+        /// The owner's token. Zero without an owner.
+        package var token: FencingToken
+        /// The member that should own the partition. Nil if there are no members.
+        package var target: Int?
+
+        package init(owner: Int?, token: FencingToken, target: Int?) {
+            (self.owner, self.token, self.target) = (owner, token, target)
+        }
+    }
+
+    /// Labels are cut to this length, so that a view with 5,120 workers fits into half a frame.
+    package static let labelBytes = 80
+
+    /// The members, oldest first. Owners that are not members follow, for example workers that are stopping.
+    package var workers: [Worker]
+    package var memberCount: Int
+    /// Indexed by the number of the partition.
+    package var partitions: [Partition]
+
+    package init(workers: [Worker] = [], memberCount: Int = 0, partitions: [Partition] = []) {
+        (self.workers, self.memberCount, self.partitions) = (workers, memberCount, partitions)
+    }
+
+    /// Appends the counts of members, workers and partitions, 2 bytes each. Then for each worker: ID 8, label with a
+    /// two-byte length. Then for each partition: owner 2, target 2, token 8. Indexes count from 1, and zero is nil.
+    package func encode(into bytes: inout [UInt8]) {
+        for count in [memberCount, workers.count, partitions.count] { bytes.append(uint16: UInt16(clamping: count)) }
+        for worker in workers {
+            bytes.append(uint64: worker.id.rawValue)
+            bytes.append(prefixedText: worker.label)
+        }
+        for partition in partitions {
+            bytes.append(uint16: UInt16(clamping: (partition.owner ?? -1) + 1))
+            bytes.append(uint16: UInt16(clamping: (partition.target ?? -1) + 1))
+            bytes.append(uint64: partition.token.rawValue)
+        }
+    }
+
+    package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        self.init(memberCount: Int(try reader.uint16()))
+        let (workerCount, partitionCount) = (Int(try reader.uint16()), Int(try reader.uint16()))
+        guard memberCount <= workerCount, partitionCount <= Limits.partitionsPerGroup else { throw .invalid }
+        for _ in 0..<workerCount {
+            workers.append(Worker(id: WorkerID(try reader.uint64()), label: try reader.prefixedText()))
+        }
+        for _ in 0..<partitionCount {
+            let (owner, target) = (Int(try reader.uint16()), Int(try reader.uint16()))
+            guard owner <= workerCount, target <= memberCount else { throw .invalid }
+            partitions.append(
+                Partition(
+                    owner: owner == 0 ? nil : owner - 1, token: FencingToken(try reader.uint64()),
+                    target: target == 0 ? nil : target - 1))
+        }
+    }
+}

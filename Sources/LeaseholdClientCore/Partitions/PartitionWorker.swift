@@ -1,0 +1,254 @@
+package import LeaseModel
+package import LeaseholdBase
+package import LeaseholdWire
+
+/// The decisions of one worker of a partition group: what to acquire, what to give up, and when to retry.
+///
+/// The driver calls ``nextActions(now:)`` after each event and at ``deadline``, and reports the end of every action
+/// that it has begun. A partition passes these phases:
+///
+///     idle ── acquire ──► acquiring ── grant ──► running ── stop ──► stopping
+///       ▲                     │ cancel              │                    │
+///       └─────────────────────┴─────────────────────┴────────────────────┘
+///                    the acquire has failed, or the work has returned and the lease is released
+///
+/// The worker decides nothing about safety. That comes from the lease of each partition.
+package struct PartitionWorker: Sendable {
+    package enum Action: Hashable, Sendable {
+        /// Send ``PartitionWorker/registration(holder:ttl:)``. Report the grant with
+        /// ``PartitionWorker/handleRegistration(_:now:)``, and a failure or a later loss with
+        /// ``PartitionWorker/handleRegistrationEnd(retryAfter:now:)``.
+        case register
+        /// Abandon or release the registration, and report its end.
+        case deregister
+        /// Read the assignment, with ``PartitionWorker/readWait``. Report
+        /// ``PartitionWorker/handleRead(_:now:)``.
+        case read(AssignmentRequest)
+        /// Abandon that read, and report its end.
+        case cancelRead
+        /// Send ``PartitionWorker/acquire(_:holder:ttl:)``. Report a grant with ``PartitionWorker/handleGrant(of:now:)``.
+        /// Report a failure, or the release after the work, with ``PartitionWorker/handleEnd(of:retryAfter:now:)``.
+        case acquire(Int)
+        /// Abandon the acquire of a partition.
+        case cancel(Int)
+        /// Ask the work on a partition to stop. Release the lease only after the work has returned.
+        case stop(Int)
+    }
+
+    /// Owners give nothing up until the members have been unchanged for this long, so that workers that start together
+    /// cause one round of moves.
+    package static let quietPeriod = Nanoseconds.seconds(1)
+    /// Members that keep changing delay a move by no more than this.
+    package static let maxMoveDelay = Nanoseconds.seconds(5)
+    /// How long one read waits for a change.
+    package static let readWait = Nanoseconds.seconds(60)
+    /// Work that has run for longer than the longest delay begins again with the shortest.
+    private static let backoff = Backoff(shortest: .milliseconds(100), longest: .seconds(5))
+
+    /// A request that the worker makes again and again.
+    private struct Activity {
+        enum Phase { case idle, requested, running, ending }
+
+        var phase = Phase.idle
+        var startedAt = MonotonicTime.never
+        var retryAt = MonotonicTime.zero
+        var failures = 0
+
+        /// Returns whether the request begins now.
+        mutating func begin(now: MonotonicTime, deadline: inout MonotonicTime) -> Bool {
+            guard phase == .idle else { return false }
+            if now >= retryAt { phase = .requested } else { deadline = min(deadline, retryAt) }
+            return phase == .requested
+        }
+
+        /// Returns whether the request has to be ended now.
+        mutating func cancel() -> Bool {
+            guard phase == .requested || phase == .running else { return false }
+            phase = .ending
+            return true
+        }
+
+        /// Records the end. One that the worker has not asked for delays the next request.
+        mutating func end(retryAfter: Nanoseconds, now: MonotonicTime, _ random: inout RandomSource) {
+            if startedAt != .never, now - startedAt > backoff.longest { failures = 0 }
+            if phase != .ending {
+                failures += 1
+                retryAt = now + retryAfter + backoff.delay(afterFailures: failures, &random)
+            }
+            (phase, startedAt) = (.idle, .never)
+        }
+    }
+
+    package let group: String
+    package let identity: GroupWorker
+    /// When ``nextActions(now:)`` is due without an event.
+    package private(set) var deadline = MonotonicTime.zero
+    package private(set) var isStopping = false
+
+    private var random: RandomSource
+    private var membership = Activity()
+    private var reading = Activity()
+    private var partitions: [Activity]
+    private var isTarget: [Bool]
+    /// The partitions whose phase or target has changed since the last actions.
+    private var changedPartitions: [Int] = []
+    /// When a timer of some partition ends.
+    private var partitionsDeadline = MonotonicTime.never
+    private var activeCount = 0
+    /// The next read. Nil before the first registration.
+    private var request: AssignmentRequest?
+    private var lastClaim: ClaimID?
+    private var membersVersion: UInt64?
+    /// When the members first changed after the last round of moves, and when the next round begins.
+    private var pendingMoves: (since: MonotonicTime, at: MonotonicTime)?
+
+    /// Creates a worker. The caller draws the seed at random, and the worker's ID follows from it.
+    /// - Throws: The error with which every cluster would refuse the worker.
+    package init(group: String, partitionCount: Int, seed: UInt64) throws(LeaseError) {
+        guard (1...GroupLeaseName.maxGroupBytes).contains(group.utf8.count) else { throw .nameInvalid }
+        guard (1...Limits.partitionsPerGroup).contains(partitionCount) else { throw .malformed }
+        self.group = group
+        random = RandomSource(seed: seed)
+        identity = GroupWorker(id: WorkerID(max(1, random.next())), partitionCount: partitionCount)
+        partitions = Array(repeating: Activity(), count: partitionCount)
+        isTarget = Array(repeating: false, count: partitionCount)
+    }
+
+    /// The acquire that makes this worker a member.
+    package func registration(holder: String, ttl: Nanoseconds) -> Acquire {
+        var acquire = Acquire(
+            name: GroupLeaseName.members(of: group), holder: holder, ttl: ttl, capacity: Limits.unlimited)
+        acquire.worker = identity
+        return acquire
+    }
+
+    /// The acquire of a partition. It waits in the queue until the old owner has released the lease.
+    package func acquire(_ partition: Int, holder: String, ttl: Nanoseconds) -> Acquire {
+        var acquire = Acquire(
+            name: GroupLeaseName.partition(partition, of: group), holder: holder, ttl: ttl, wait: .forever)
+        acquire.worker = identity
+        return acquire
+    }
+
+    /// Whether the worker was stopped, and all its actions have ended.
+    package var isDone: Bool { isStopping && activeCount == 0 && membership.phase == .idle && reading.phase == .idle }
+
+    // MARK: Events
+
+    /// Leaves the group, and gives up all partitions at once.
+    package mutating func stop() {
+        isStopping = true
+        setTarget([])
+        partitionsDeadline = .zero
+    }
+
+    /// Records that the worker is a member. Every later read reflects that.
+    /// - Returns: Whether the worker keeps the registration. If not, the driver releases it.
+    @discardableResult
+    package mutating func handleRegistration(_ claim: ClaimID, now: MonotonicTime) -> Bool {
+        guard membership.phase == .requested else { return false }
+        (membership.phase, membership.startedAt) = (.running, now)
+        request = request ?? AssignmentRequest(group: group, worker: identity.id)
+        // A new claim may be from a cluster that has replaced the old one, so its index may be lower.
+        if claim != lastClaim { request?.minIndex = LogIndex(claim.rawValue) }
+        lastClaim = claim
+        return true
+    }
+
+    /// Records that a registration has failed, was lost or was released.
+    /// - Parameter retryAfter: The delay that the cluster has asked for.
+    package mutating func handleRegistrationEnd(retryAfter: Nanoseconds = .zero, now: MonotonicTime) {
+        membership.end(retryAfter: retryAfter, now: now, &random)
+    }
+
+    /// Records the end of a read.
+    /// - Parameter response: Nil if the read has failed.
+    package mutating func handleRead(_ response: AssignmentResponse?, now: MonotonicTime) {
+        guard let response else { return reading.end(retryAfter: .zero, now: now, &random) }
+        reading = Activity()
+        guard !isStopping, case .worker(let assignment) = response.content, let minIndex = request?.minIndex,
+            response.metadata.index >= minIndex
+        else { return }
+        request?.knownVersion = response.version
+        request?.minIndex = response.metadata.index
+        if assignment.membersVersion != membersVersion {
+            membersVersion = assignment.membersVersion
+            let since = pendingMoves?.since ?? now
+            pendingMoves = (since, min(now + Self.quietPeriod, since + Self.maxMoveDelay))
+        }
+        setTarget(assignment.partitions)
+    }
+
+    /// Records the grant of a partition. Returns whether its work starts. If not, the driver releases the lease.
+    package mutating func handleGrant(of partition: Int, now: MonotonicTime) -> Bool {
+        guard partitions[partition].phase == .requested, isTarget[partition] else {
+            partitions[partition].phase = .ending
+            return false
+        }
+        (partitions[partition].phase, partitions[partition].startedAt) = (.running, now)
+        return true
+    }
+
+    /// Records that the worker has neither a claim nor work for a partition any more.
+    /// - Parameter retryAfter: A delay before the next acquire, in addition to the worker's own backoff.
+    package mutating func handleEnd(of partition: Int, retryAfter: Nanoseconds = .zero, now: MonotonicTime) {
+        partitions[partition].end(retryAfter: retryAfter, now: now, &random)
+        activeCount -= 1
+        changedPartitions.append(partition)
+    }
+
+    private mutating func setTarget(_ target: [Int]) {
+        var remaining = target[...]
+        for partition in isTarget.indices {
+            let isIncluded = remaining.first == partition
+            if isIncluded { remaining.removeFirst() }
+            if isTarget[partition] != isIncluded { changedPartitions.append(partition) }
+            isTarget[partition] = isIncluded
+        }
+    }
+
+    // MARK: Actions
+
+    /// Returns what the driver does now, in order.
+    /// - Complexity: O(partitions with an event), or O(partitions) when a timer has ended.
+    package mutating func nextActions(now: MonotonicTime) -> [Action] {
+        var actions: [Action] = []
+        deadline = .never
+        if isStopping {
+            // The others learn of the departure first, so that they wait in the queues when the partitions are released.
+            if membership.cancel() { actions.append(.deregister) }
+            if reading.cancel() { actions.append(.cancelRead) }
+        } else {
+            if membership.begin(now: now, deadline: &deadline) { actions.append(.register) }
+            if let request, reading.begin(now: now, deadline: &deadline) { actions.append(.read(request)) }
+        }
+        if let moves = pendingMoves, now >= moves.at || isStopping { (pendingMoves, partitionsDeadline) = (nil, .zero) }
+        if now >= partitionsDeadline { (changedPartitions, partitionsDeadline) = (Array(partitions.indices), .never) }
+        for partition in changedPartitions {
+            if let action = nextAction(for: partition, now: now) { actions.append(action) }
+        }
+        changedPartitions.removeAll()
+        deadline = min(deadline, partitionsDeadline, pendingMoves?.at ?? .never)
+        return actions
+    }
+
+    private mutating func nextAction(for partition: Int, now: MonotonicTime) -> Action? {
+        if isTarget[partition] {
+            guard partitions[partition].begin(now: now, deadline: &partitionsDeadline) else { return nil }
+            activeCount += 1
+            return .acquire(partition)
+        }
+        switch partitions[partition].phase {
+        case .requested:
+            partitions[partition].phase = .ending
+            return .cancel(partition)
+        case .running where pendingMoves == nil:
+            #if PLANTED_BUGS
+            if planted(.partitionNeverGivenUp), !isStopping { return nil }
+            #endif
+            partitions[partition].phase = .ending
+            return .stop(partition)
+        case .running, .idle, .ending: return nil
+        }
+    }
+}

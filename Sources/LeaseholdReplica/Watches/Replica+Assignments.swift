@@ -1,0 +1,106 @@
+internal import LeaseModel
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdWire
+
+/// Reads of partition groups that wait for a change.
+///
+/// An assignment is only advice, so every node serves it from the entries that it has applied.
+extension Replica {
+    /// Responds with an assignment, unless the client has it. Then it responds again when the group changes.
+    /// - Complexity: O(partitions + members), which counts against the principal's share of local reads.
+    mutating func handleAssignmentRequest(
+        _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+    ) {
+        guard let request = try? AssignmentRequest(decoding: body) else {
+            return refuseRequest(requester, with: .unreadable)
+        }
+        let group = Array(request.group.utf8)
+        guard unsafe group.span.bytes.leaseNameError == nil, group.count <= GroupLeaseName.maxGroupBytes else {
+            return refuseInvalidRequest(requester, with: .nameInvalid)
+        }
+        let metadata = ReadMetadata(index: appliedIndex, staleness: staleness(at: now))
+        guard request.minIndex <= appliedIndex, metadata.staleness <= ReplicaLimits.maxFollowerStaleness,
+            stopState == .running
+        else { return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(10))) }
+        guard var ticket = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: false) else { return }
+        var examinedClaims = 0
+        var content: AssignmentResponse.Content =
+            if let worker = request.worker {
+                .worker(machine.assignment(of: worker, inGroupNamed: group, examinedClaims: &examinedClaims))
+            } else {
+                .group(machine.group(named: group, examinedClaims: &examinedClaims))
+            }
+        let (version, byteCount) = content.version()
+        if version == request.knownVersion {
+            content = .unchanged
+            watches.groupFollowers.add(requester, of: group, wantsOwners: request.worker == nil, now: now.monotonic)
+        }
+        respond(to: requester, with: AssignmentResponse(metadata: metadata, version: version, content: content))
+        ticket.units = ReplicaLimits.assignmentBytes + byteCount + examinedClaims * ReplicaLimits.readBytesPerClaim
+        admission.take(ticket)
+    }
+
+    /// Responds to the requests that follow the groups which the last applied entry has changed.
+    ///
+    /// Workers get a notice only if the members have changed: the moves that follow do not change the assignment.
+    mutating func notifyGroupFollowers() {
+        guard !watches.groupFollowers.isEmpty else { return }
+        let notice = AssignmentResponse(metadata: ReadMetadata(index: appliedIndex), version: 0, content: .notice)
+        for change in machine.groupChanges {
+            for requester in watches.groupFollowers.remove(after: change) where sessions[requester.connection] != nil {
+                output.hit(.groupChangeAnnounced)
+                respond(to: requester, with: notice)
+            }
+        }
+    }
+
+    private mutating func respond(to requester: Requester, with response: AssignmentResponse) {
+        let header = responseHeader(for: requester, .assignment)
+        output.send(to: requester.connection) { response.encodeFrame(header, into: &$0) }
+    }
+}
+
+/// The requests that wait for a change of a partition group.
+///
+/// A client asks again every two seconds, so a request is kept only a little longer. Requests are in two generations,
+/// and the older one is dropped as a whole. A request beyond the limit gets no notice, and its client learns of a
+/// change when it asks again.
+struct GroupFollowers: Sendable {
+    private struct Topic: Hashable {
+        var group: [UInt8]
+        var wantsOwners: Bool
+    }
+
+    /// Never iterated.
+    private var current: [Topic: [Requester]] = [:]
+    private var previous: [Topic: [Requester]] = [:]
+    private var currentCount = 0
+    private var currentEndsAt = MonotonicTime.zero
+
+    var isEmpty: Bool { current.isEmpty && previous.isEmpty }
+
+    /// Adds a request.
+    /// - Parameter wantsOwners: Whether it waits for any change, or only for one of the members.
+    mutating func add(_ requester: Requester, of group: [UInt8], wantsOwners: Bool, now: MonotonicTime) {
+        if now >= currentEndsAt {
+            (previous, current, currentCount) = (current, [:], 0)
+            currentEndsAt = now + ReplicaLimits.groupFollowerLifetime
+        }
+        guard currentCount < ReplicaLimits.groupFollowers else { return }
+        current[Topic(group: group, wantsOwners: wantsOwners), default: []].append(requester)
+        currentCount += 1
+    }
+
+    /// Removes the requests that wait for a change, and returns them.
+    mutating func remove(after change: GroupChange) -> [Requester] {
+        var requesters: [Requester] = []
+        for wantsOwners in [true, false] where wantsOwners || change.isOfMembers {
+            let topic = Topic(group: change.group, wantsOwners: wantsOwners)
+            let recent = current.removeValue(forKey: topic) ?? []
+            currentCount -= recent.count
+            requesters += (previous.removeValue(forKey: topic) ?? []) + recent
+        }
+        return requesters
+    }
+}

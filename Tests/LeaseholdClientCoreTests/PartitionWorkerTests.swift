@@ -1,0 +1,93 @@
+import LeaseModel
+import LeaseholdBase
+import LeaseholdClientCore
+import LeaseholdWire
+import Testing
+
+struct PartitionWorkerTests {
+    /// A worker that is registered, and works on partitions 0 and 1 of 4.
+    private struct Harness {
+        var worker: PartitionWorker
+        var now = MonotonicTime.zero
+        var index: UInt64 = 10
+
+        init() throws {
+            worker = try PartitionWorker(group: "g", partitionCount: 4, seed: 1)
+            #expect(worker.nextActions(now: now) == [.register])
+            worker.handleRegistration(ClaimID(index), now: now)
+            #expect(actions() == [])
+            #expect(assign([0, 1], members: 1) == [.acquire(0), .acquire(1)])
+            for partition in 0...1 { #expect(grant(partition)) }
+            #expect(actions(after: .seconds(10)) == [])
+        }
+
+        /// The next actions, without reads.
+        mutating func actions(after time: Nanoseconds = .zero) -> [PartitionWorker.Action] {
+            now = now + time
+            return worker.nextActions(now: now).filter { if case .read = $0 { false } else { true } }
+        }
+
+        mutating func assign(_ partitions: [Int], members: UInt64) -> [PartitionWorker.Action] {
+            index += 1
+            let assignment = WorkerAssignment(membersVersion: members, partitions: partitions)
+            let metadata = ReadMetadata(index: LogIndex(index))
+            worker.handleRead(
+                AssignmentResponse(metadata: metadata, version: index, content: .worker(assignment)), now: now)
+            return actions()
+        }
+
+        mutating func grant(_ partition: Int) -> Bool { worker.handleGrant(of: partition, now: now) }
+    }
+
+    @Test func ownerGivesNothingUpUntilTheMembersAreUnchangedForASecond() throws {
+        var harness = try Harness()
+        #expect(harness.assign([0], members: 2) == [] && harness.worker.deadline == harness.now + .seconds(1))
+        #expect(harness.actions(after: .milliseconds(900)) == [] && harness.assign([0], members: 3) == [])
+        #expect(harness.actions(after: .milliseconds(999)) == [])
+        #expect(harness.actions(after: .milliseconds(1)) == [.stop(1)])
+    }
+
+    @Test func membersThatKeepChangingDelayAMoveByFiveSeconds() throws {
+        var harness = try Harness()
+        for members in 2...10 as ClosedRange<UInt64> {
+            #expect(harness.assign([0], members: members) == [] && harness.actions(after: .milliseconds(500)) == [])
+        }
+        #expect(harness.assign([0], members: 11) == [] && harness.actions(after: .milliseconds(500)) == [.stop(1)])
+    }
+
+    @Test func waitOutsideTheTargetIsCancelledAndItsGrantStartsNoWork() throws {
+        var harness = try Harness()
+        #expect(harness.assign([0, 1, 2], members: 2) == [.acquire(2)])
+        #expect(harness.assign([0, 1], members: 3) == [.cancel(2)])
+        // The partition returns to the target, but the driver has abandoned that acquire.
+        #expect(harness.assign([0, 1, 2], members: 4) == [])
+        #expect(harness.grant(2) == false)
+        harness.worker.handleEnd(of: 2, now: harness.now)
+        #expect(harness.actions() == [.acquire(2)])
+    }
+
+    @Test func workThatEndsByItselfRunsAgainAfterADelay() throws {
+        var harness = try Harness()
+        harness.worker.handleEnd(of: 1, retryAfter: .seconds(1), now: harness.now)
+        #expect(harness.actions(after: .milliseconds(999)) == [])
+        #expect(harness.actions(after: .milliseconds(101)) == [.acquire(1)])
+    }
+
+    @Test func olderAssignmentIsIgnored() throws {
+        var harness = try Harness()
+        harness.index = 5
+        #expect(harness.assign([2, 3], members: 2) == [] && harness.actions(after: .seconds(10)) == [])
+    }
+
+    @Test func stoppingWorkerLeavesFirstAndTakesNothingNew() throws {
+        var harness = try Harness()
+        #expect(harness.assign([0, 1, 2], members: 2) == [.acquire(2)])
+        harness.worker.stop()
+        #expect(harness.actions() == [.deregister, .cancelRead, .stop(0), .stop(1), .cancel(2)])
+        #expect(harness.assign([3], members: 3) == [] && harness.grant(2) == false)
+        for partition in 0...2 { harness.worker.handleEnd(of: partition, now: harness.now) }
+        #expect(!harness.worker.isDone)
+        harness.worker.handleRegistrationEnd(now: harness.now)
+        #expect(harness.worker.isDone && harness.actions(after: .seconds(60)) == [])
+    }
+}

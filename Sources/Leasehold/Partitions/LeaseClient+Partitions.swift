@@ -1,0 +1,119 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdWire
+
+/// A partition that this worker owns.
+public struct Partition: Sendable {
+    /// From zero to the count of the group minus one.
+    public let number: Int
+    /// The exclusive lease of the partition, with its fencing token and its record.
+    public let lease: Lease
+}
+
+extension LeaseClient {
+    /// Works on an even share of the partitions of a group: runs a body for each partition that this worker owns.
+    ///
+    /// Each partition is an exclusive lease, so it never has two owners. When workers join or leave, as few partitions
+    /// as possible move. The body of a moving partition is cancelled, and the lease is held until it has returned.
+    /// ``Lease/save(_:ttl:replacing:timeout:)`` still works then. Other bodies are not interrupted.
+    ///
+    /// The call keeps running through failovers and outages. A body also runs again, after a short delay, if it has
+    /// returned or lost its lease while the partition is still assigned to this worker. The call ends when its task is
+    /// cancelled, or when the client is drained or stopped. It then leaves the group, and waits for all bodies.
+    ///
+    /// ```swift
+    /// try await client.withPartitions(of: "orders", count: 32) { partition in
+    ///     var offset = partition.lease.record?.contentString.flatMap { Int($0) } ?? 0
+    ///     while true {
+    ///         offset += try await consume(partition.number, from: offset, fencedBy: partition.lease.token)
+    ///         try await partition.lease.save("\(offset)".utf8)
+    ///     }
+    /// }
+    /// ```
+    /// - Parameters:
+    ///   - group: 1 to 247 bytes of UTF-8 without control characters. The group `orders` uses the leases
+    ///     `orders/members`, `orders/0`, `orders/1` and so on. It has up to 1,024 workers.
+    ///   - count: The number of partitions, from 1 to 4,096. All workers of a group use the same count.
+    ///   - ttl: How long the partitions of a worker that has died stay without an owner.
+    ///   - grace: How long a body may take to return when its partition moves. After that, `onLoss` applies as after a
+    ///     loss. The lease is still not released before the body has returned.
+    ///   - renewal: Whether a partition is renewed always, or only while its body calls ``Lease/ensureHeld()``.
+    ///   - onLoss: What happens if a body does not return after a loss.
+    ///   - onError: Whether an error of a body ends the call, or lets the body run again.
+    ///   - timeout: Limits each request, without the time in a queue. The default is ``Configuration/requestTimeout``.
+    ///   - body: The work on one partition. Bodies run concurrently, each in a task of its own.
+    /// - Throws: What a body threw while it owned its partition; `CancellationError` if the task was cancelled;
+    ///   ``LeaseholdError`` if a retry would not help, for example `.refused(.partitionCountMismatch)`.
+    public func withPartitions(
+        of group: String, count: Int, ttl: Duration = .seconds(10), grace: Duration = .seconds(10),
+        renewal: Lease.Renewal = .always, onLoss: LossPolicy = .waitForBody, onError: ErrorPolicy = .throwError,
+        timeout: Duration? = nil, _ body: @escaping @Sendable (_ partition: Partition) async throws -> Void
+    ) async throws {
+        let worker: PartitionWorker
+        do throws(LeaseError) {
+            worker = try PartitionWorker(group: group, partitionCount: count, seed: .random(in: 0...UInt64.max))
+        } catch { throw LeaseholdError(error) }
+        let options = PartitionTasks.Options(
+            ttl: ttl, grace: grace, renewal: renewal, onLoss: onLoss, onError: onError, timeout: timeout)
+        try await PartitionTasks(worker, client: self, options, body).run()
+    }
+
+    /// Reads who owns the partitions of a group, and who should. The answer may be one second old.
+    ///
+    /// ```swift
+    /// let unowned = try await client.partitions(of: "orders").filter { $0.owner == nil }
+    /// ```
+    /// - Parameters:
+    ///   - group: The name of the group.
+    ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
+    /// - Returns: The partitions in order. Empty if the group has neither members nor owners.
+    public func partitions(of group: String, timeout: Duration? = nil) async throws -> [PartitionStatus] {
+        let response = try await thread.call(CoreRequest.assignment(AssignmentRequest(group: group)), timeout: timeout)
+        guard case .group(let view) = response.content else { throw LeaseholdError.unknown(.unexpectedAnswer) }
+        let workers = view.workers.map { PartitionStatus.Worker(id: $0.id.rawValue, label: $0.label) }
+        return view.partitions.enumerated().map { number, partition in
+            PartitionStatus(
+                number: number, owner: partition.owner.map { workers[$0] },
+                token: partition.owner.map { _ in Lease.Token(partition.token) },
+                target: partition.target.map { workers[$0] })
+        }
+    }
+}
+
+/// Who owns a partition, and who should.
+public struct PartitionStatus: Hashable, Sendable {
+    /// A worker of a partition group.
+    public struct Worker: Hashable, Sendable {
+        /// Identifies one call of `withPartitions`. Zero for a client that holds the lease without being a worker.
+        public let id: UInt64
+        /// The first 80 bytes of its client's label. Labels are not unique.
+        public let label: String
+    }
+
+    /// From zero.
+    public let number: Int
+    /// The holder of the partition's lease, if it has one.
+    public let owner: Worker?
+    /// The owner's fencing token.
+    public let token: Lease.Token?
+    /// The member that should own the partition. If it is not the owner, the partition is moving. Nil without members.
+    public let target: Worker?
+}
+
+extension CoreRequest<AssignmentResponse> {
+    static func assignment(_ request: AssignmentRequest, wait: Nanoseconds = .zero) -> Self {
+        var request = CoreRequest(.partitions) { core, timeout, now throws(SubmissionError) in
+            try core.getAssignment(request, wait: wait, timeout: timeout, now: now)
+        } answer: {
+            if case .assignment(let response) = $0 { response } else { nil }
+        }
+        request.traits.endsWhenDraining = wait > .zero
+        return request
+    }
+}
+
+extension LeaseClient.Event.Request {
+    /// The assignment of a partition group was read. For a worker, the duration includes the wait for a change.
+    public static let partitions = Self("partitions")
+}

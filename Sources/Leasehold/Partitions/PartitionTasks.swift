@@ -1,0 +1,197 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// Runs one call of `withPartitions`. ``PartitionWorker`` decides, and each of its actions is a task.
+final class PartitionTasks: Sendable {
+    struct Options: Sendable {
+        var ttl: Duration
+        var grace: Duration
+        var renewal: Lease.Renewal
+        var onLoss: LossPolicy
+        var onError: ErrorPolicy
+        var timeout: Duration?
+    }
+
+    private struct State {
+        var worker: PartitionWorker
+        var registration: Task<Void, Never>?
+        /// The last registration. The cluster may still count it, and the worker then keeps its age.
+        var lastRegistration: HeldLease?
+        var read: Task<Void, Never>?
+        var timer: (task: Task<Void, Never>, end: MonotonicTime)?
+        var partitions: [Int: Task<Void, Never>] = [:]
+        /// The tenures whose bodies run.
+        var tenures: [Int: SharedTenure] = [:]
+        var failures: [Int: ErrorPolicy.Failures] = [:]
+        /// The first error that ends the call.
+        var error: (any Error)?
+        var caller: CheckedContinuation<Void, Never>?
+
+        mutating func fail(_ error: any Error) {
+            self.error = self.error ?? error
+            worker.stop()
+        }
+    }
+
+    private let state: Monitor<State>
+    private let client: LeaseClient
+    private let options: Options
+    private let body: @Sendable (Partition) async throws -> Void
+    private let group: String
+    private let identity: GroupWorker
+
+    init(
+        _ worker: PartitionWorker, client: LeaseClient, _ options: Options,
+        _ body: @escaping @Sendable (Partition) async throws -> Void
+    ) {
+        state = Monitor(State(worker: worker))
+        (self.client, self.options, self.body) = (client, options, body)
+        (group, identity) = (worker.group, worker.identity)
+    }
+
+    /// Runs the worker until it has stopped, and all its bodies have returned.
+    func run() async throws {
+        try Task.checkCancellation()
+        await withTaskCancellationHandler {
+            await withCheckedContinuation { caller in update { state, _ in state.caller = caller } }
+        } onCancel: {
+            update { state, _ in state.worker.stop() }
+        }
+        if let error = state.withLock({ $0.error }) { throw error }
+        try Task.checkCancellation()
+    }
+
+    // MARK: Actions
+
+    /// Reports an event to the worker, and begins its next actions.
+    private func update(_ change: (inout State, _ now: MonotonicTime) -> Void) {
+        var cancelled: [Task<Void, Never>?] = []
+        var moving: [SharedTenure] = []
+        let (now, isDraining) = (client.thread.now, client.isDraining)
+        let caller = state.withLock { state -> CheckedContinuation<Void, Never>? in
+            change(&state, now)
+            if isDraining, !state.worker.isStopping { state.worker.stop() }
+            for action in state.worker.nextActions(now: now) {
+                switch action {
+                case .register: state.registration = Task { await self.register() }
+                case .deregister: cancelled.append(state.registration)
+                case .read(let request): state.read = Task { await self.read(request) }
+                case .cancelRead: cancelled.append(state.read)
+                case .acquire(let number): state.partitions[number] = Task { await self.own(number) }
+                case .cancel(let number): cancelled.append(state.partitions[number])
+                case .stop(let number):
+                    cancelled.append(state.partitions[number])
+                    if let tenure = state.tenures[number] { moving.append(tenure) }
+                }
+            }
+            let deadline = state.worker.deadline
+            if state.timer?.end ?? .never != deadline {
+                cancelled.append(state.timer?.task)
+                state.timer = deadline == .never ? nil : (Task { await self.wait(until: deadline) }, deadline)
+            }
+            return state.worker.isDone ? state.caller.take() : nil
+        }
+        // Outside of the lock, because this runs cancellation handlers of the user.
+        for task in cancelled { task?.cancel() }
+        for tenure in moving { client.thread.enqueue(.workCancelled(tenure, grace: Nanoseconds(options.grace))) }
+        caller?.resume()
+    }
+
+    private func wait(until end: MonotonicTime) async {
+        guard (try? await client.thread.pause(for: Duration(end - client.thread.now))) != nil else { return }
+        update { state, _ in if state.timer?.end == end { state.timer = nil } }
+    }
+
+    /// Registers the worker, and holds the registration until it is lost or the task is cancelled.
+    private func register() async {
+        let name = GroupLeaseName.members(of: group)
+        var acquire = AcquireOptions(name, options.ttl, [], .none, for: .registration, capacity: Lease.unlimited)
+        (acquire.worker, acquire.previousLease) = (identity, state.withLock { $0.lastRegistration })
+        var retryAfter = Nanoseconds.zero
+        do throws(LeaseholdError) {
+            let tenure = try await client.acquire(acquire, options.timeout)
+            client.thread.callbackQueue.notify(
+                .registered(name: name, claimID: tenure.claimID, token: tenure.token, remaining: tenure.remaining))
+            update { state, now in
+                state.lastRegistration = tenure.details
+                state.worker.handleRegistration(tenure.details.claim, now: now)
+            }
+            if await tenure.waitForEnd(isInBackground: true) == nil, !tenure.isReleased {
+                await client.releaseAfterBody(tenure, options.timeout)
+            }
+        } catch { retryAfter = handleFailure(error, acquiring: name) }
+        update { state, now in state.worker.handleRegistrationEnd(retryAfter: retryAfter, now: now) }
+    }
+
+    private func read(_ request: AssignmentRequest) async {
+        let request = CoreRequest.assignment(request, wait: PartitionWorker.readWait)
+        let response = try? await client.thread.perform(request, timeout: options.timeout)
+        update { state, now in state.worker.handleRead(response, now: now) }
+    }
+
+    /// Acquires a partition, runs its body, and releases it.
+    private func own(_ number: Int) async {
+        let name = GroupLeaseName.partition(number, of: group)
+        var acquire = AcquireOptions(name, options.ttl, [], .forever, for: .partition, renewal: options.renewal)
+        acquire.worker = identity
+        var retryAfter = Nanoseconds.zero
+        do throws(LeaseholdError) {
+            let tenure = try await client.acquire(acquire, options.timeout)
+            var isWanted = false
+            update { state, now in
+                isWanted = state.worker.handleGrant(of: number, now: now)
+                if isWanted { state.tenures[number] = tenure }
+            }
+            if isWanted {
+                retryAfter = await runBody(of: number, under: tenure)
+            } else {
+                await client.releaseAfterBody(tenure, options.timeout)
+            }
+        } catch { retryAfter = handleFailure(error, acquiring: name) }
+        update { state, now in
+            (state.partitions[number], state.tenures[number]) = (nil, nil)
+            state.worker.handleEnd(of: number, retryAfter: retryAfter, now: now)
+        }
+    }
+
+    /// Runs a body and releases its lease. Returns the delay that the error policy asks for.
+    private func runBody(of number: Int, under tenure: SharedTenure) async -> Nanoseconds {
+        let startedAt = client.thread.now
+        var end = LeaseClient.BodyEnd()
+        // A move may have cancelled the task before the engine knew of the body, so the body does not begin then.
+        _ = await client.runBody(
+            { lease in
+                try Task.checkCancellation()
+                try await body(Partition(number: number, lease: lease))
+            }, under: tenure, options.onLoss, options.timeout, &end)
+        guard let error = end.error, !end.hasTenureEnded, end.loss == nil else { return .zero }
+        guard !Task.isCancelled, !end.wasDrained else {
+            client.reportErrorAtEnd(error, of: tenure)
+            return .zero
+        }
+        var delay: Duration?
+        update { state, now in
+            delay = state.failures[number, default: .init(options.onError)].record(after: Duration(now - startedAt))
+            if delay == nil { state.fail(error) }
+        }
+        guard let delay else { return .zero }
+        client.thread.callbackQueue.notify(
+            .bodyFailed(name: tenure.name, token: tenure.token, error: "\(error)", retryAfter: delay))
+        return Nanoseconds(delay)
+    }
+
+    /// Reports a failed acquire, or ends the call if a retry would not help. Returns the least delay before a retry.
+    private func handleFailure(_ error: LeaseholdError, acquiring name: String) -> Nanoseconds {
+        if error.isStop || error.forCaller is CancellationError { return .zero }
+        guard error.isTransient else {
+            update { state, _ in state.fail(error) }
+            return .zero
+        }
+        let delay = error.retryAfter ?? .zero
+        client.thread.callbackQueue.notify(.acquireFailed(name: name, error, retryAfter: delay))
+        return Nanoseconds(delay)
+    }
+}

@@ -32,6 +32,7 @@ package enum APIRequest: Hashable, Sendable {
     case history(name: String)
     case jobs(prefix: String, after: String, limit: Int)
     case forgetJob(name: String)
+    case partitions(AssignmentRequest, wait: Nanoseconds)
     case forceEnd(ForcedEnd)
     case records(RecordsRequest)
     case writeRecord(RecordWrite)
@@ -52,7 +53,9 @@ package enum APIRequest: Hashable, Sendable {
         switch route.operation {
         case .acquire:
             let blocks = arguments.value("block") == nil ? true : try arguments.boolean("block")
-            self = .acquire(try Self.acquire(name, arguments, caller: caller), blocks: blocks)
+            var acquire = try Self.acquire(name, arguments, caller: caller)
+            acquire.worker = try Self.worker(of: acquire, arguments)
+            self = .acquire(acquire, blocks: blocks)
         case .renew: self = try Self.renew(reference, arguments)
         case .release: self = .release(reference, hasSucceeded: try arguments.boolean("succeeded"))
         case .transfer: self = .transfer(reference, to: ClaimID(try arguments.identifier("to") ?? 0))
@@ -85,6 +88,12 @@ package enum APIRequest: Hashable, Sendable {
                 prefix: try arguments.text("prefix") ?? "", after: try arguments.text("after") ?? "",
                 limit: try arguments.number("limit", in: 1...WireLimits.pageLeases) ?? WireLimits.pageLeases)
         case .forgetJob: self = .forgetJob(name: name)
+        case .partitions, .assignment:
+            let read = AssignmentRequest(
+                group: name, worker: try arguments.identifier("worker").map { WorkerID($0) },
+                knownVersion: try arguments.identifier("version") ?? 0,
+                minIndex: LogIndex(try arguments.identifier("min_index") ?? 0))
+            self = .partitions(read, wait: try arguments.duration("wait") ?? .zero)
         case .record:
             var read = RecordsRequest(name: name)
             read.isStale = try arguments.boolean("stale")
@@ -156,6 +165,20 @@ package enum APIRequest: Hashable, Sendable {
         }
         if acquire.isForced, acquire.oncePer == nil { throw .usage("'force' needs 'once_per': the period of the job") }
         return acquire
+    }
+
+    private static func worker(of acquire: Acquire, _ arguments: APIArguments) throws(HTTPError) -> GroupWorker? {
+        let id = try arguments.identifier("worker")
+        let count = try arguments.number("partition_count", in: 1...Limits.partitionsPerGroup)
+        if id == nil, count == nil { return nil }
+        guard let id, let count else { throw .usage("give both 'worker' and 'partition_count'") }
+        let worker = GroupWorker(id: WorkerID(id), partitionCount: count)
+        guard unsafe worker.mayClaim(Array(acquire.name.utf8).span.bytes, capacity: acquire.capacity) else {
+            throw .usage(
+                "a worker acquires GROUP/members with the capacity \"unlimited\", or GROUP/0 to GROUP/\(count - 1) with "
+                    + "the capacity 1")
+        }
+        return worker
     }
 
     private static func value(_ arguments: APIArguments) throws(HTTPError) -> [UInt8]? {

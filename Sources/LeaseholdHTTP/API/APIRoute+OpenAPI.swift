@@ -124,6 +124,7 @@ extension APIRoute {
         ("holders", "claim token holder capacity value remaining_ms"),
         ("members", "claim token holder value remaining_ms"),
         ("record", recordKeys), ("records", recordKeys), ("automation", "state message"),
+        ("workers", "worker holder member owned_count"), ("partitions", "partition state owner token target"),
         ("leases", leaseKeys), ("last_success", "holder token claim granted_at_ms ended_at_ms remaining_ms"),
         ("jobs", "name period_ms overdue failing done_for_ms last_success last_failure"),
         ("last_failure", runKeys + " reason"),
@@ -143,11 +144,11 @@ extension APIRoute {
     private static let numbers = [
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
         "plaintext_connections", "capacity", "waiter_count", "index", "bytes", "valid_ms_from_request",
-        "level_available", "voters", "failures_tolerated", "declared",
+        "level_available", "voters", "failures_tolerated", "declared", "partition", "owned_count",
     ]
     private static let booleans = [
         "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon", "overdue",
-        "failing", "forced", "forgotten",
+        "failing", "forced", "forgotten", "member",
     ]
     private static let alwaysPresent = ["name", "claim", "error", "message", "position", "event", "index", "capacity"]
 
@@ -167,6 +168,9 @@ extension APIRoute {
             return .object([("type", .array([.string("integer"), .string("null")]))])
         }
         if key == "claims" { return .object([("type", .string("array")), ("items", .object([]))]) }
+        if key == "assigned" {
+            return .object([("type", .string("array")), ("items", .object([("type", .string("integer"))]))])
+        }
         if let nested = nestedKeys.first(where: { $0.key == key }) {
             // The success of a job outlives its period, so it has no remaining time.
             let object = objectSchema(key == "last_success" && keys.contains("period_ms") ? runKeys : nested.keys)

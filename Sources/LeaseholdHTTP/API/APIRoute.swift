@@ -1,9 +1,11 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
 package enum APIOperation: String, Hashable, Sendable, CaseIterable {
     case acquire, renew, release, transfer, cancel, update, check
     case lease, leases, history, service, watch, status, cluster
     case record, records, putRecord, deleteRecord
+    case partitions, assignment
     case breakLease, revoke
     case jobs, forgetJob
     case openAPI, live, ready, metrics, page
@@ -69,6 +71,11 @@ package struct APIRoute: Sendable {
         APIParameter("release", .boolean, "release the claim in the same step"),
         succeeded,
     ]
+    private static let groupChange = [
+        APIParameter("version", .identifier, "the version from an earlier response"),
+        APIParameter("wait", .duration(), "hold the response this long while that version is current: at most 20s"),
+        APIParameter("min_index", .identifier, "read nothing older than this index of a response, or this claim ID"),
+    ]
     private static let forcedEnd = [
         APIParameter("claim", .identifier, "the claim ID; required if several clients hold the lease"),
         APIParameter("by", .text, "the administrator (default: the address of the caller)"),
@@ -92,6 +99,9 @@ package struct APIRoute: Sendable {
                 APIParameter(
                     "once_per", .duration(), "refuse with already_done after a success in this period: 1m to 31d"),
                 APIParameter("force", .boolean, "with once_per: run regardless of the period, and do not use it up"),
+                APIParameter("worker", .identifier, "for GROUP/members and GROUP/NUMBER: the worker's own random ID"),
+                APIParameter(
+                    "partition_count", .number(1...Limits.partitionsPerGroup), "with worker: the size of its group"),
             ] + value, result: heldLease + " record"),
         APIRoute(
             .post, prefix + "renew", .renew, "Extend a claim by another TTL, or many at once",
@@ -174,6 +184,13 @@ package struct APIRoute: Sendable {
         APIRoute(
             .post, prefix + "forget-job", .forgetJob, "Forget a scheduled job, so that it is no longer overdue", [name],
             result: "name forgotten"),
+        APIRoute(
+            .get, prefix + "partitions/", .partitions, "Read the workers of a partition group, and who owns what",
+            groupChange, result: "name workers partitions version index"),
+        APIRoute(
+            .get, prefix + "assignments/", .assignment, "Read which partitions of a group a worker should own",
+            [APIParameter("worker", .identifier, "the ID that the worker has registered", isRequired: true)]
+                + groupChange, result: "name assigned members_version version index"),
         APIRoute(
             .get, prefix + "status", .status, "Read the status of all nodes",
             result:

@@ -127,6 +127,7 @@ extension APIRequest {
         case .acquire(let acquire, let blocks): call = AcquireCall(acquire, blocks: blocks, channel)
         // A repeated renewal does no harm, so it needs no ID.
         case .renew(let request): call = RenewCall(request, CallChannel(context))
+        case .partitions(let request, let wait): call = PartitionsCall(request, wait: wait, CallChannel(context))
         default: call = APICall(self, channel)
         }
         return fields.cluster.map { ClusterCheckedCall(call, cluster: $0) } ?? call

@@ -5,7 +5,7 @@ extension CommandGroup {
     package static let all: [CommandGroup] = [
         CommandGroup("Get started", [.dev, .run, .status]),
         CommandGroup("Hold leases", [.acquire, .renew, .release, .update, .transfer, .cancel]),
-        CommandGroup("Read and watch leases", [.get, .list, .watch, .leadObserve, .history, .check]),
+        CommandGroup("Read and watch leases", [.get, .list, .watch, .leadObserve, .history, .check, .partitions]),
         CommandGroup("Manage scheduled jobs", [.jobs, .forgetJob]),
         CommandGroup(
             "Use services and records",

@@ -1,0 +1,83 @@
+internal import CommandLineToolkit
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+package import LeaseholdReports
+internal import LeaseholdWire
+
+extension Subcommand {
+    static let partitions = Subcommand(
+        name: "partitions",
+        parameters: [.required("GROUP")],
+        flags: Flag.client,
+        summary: "Show the owners and moves of a group's partitions.",
+        details: """
+            Workers are listed oldest first. A worker that is not a member is stopping or has lost its registration, and
+            gets no partitions. Any node may answer, with a state that is at most one second old.
+            """,
+        prerequisite: "while leasehold dev runs",
+        example: "leasehold partitions orders"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        let name = arguments.positionals[0]
+        var session = try ClientSession(arguments)
+        let answer = try session.perform { (core, now) throws(SubmissionError) in
+            try core.getAssignment(AssignmentRequest(group: name), now: now)
+        }
+        guard case .assignment(let response) = answer, let report = GroupReport(name: name, response) else {
+            throw ClientSession.unexpectedAnswerError(answer)
+        }
+        try arguments.output.write(report.json) { report.table }
+        return 0
+    }
+}
+
+extension GroupReport {
+    /// A summary, the workers with their partitions, and the partitions that their targets do not own.
+    package var table: String {
+        guard !group.partitions.isEmpty else {
+            return "\(name) has no workers; start one with leasehold run --partitions\n"
+        }
+        let states = group.partitions.map(Self.state)
+        let counts = "\(states.count { $0 == .moving }) moving, \(states.count { $0 == .unowned }) without an owner"
+        let members = group.memberCount == 1 ? "1 member" : "\(group.memberCount) members"
+        var workers = Table([.text("holder"), .number("worker"), .text("state"), .number("owns"), .text("partitions")])
+        for (index, owned) in ownedPartitions.enumerated() {
+            let worker = group.workers[index]
+            let state = index < group.memberCount ? "member" : worker.id == .none ? "not a worker" : "not a member"
+            workers.append(
+                [worker.label, worker.id == .none ? "-" : "\(worker.id)", state, "\(owned.count)", Self.ranges(owned)])
+        }
+        let total = states.count == 1 ? "1 partition" : "\(states.count) partitions"
+        let text = "\(name): \(total), \(members); \(counts)\n\n\(workers.text)"
+        return states.allSatisfy { $0 == .owned } ? text : text + "\n" + unsettledTable
+    }
+
+    /// One row for consecutive partitions with the same owner and target.
+    private var unsettledTable: String {
+        var table = Table([.text("partitions"), .text("state"), .text("from"), .text("to")])
+        var run: [Int] = []
+        for (number, partition) in group.partitions.enumerated() where Self.state(of: partition) != .owned {
+            run.append(number)
+            let next = group.partitions.dropFirst(number + 1).first
+            if let next, next.owner == partition.owner, next.target == partition.target { continue }
+            let labels = [partition.owner, partition.target].map { $0.map { group.workers[$0].label } ?? "-" }
+            table.append([Self.ranges(run), partition.owner == nil ? "no owner" : "moving"] + labels)
+            run = []
+        }
+        return table.text
+    }
+
+    /// Ascending numbers as ranges, such as `0-7,12`.
+    private static func ranges(_ numbers: [Int]) -> String {
+        var ranges: [(first: Int, last: Int)] = []
+        for number in numbers {
+            if ranges.last?.last == number - 1 {
+                ranges[ranges.count - 1].last = number
+            } else {
+                ranges.append((number, number))
+            }
+        }
+        let texts = ranges.map { $0.first == $0.last ? "\($0.first)" : "\($0.first)-\($0.last)" }
+        return texts.isEmpty ? "-" : texts.joined(separator: ",")
+    }
+}

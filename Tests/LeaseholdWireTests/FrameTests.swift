@@ -111,11 +111,11 @@ struct FrameTests {
     }
 
     @Test func stableNumbersAreNotReused() {
-        #expect(ConnectionErrorCode.allCases.map(\.rawValue) == Array(1...22))
+        #expect(ConnectionErrorCode.allCases.map(\.rawValue) == Array(1...21))
         #expect(Set(ConnectionErrorCode.allCases.map(\.name)).count == ConnectionErrorCode.allCases.count)
         #expect(RefusalCode.allCases.map(\.rawValue) == Array(1...20))
         #expect(Set(RefusalCode.allCases.map(\.name)).count == RefusalCode.allCases.count)
         #expect(ResponseKind.allCases.map(\.rawValue) == Array(1...25))
-        #expect(RequestOperation.allCases.map(\.rawValue) == Array(1...21))
+        #expect(RequestOperation.allCases.map(\.rawValue) == Array(1...22))
     }
 }

@@ -14,6 +14,6 @@ const size_t leasehold_page_size = sizeof page;
 // Tools/live-page/policy updates the hashes.
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-    "script-src 'sha256-Fmae6znNMfwgVEpZtUCRLartWXAJskgFG6EfajtVyIg='; "
-    "style-src 'sha256-2BQ6jEj6RrKge/kORljQ/k55gpUcUidY9R2fEOG4IRw='; "
+    "script-src 'sha256-2QDMgnXanSnz81w+tmLebgFZE0P+YmdEcO4zc1vTEN0='; "
+    "style-src 'sha256-eb4cnya/QTk7AuolDlAGQuItX4rIhepvnFT+SyyD5Cw='; "
     "require-trusted-types-for 'script'; trusted-types 'none'";

@@ -122,7 +122,9 @@ struct GatewaySharingTests {
     @Test func unreadOutputIsTakenFromTheLargestUser() throws {
         let gateway = GatewayHarness()
         gateway.silentReaders = ["client/tenant", "client/victim"].compactMap { Principal($0) }
-        let pages = Array(repeatElement(GatewayHarness.request("GET /"), count: 8).joined())
+        // A larger response, such as the live page, is refused at the limit, so no connection would have to be closed.
+        try #require(APIRoute.description.text.utf8.count < 64 << 10)
+        let pages = Array(repeatElement(GatewayHarness.request("GET /leasehold/v1/openapi.json"), count: 8).joined())
         let victim = gateway.connect("client/victim", sending: pages)
         for _ in 0..<HTTPLimits.unreadBytes / GatewayCore.highWatermark + 50 {
             gateway.connect("client/tenant", sending: pages)

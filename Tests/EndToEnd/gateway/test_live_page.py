@@ -130,6 +130,19 @@ def test_nodes_show_their_addresses_versions_and_levels(cluster, node, page):
     shows(page, f"#nodes li:nth-child({upgraded.id})", "feature level 1, supports 2")
 
 
+def test_scheduled_jobs_are_listed_with_failures_first(node, page):
+    caller = Caller(node.http_address)
+    assert not page.locator("#schedule").is_visible(), "the section without jobs"
+    for name, succeeded in (("cron/backup", True), (HOSTILE[0] + "/job", False)):
+        claim = caller.post("acquire", name=name, holder="<b>host</b>", once_per="31d")["claim"]
+        caller.post("release", name=name, claim=claim, succeeded=succeeded)
+    shows(page, "#job-count", "2 · 1 failing")
+    for words in (HOSTILE[0], "31 days", "failed · <b>host</b>"):
+        shows(page, "#job-rows tr:first-child", words)
+    page.locator("#job-rows button", has_text="cron/backup").click()
+    shows(page, "#detail-body", "<b>host</b>")
+
+
 def test_search_finds_any_part_of_a_name_or_holder(page, client):
     client.acquire("partitions/7", 3600.0, holder="Host-A (eu)")
     for words, count, name in (("IGHT", 1, "nightly"), ("a (eu", 1, "partitions"), ("s/", 6, "web")):
@@ -309,10 +322,13 @@ def test_stored_scripts_are_never_executed(cluster, browser):
 def test_axe_finds_no_problem_of_accessibility(browser, client, node, width, height, scheme):
     from axe_playwright_python.sync_playwright import Axe
 
+    caller = Caller(node.http_address)
+    caller.post("release", name="cron/a", claim=caller.post("acquire", name="cron/a", once_per="1h")["claim"])
     # The check adds a script of its own.
     page = new_page(browser, viewport={"width": width, "height": height}, color_scheme=scheme, bypass_csp=True)
     page.goto(url(node))
     shows(page, "#rows", "worker")
+    shows(page, "#job-count", "1 failing")
     page.locator(".row:visible").first.click()
     time.sleep(0.5)
     found = [violation["id"] for violation in Axe().run(page).response["violations"]]

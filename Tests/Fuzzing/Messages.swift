@@ -177,6 +177,15 @@ extension MessageKind {
     }
 
     private static let metadata = ReadMetadata(index: LogIndex(40), staleness: .milliseconds(3))
+    private static let jobPage = {
+        let tenure = Completion(
+            claimID: ClaimID(2), token: FencingToken(3), holder: "é", startedAt: .zero, endedAt: .zero)
+        let job = JobView(
+            name: "n", period: .seconds(60), lastSuccess: nil,
+            lastFailure: JobRun(tenure, reason: .expired, isForced: true),
+            doneFor: .zero, overdueIn: .seconds(-5))
+        return JobViewPage(jobs: [job], hasMore: true)
+    }()
     private static let tenure = [UInt8](repeating: 0, count: 80)
 
     static let responses = [
@@ -241,6 +250,14 @@ extension MessageKind {
             }
         } decode: {
             try RecordsResponse(decoding: $0.span.bytes).page
+        },
+        MessageKind([jobPage]) { page in
+            bytes {
+                metadata.encode(into: &$0)
+                page.encode(into: &$0)
+            }
+        } decode: {
+            try JobsResponse(decoding: $0.span.bytes).page
         },
         MessageKind([CallerIdentity.certificate(.anonymous)]) { caller in
             bytes { caller.encode(into: &$0) }

@@ -284,7 +284,7 @@ def test_invalid_request_gets_its_code_and_the_connection_stays_open(connection)
     renewals = [(1 + number, b"") for number in range(1001)]
     cases += [
         (wire.COMMAND, acquire(100, kind=200), "not_supported", "an unknown command"),
-        (wire.COMMAND, acquire(100, kind=16), "not_supported", "a command that is reserved"),
+        (wire.COMMAND, acquire(100, kind=10), "not_supported", "a command that is reserved"),
         (wire.COMMAND, acquire(100, format_number=9), "not_supported", "a command of an unknown format"),
         (wire.COMMAND, b"", "malformed", "an empty command"),
         (wire.COMMAND, good[:-1], "malformed", "a truncated command"),

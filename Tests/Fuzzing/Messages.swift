@@ -1,9 +1,9 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import LeaseholdPeerWire
 import Raft
 
+@testable import LeaseholdPeerWire
 @testable import LeaseholdReplica
 @testable import LeaseholdWire
 

@@ -120,6 +120,20 @@ struct PartitionGroupTests {
         #expect(log.violations == [])
     }
 
+    @Test func onlyChangesThatAreNotMovesAffectTheAssignment() {
+        var log = TestLog()
+        log.claim("g/members", worker: 1, count: 4)
+        log.claim("g/members", worker: 2, count: 4)
+        #expect(log.assigned(2) == [2, 3])
+        log.claim("g/0", worker: 1, count: 4)
+        #expect(log.machine.groupChanges.map(\.affectsAssignment) == [false])
+        // The worker still followed an older assignment.
+        log.claim("g/3", worker: 1, count: 4)
+        #expect(log.machine.groupChanges.map(\.affectsAssignment) == [true] && log.assigned(2) == [1, 2])
+        log.release(4, 1)
+        #expect(log.machine.groupChanges.map(\.affectsAssignment) == [true] && log.assigned(2) == [2, 3])
+    }
+
     @Test func viewShowsOwnersThatAreNotMembers() throws {
         var log = TestLog()
         log.claim("g/members", worker: 1, count: 4)

@@ -183,7 +183,7 @@ struct ClaimStore: Sendable {
         let slot = claims.insert(claim)
         if value.byteCount > 0 { claims[slot].valueSlot = values.insert(value, owner: slot.rawValue) }
         link(slot)
-        if claim.details != .none { recordGroupChange(byClaim: slot, count: 1) }
+        if claim.details != .none { recordInGroup(.added(isHolder: claim.phase == .holding), ofClaim: slot) }
         if claim.phase != .lockDelayed {
             claimByID.insert(slot, hash: hash(claim.id.rawValue))
             claimByRequest.insert(
@@ -207,7 +207,7 @@ struct ClaimStore: Sendable {
         dueHeap.remove(slot)
         if claim.phase == .lockDelayed { work += Work.claimChange } else { removeFromIndexes(slot) }
         recordUsage(of: claim, count: -1, bytes: -Int(claim.valueLength))
-        if claim.details != .none { recordGroupChange(byClaim: slot, count: -1) }
+        if claim.details != .none { recordInGroup(.removed(isHolder: claim.phase == .holding), ofClaim: slot) }
         unlink(slot)
         texts.remove(claim.textSlot, length: Int(claim.holderLength) + Int(claim.principalLength))
         removeValue(of: claim)

@@ -4,8 +4,8 @@ internal import LeaseholdBase
 /// A change of the claims of a partition group.
 package struct GroupChange: Hashable, Sendable {
     package var group: [UInt8]
-    /// Whether a worker has joined or left. Otherwise a claim on a partition has changed.
-    package var isOfMembers: Bool
+    /// Whether the assignment may be another one now. The moves that an assignment asks for do not change it.
+    package var affectsAssignment: Bool
 }
 
 /// The partition groups. All of this follows from the claims that name a worker, so it is not in snapshots or digests.
@@ -18,35 +18,63 @@ struct GroupStore: Sendable {
         var registrationCount = 0
     }
 
-    /// The assignment of a group, as long as none of its claims changes.
+    /// The assignment of a group.
     struct Assignment: Sendable {
         var group: [UInt8]
         /// The oldest member first.
         var members: [WorkerID]
         var membersVersion: UInt64
         var targets: [Int?]
+
+        /// Whether the targets stay the same after a change of a worker's claim.
+        func isKept(after change: ClaimChange, of role: GroupLeaseName.Role, by worker: WorkerID) -> Bool {
+            guard case .partition(let number) = role else { return false }
+            let isTarget = targets[number].map { members[$0] } == worker
+            switch change {
+            case .added(isHolder: false), .removed(isHolder: false): return true
+            case .added(isHolder: true), .granted: return isTarget
+            case .removed(isHolder: true): return !isTarget
+            }
+        }
+    }
+
+    enum ClaimChange {
+        case added(isHolder: Bool), granted, removed(isHolder: Bool)
+
+        /// The change of the number of claims.
+        var count: Int {
+            switch self {
+            case .added: 1
+            case .granted: 0
+            case .removed: -1
+            }
+        }
     }
 
     /// By name. Never iterated.
     private(set) var groups: [[UInt8]: Group] = [:]
     /// The groups that the current entry has changed.
     var changes: [GroupChange] = []
-    /// The latest assignments, oldest first. All workers of a group ask for theirs after the same change.
+    /// The latest assignments that are still valid, oldest first. All workers of a group ask for theirs after the same
+    /// change. They differ between nodes, and affect only the cost of reads and the number of notices.
     private var assignments: [Assignment] = []
 
     private static let maxAssignments = 16
 
-    /// Records that a claim of a worker was added (1), removed (-1) or granted (0).
-    mutating func recordChange(ofClaimOn name: RawSpan, by worker: GroupWorker, count: Int) {
+    /// Records a change of a worker's claim.
+    mutating func record(_ change: ClaimChange, ofClaimOn name: RawSpan, by worker: GroupWorker) {
         guard let parsed = GroupLeaseName(name) else { preconditionFailure("the name was validated with the worker") }
-        let change = GroupChange(
-            group: name.extracting(0..<parsed.groupByteCount).array, isOfMembers: parsed.role == .members)
-        var group = groups[change.group] ?? Group(partitionCount: worker.partitionCount)
-        group.claimCount += count
-        if change.isOfMembers { group.registrationCount += count }
-        groups[change.group] = group.claimCount > 0 ? group : nil
-        assignments.removeAll { $0.group == change.group }
-        if changes.last != change { changes.append(change) }
+        let name = name.extracting(0..<parsed.groupByteCount).array
+        var group = groups[name] ?? Group(partitionCount: worker.partitionCount)
+        group.claimCount += change.count
+        if parsed.role == .members { group.registrationCount += change.count }
+        groups[name] = group.claimCount > 0 ? group : nil
+        let isKept =
+            group.claimCount > 0 && worker.partitionCount == group.partitionCount
+            && cachedAssignment(of: name)?.isKept(after: change, of: parsed.role, by: worker.id) == true
+        if !isKept { assignments.removeAll { $0.group == name } }
+        let groupChange = GroupChange(group: name, affectsAssignment: !isKept)
+        if changes.last != groupChange { changes.append(groupChange) }
     }
 
     /// Why a worker may not add a claim to its group, or nil.
@@ -81,11 +109,11 @@ extension ClaimStore {
         return worker.id == .none ? nil : worker
     }
 
-    /// Tells the group of a claim, if it has one, that the claim was added (1), is removed (-1) or was granted (0).
-    mutating func recordGroupChange(byClaim slot: ClaimSlot, count: Int) {
+    /// Reports a change of a claim to its group, if it has one.
+    mutating func recordInGroup(_ change: GroupStore.ClaimChange, ofClaim slot: ClaimSlot) {
         guard let worker = worker(ofClaim: slot) else { return }
         let name = name(ofLease: claims[slot].lease).array
-        unsafe groupStore.recordChange(ofClaimOn: name.span.bytes, by: worker, count: count)
+        unsafe groupStore.record(change, ofClaimOn: name.span.bytes, by: worker)
     }
 
     /// Recounts the claims of all groups.
@@ -93,7 +121,7 @@ extension ClaimStore {
         var recounted = GroupStore()
         for slot in claims.allSlots where claims[slot].id.rawValue > 0 {
             guard let worker = worker(ofClaim: slot) else { continue }
-            recounted.recordChange(ofClaimOn: name(ofLease: claims[slot].lease), by: worker, count: 1)
+            recounted.record(.added(isHolder: false), ofClaimOn: name(ofLease: claims[slot].lease), by: worker)
         }
         return recounted.groups == groupStore.groups ? [] : ["the partition groups do not match the claims"]
     }

@@ -8,7 +8,7 @@ extension StateMachine {
 
     /// The partitions that a worker should own.
     /// - Parameter examinedClaims: Increases by the number of claims that were examined.
-    /// - Complexity: O(partitions + members). Only the first call after a change of the group examines its claims.
+    /// - Complexity: O(partitions + members). Only the first call after a change of the assignment examines claims.
     package mutating func assignment(
         of worker: WorkerID, inGroupNamed name: [UInt8], examinedClaims: inout Int
     ) -> WorkerAssignment {

@@ -134,7 +134,7 @@ extension ClaimStore {
             claim.grantedAtWallTime = stamp.wallTime
         }
         updateDetails(of: slot) { $0.waitDeadline = .never }
-        recordGroupChange(byClaim: slot, count: 0)
+        recordInGroup(.granted, ofClaim: slot)
         let queue = queue(ofLease: claims[slot].lease)
         queues[queue].lastGrant = stamp.index
         queues[queue].hasPendingGrant = false

@@ -43,7 +43,7 @@ extension Replica {
 
     /// Responds to the requests that follow the groups which the last applied entry has changed.
     ///
-    /// Workers get a notice only if the members have changed: the moves that follow do not change the assignment.
+    /// Workers get a notice only if the assignment may have changed, and not for each move.
     mutating func notifyGroupFollowers() {
         guard !watches.groupFollowers.isEmpty else { return }
         let notice = AssignmentResponse(metadata: ReadMetadata(index: appliedIndex), version: 0, content: .notice)
@@ -81,7 +81,7 @@ struct GroupFollowers: Sendable {
     var isEmpty: Bool { current.isEmpty && previous.isEmpty }
 
     /// Adds a request.
-    /// - Parameter wantsOwners: Whether it waits for any change, or only for one of the members.
+    /// - Parameter wantsOwners: Whether it waits for any change, or only for one of the assignment.
     mutating func add(_ requester: Requester, of group: [UInt8], wantsOwners: Bool, now: MonotonicTime) {
         if now >= currentEndsAt {
             (previous, current, currentCount) = (current, [:], 0)
@@ -95,7 +95,7 @@ struct GroupFollowers: Sendable {
     /// Removes the requests that wait for a change, and returns them.
     mutating func remove(after change: GroupChange) -> [Requester] {
         var requesters: [Requester] = []
-        for wantsOwners in [true, false] where wantsOwners || change.isOfMembers {
+        for wantsOwners in [true, false] where wantsOwners || change.affectsAssignment {
             let topic = Topic(group: change.group, wantsOwners: wantsOwners)
             let recent = current.removeValue(forKey: topic) ?? []
             currentCount -= recent.count

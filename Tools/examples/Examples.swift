@@ -9,6 +9,7 @@ import Leasehold
 
           cron FILE                 runs a job every second on one of its instances
           partitions DIRECTORY      consumes six partitions together with its other instances
+          moves COUNT WORKERS       measures how fast the partitions of a group move between its workers
           service                   registers a member of a service, and upgrades it on SIGHUP
           upgrade                   upgrades all members of the service, one at a time
           ledger FILE               writes to a file that rejects writers without a valid lease
@@ -23,14 +24,18 @@ import Leasehold
             switch (arguments.first, arguments.dropFirst().first) {
             case ("cron", let file?): try await CronJob(client: client(), file: FencedFile(path: file)).run()
             case ("partitions", let folder?): try await PartitionConsumer(client: client(), directory: folder).run()
+            case ("moves", let count?) where arguments.count == 3:
+                guard let count = Int(count), let workers = Int(arguments[2]), workers > 0, workers < count else {
+                    exitWithUsage()
+                }
+                return try await PartitionMoves(count: count) { try LeaseClient(endpoints: endpoints) }
+                    .run(workerCount: workers)
             case ("service", nil): try await ServiceMember(client: client()).run()
             case ("upgrade", nil): return try await Upgrade(client: client()).run()
             case ("ledger", let file?): try await LedgerWriter(client: client(), file: FencedFile(path: file)).run()
             case ("paused-writer", let file?): return try PausedWriter(file: file).run()
             case ("--help", _), ("-h", _): return FileHandle.standardOutput.write(Data((usage + "\n").utf8))
-            default:
-                FileHandle.standardError.write(Data((usage + "\n").utf8))
-                exit(64)
+            default: exitWithUsage()
             }
             report("has stopped")
         } catch LeaseholdError.notDone(.stopped) {
@@ -41,11 +46,19 @@ import Leasehold
         }
     }
 
+    private static func exitWithUsage() -> Never {
+        FileHandle.standardError.write(Data((usage + "\n").utf8))
+        exit(64)
+    }
+
+    private static var endpoints: [String] {
+        let list = ProcessInfo.processInfo.environment["LEASE_ENDPOINTS"]
+        return (list ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(separator: ",").map(String.init)
+    }
+
     /// Creates a client that releases its leases on SIGTERM and SIGINT, so that others need not wait until they expire.
     private static func client() throws -> LeaseClient {
-        let defaultEndpoints = "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
-        let endpoints = ProcessInfo.processInfo.environment["LEASE_ENDPOINTS"] ?? defaultEndpoints
-        let client = try LeaseClient(endpoints: endpoints.split(separator: ",").map(String.init))
+        let client = try LeaseClient(endpoints: endpoints)
         for number in [SIGTERM, SIGINT] {
             let signals = signals(number)
             Task { for await _ in signals { await client.stop() } }

@@ -11,7 +11,8 @@ extension Lease {
     public var record: LeaseRecord? { tenure.record }
 
     /// Saves the record, so that the next holder continues from there. The cluster refuses the write if the lease is no
-    /// longer held, so a former holder never overwrites the progress of its successor.
+    /// longer held, so a former holder never overwrites the progress of its successor. The save
+    /// of a ``Partition`` also works after its body was cancelled.
     ///
     /// ```swift
     /// try await client.withLease("imports/orders", ttl: .seconds(15)) { lease in

@@ -10,6 +10,7 @@ import pytest
 from harness import processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
+from harness.paths import TOP
 from harness.timing import boot_time, say, wait_for
 
 
@@ -55,9 +56,10 @@ class Program:
 
 
 def lines(path):
-    """The token, process and time of each line in a fenced file."""
+    """The token, process and time of each line in a fenced file, and its further numbers."""
     with open(path, encoding="utf-8") as file:
-        return [(int(token), int(pid), float(at)) for token, pid, at in (line.split() for line in file.read().split("\n")[1:-1])]
+        rows = [line.split() for line in file.read().split("\n")[1:-1]]
+    return [(int(token), int(pid), float(at), *map(int, more)) for token, pid, at, *more in rows]
 
 
 def test_cron_job_moves_on_when_its_instance_is_killed_or_stopped(stage, cluster):
@@ -104,12 +106,35 @@ def test_partitions_are_divided_equally_among_the_running_instances(stage, clust
     for wanted in ([6], [3, 3], [2, 2, 2]):
         programs.append(Program(cluster, "partitions", directory))
         wait_for(lambda wanted=wanted: shares() == wanted, 30, f"shares of {wanted}", interval=0.1)
-    transfers = sum(program.said("transfers") for program in programs)
-    assert transfers >= 4, f"only {transfers} partitions were transferred"
     programs.pop(0).end()
     wait_for(lambda: shares() == [3, 3], 30, "equal shares after one instance has stopped", interval=0.1)
     for program in programs:
         program.end()
+    for number in range(6):
+        offsets = [line[3] for line in lines(f"{directory}/partition-{number}")]
+        assert sorted(set(offsets)) == list(range(offsets[-1] + 1)), "a message was skipped"
+        assert offsets == sorted(offsets), "an owner did not continue at the saved offset"
+
+
+def test_manual_shows_the_partition_consumer():
+    source = (TOP / "Tools/examples/PartitionConsumer.swift").read_text()
+    page = (TOP / "Tools/manual/use/partitions.md").read_text()
+    assert " ".join(page.split("```swift")[1].split("```")[0].split()) in " ".join(source.split())
+
+
+@pytest.mark.parametrize(
+    ("count", "workers"), [(32, 7), pytest.param(4096, 256, marks=[pytest.mark.nightly, pytest.mark.timeout(300)])]
+)
+def test_worker_that_joins_or_leaves_moves_only_its_share(stage, count, workers):
+    cluster = Cluster(stage, "moves", nodes=3)
+    cluster.start()
+    program = Program(cluster, "moves", str(count), str(workers))
+    assert program.process.wait(timeout=240) == 0, "exit status of the measurement"
+    processes.forget(program.process)
+    with open(program.path, encoding="utf-8") as file:
+        steps = [line.split(maxsplit=1)[1].strip() for line in file]
+    say(f"{count} partitions on {workers} workers: {'; '.join(steps)}")
+    assert [f" with {count // (workers + 1)} moves" in step for step in steps[1:]] == [True, True], steps
 
 
 def test_two_upgrades_at_once_take_down_one_member_at_a_time(stage, cluster):

@@ -143,7 +143,17 @@ def test_nested_run_is_allowed_on_another_cluster_and_after_the_outer_run(stage,
 
 
 @pytest.mark.parametrize(
-    "words", ["a b --record", "a b --once-per 1h", "a --once-per 1h --capacity 2", "a --max-hold 0s", "a " * 101], ids=range(5)
+    "words",
+    [
+        "a b --record",
+        "a b --once-per 1h",
+        "a --once-per 1h --capacity 2",
+        "a --max-hold 0s",
+        "a " * 101,
+        "a b --partitions 2",
+        "a --partitions 2 --shared",
+    ],
+    ids=range(7),
 )
 def test_impossible_combination_is_a_usage_error(line, words):
     status, error = error_of(start(line, *words.split()))
@@ -155,6 +165,12 @@ def test_capacity_limits_the_commands_that_run_together(line, names):
     runners = [start(line, *words) for _ in range(2)]
     assert all(runner.stdout.readline() for runner in runners)
     assert error_of(start(line, *words))[0] == 75
+
+
+def test_readers_run_together_and_keep_a_writer_out(line, names):
+    readers = [start(line, names[0], "--shared", "--ttl", "10m") for _ in range(3)]
+    assert all(reader.stdout.readline() for reader in readers)
+    assert error_of(start(line, names[0]))[0] == 75
 
 
 def test_holder_of_a_permit_does_not_overwrite_a_newer_record(line, names):

@@ -125,6 +125,14 @@ struct RunnerStateTests {
         #expect(run.outcome == .stopped(.killed(signal: 9)))
     }
 
+    @Test func commandWithoutAGuardianEndsAtOnceAndSavesNothing() {
+        var run = run
+        _ = run.handleLeaseState(.lost(.expired), now: Self.at(1))
+        run.cancelStart()
+        #expect(run.outcome == .leaseLostBeforeStart(.expired))
+        #expect(run.outcome?.savesRecord == false)
+    }
+
     @Test func outerLeasesSurviveARoundTrip() {
         let text = "\(ClusterID(high: 1, low: 2)):7:a:b c\t\(ClusterID(high: 3, low: 4)):8:d"
         let leases = OuterLease.list(from: "\tx:1:y\t" + text + "\t::")

@@ -14,8 +14,8 @@ struct GuardianArguments {
 
     /// The guardian's end of the message channel.
     var channel: Int32
-    /// The runner's process group, which gets the terminal back.
-    var runnerGroup: ProcessGroup
+    /// The runner's process group, which gets the terminal back. Nil if the command never gets the terminal.
+    var runnerGroup: ProcessGroup?
     /// Deadlines on the steady clock, which all processes of a machine share.
     var deadlines: CommandDeadlines
     var grace: Nanoseconds
@@ -30,7 +30,7 @@ struct GuardianArguments {
     /// The arguments of the guardian process.
     var words: [[UInt8]] {
         var words = [
-            Self.processName, Self.subcommand, "\(channel)", "\(runnerGroup.id)", "\(deadlines.terminateAt)",
+            Self.processName, Self.subcommand, "\(channel)", "\(runnerGroup?.id ?? 0)", "\(deadlines.terminateAt)",
             "\(deadlines.killAt)",
             "\(grace.rawValue)", sendsTerminateFirst ? "term" : "kill",
         ]
@@ -50,7 +50,7 @@ struct GuardianArguments {
             let killAt = UInt64(text[3]), let grace = Int64(text[4]), end + 1 < words.count
         else { return nil }
         self.channel = channel
-        runnerGroup = ProcessGroup(id: group)
+        runnerGroup = group == 0 ? nil : ProcessGroup(id: group)
         deadlines = CommandDeadlines(terminateAt: MonotonicTime(terminateAt), killAt: MonotonicTime(killAt))
         self.grace = Nanoseconds(grace)
         sendsTerminateFirst = text[5] == "term"
@@ -71,7 +71,7 @@ struct GuardianArguments {
 
     /// Joins the fields.
     init(
-        channel: Int32, runnerGroup: ProcessGroup, deadlines: CommandDeadlines, grace: Nanoseconds,
+        channel: Int32, runnerGroup: ProcessGroup?, deadlines: CommandDeadlines, grace: Nanoseconds,
         sendsTerminateFirst: Bool, claims: [ClaimReference],
         environment: [(name: String, value: String)], command: [[UInt8]]
     ) {

@@ -18,8 +18,11 @@ final class GuardianProcess {
         if let maxHold = plan.maxHold {
             ends.near.send(run.requestStop(at: SystemClocks.monotonic + maxHold, grace: plan.stopGrace).bytes)
         }
+        // The commands of several partitions cannot share the terminal or the input.
+        let isOnlyCommand = plan.partitionCount == nil
         let guardian = GuardianArguments(
-            channel: ends.far.number, runnerGroup: .current, deadlines: run.deadlines, grace: plan.grace,
+            channel: ends.far.number, runnerGroup: isOnlyCommand ? .current : nil, deadlines: run.deadlines,
+            grace: plan.grace,
             sendsTerminateFirst: plan.sendsTerminateFirst, claims: claims, environment: environment,
             command: plan.command)
         var options = ChildProcess.Options(arguments: [])
@@ -28,7 +31,14 @@ final class GuardianProcess {
         options.inheritsIgnoredSignals = true
         options.inheritsBlockedSignals = true
         options.inheritedDescriptor = ends.far.number
-        id = try ChildProcess.spawn(executable: CurrentProcess.respawnPath(), options).id
+        let path = try CurrentProcess.respawnPath()
+        if isOnlyCommand {
+            id = try ChildProcess.spawn(executable: path, options).id
+        } else {
+            let nothing = try File("/dev/null", .read)
+            options.input = nothing.number
+            id = try ChildProcess.spawn(executable: path, options).id
+        }
         channel = ends.takeNearEnd()
     }
 }

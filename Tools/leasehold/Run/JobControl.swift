@@ -8,9 +8,10 @@ struct JobControl {
     /// Whether the command is in the foreground whenever the runner is.
     private var sharesForeground = false
 
-    init(runner: ProcessGroup) {
-        terminal = ControllingTerminal()
-        self.runner = runner
+    /// Without the runner's group, the command never gets the terminal.
+    init(runner: ProcessGroup?) {
+        terminal = runner == nil ? nil : ControllingTerminal()
+        self.runner = runner ?? .current
     }
 
     /// The terminal whose foreground the command starts in. In a pipeline other processes may read from the terminal,

@@ -25,6 +25,7 @@ extension Subcommand {
                 "on-lost", "HOW", "term: send TERM, then KILL after the grace period; kill: send KILL (default term)",
                 choices: ["term", "kill"]),
             .value("grace", "TIME", "time between TERM and KILL (default a quarter of the TTL, at most 10s)"),
+            .value("partitions", "COUNT", "share COUNT partitions with other workers; one command for each owned one"),
             .value("max-hold", "TIME", "end the command after this time, and exit with 124 (default no limit)"),
             .lockDelay,
         ] + Flag.capacity + Flag.budget + Flag.client,
@@ -47,6 +48,13 @@ extension Subcommand {
             outer one holds fails with 64 (deadlock).
 
               leasehold run volumes/a volumes/b --wait 10m -- ./copy.sh
+
+            With --partitions, NAME is a group whose workers share its partitions evenly. One command runs for each
+            partition that this worker owns, with LEASE_PARTITION (from 0) and LEASE_PARTITION_COUNT. When a partition
+            moves, its command gets TERM, and KILL after the grace period. A command that ends is started again, after
+            at most 5s. On TERM, INT, HUP or QUIT the worker stops all commands, leaves the group, and exits with 0.
+
+              leasehold run orders --partitions 32 --record -- ./consume.sh
 
             With --once-per, the same crontab can run on several machines. One machine runs the command, and the others
             wait until it has ended. If it succeeds (exit 0), they exit with 0 and print nothing; otherwise the next
@@ -74,7 +82,13 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: "leasehold run jobs/report --wait 30s -- sh -c 'echo under token $LEASE_TOKEN'"
     ) { (arguments) throws(CommandError) -> Int32 in
-        var runner = try Runner.prepare(arguments)
+        let plan = try RunOptions(arguments)
+        if let count = plan.partitionCount {
+            var runner = try PartitionRunner.prepare(plan, count: count, arguments)
+            try runner.run()
+            return 0
+        }
+        var runner = try Runner.prepare(plan, arguments)
         do throws(CommandError) {
             let status = try runner.run()
             if let completion = runner.completion {

@@ -18,6 +18,8 @@ struct RunOptions {
     let stopGrace: Nanoseconds
     /// How long the command may run.
     let maxHold: Nanoseconds?
+    /// With `--partitions`, the number of partitions in the group.
+    let partitionCount: Int?
     let outerLeases = OuterLease.list(from: CurrentProcess.environment(OuterLease.variable) ?? "")
     let sendsTerminateFirst: Bool
     let endpoints: [Endpoint]
@@ -26,6 +28,7 @@ struct RunOptions {
     init(_ arguments: Arguments) throws(CommandError) {
         names = arguments.positionals
         try Self.checkCombinations(arguments)
+        partitionCount = try arguments.integer("partitions", in: 1...Limits.partitionsPerGroup)
         let ttl = try arguments.duration("ttl") ?? .seconds(15)
         let period = try Self.period(arguments)
         acquire = Acquire(
@@ -68,8 +71,12 @@ struct RunOptions {
         let names = arguments.positionals
         if names.contains("") { throw CommandError(.nameInvalid, "a NAME is empty; is a variable unset?") }
         func isGiven(_ flag: String) -> Bool { arguments.has(flag) || arguments.text(flag) != nil }
-        if names.count > 1, let flag = ["once-per", "record", "budget-of"].first(where: isGiven) {
+        if names.count > 1, let flag = ["once-per", "record", "budget-of", "partitions"].first(where: isGiven) {
             throw CommandError(.usage, "--\(flag) applies to one lease, but \(names.count) names are given")
+        }
+        let singleCommandFlags = ["wait", "once-per", "capacity", "shared", "lock-delay", "max-hold", "budget-of"]
+        if isGiven("partitions"), let flag = singleCommandFlags.first(where: isGiven) {
+            throw CommandError(.usage, "--\(flag) cannot be combined with --partitions; leave it out")
         }
         if isGiven("once-per"), try arguments.capacity() != 1 {
             throw CommandError(.usage, "--once-per needs an exclusive lease; leave out --capacity and --shared")
@@ -88,9 +95,17 @@ struct RunOptions {
         }
     }
 
+    /// The error for a command that could not be executed.
+    func executionError(_ code: Errno) -> CommandError {
+        let message = "\(String(decoding: command[0], as: UTF8.self)) cannot be run: \(code)"
+        return CommandError(code == .notFound ? .commandNotFound : .commandNotRunnable, message)
+    }
+
     /// The environment variables of the command.
     /// - Parameter leases: One lease for each name of the command line.
-    func environment(_ leases: [HeldLease], recordPath: String?) -> [(name: String, value: String)] {
+    func environment(_ leases: [HeldLease], recordPath: String?, partition: Int? = nil) -> [(
+        name: String, value: String
+    )] {
         func variables(of lease: HeldLease, suffix: String) -> [(name: String, value: String)] {
             [
                 ("LEASE_NAME" + suffix, lease.name), ("LEASE_TOKEN" + suffix, "\(lease.token)"),
@@ -107,6 +122,9 @@ struct RunOptions {
             (OuterLease.variable, OuterLease.text(of: outerLeases + held)),
         ]
         if let recordPath { list.append(("LEASE_RECORD", recordPath)) }
+        if let partition, let partitionCount {
+            list += [("LEASE_PARTITION", "\(partition)"), ("LEASE_PARTITION_COUNT", "\(partitionCount)")]
+        }
         return list
     }
 }

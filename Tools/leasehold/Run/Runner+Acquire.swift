@@ -11,7 +11,7 @@ internal import LeaseholdWire
 /// Acquiring the leases. No command is running yet.
 extension Runner {
     /// A lease that this process has acquired.
-    struct Grant {
+    struct Grant: Equatable {
         let handle: LeaseHandle
         var lease: HeldLease
         let record: StoredRecord?

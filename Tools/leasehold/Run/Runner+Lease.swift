@@ -10,7 +10,7 @@ internal import LeaseholdWire
 /// Releasing the leases, and reporting a loss.
 extension Runner {
     /// Longer than a failover. Without a release, the lease becomes free at its deadline.
-    private static var shortReleaseTimeout: Nanoseconds { .seconds(2) }
+    static var shortReleaseTimeout: Nanoseconds { .seconds(2) }
 
     /// Releases the leases after all processes of the command have ended. The cluster may still count a lost lease as
     /// held, so it is released too, with a short timeout.
@@ -68,13 +68,12 @@ extension Runner {
                     + "the limit")
         case .leaseLost(let reason): throw Self.lost(lease.name, lease.token, reason)
         case .leaseLostBeforeStart(let reason): throw CommandError.lostBeforeStart(lease.name, reason)
-        case .executionFailed(let code):
-            let message = "\(String(decoding: plan.command[0], as: UTF8.self)) cannot be run: \(code)"
-            throw CommandError(code == .notFound ? .commandNotFound : .commandNotRunnable, message)
+        case .executionFailed(let code): throw plan.executionError(code)
         }
     }
 
-    private static func lost(_ name: String, _ token: FencingToken, _ reason: LossReason?) -> CommandError {
+    /// The error for a command that was ended by the loss of a lease.
+    static func lost(_ name: String, _ token: FencingToken, _ reason: LossReason?) -> CommandError {
         let word = reason?.code ?? LossReason.expiredLocally.code
         let (by, note) = reason?.administrator ?? ("", "")
         let who = (by.isEmpty ? "" : " by \(printable(by))") + (note.isEmpty ? "" : ": \(printable(note))")

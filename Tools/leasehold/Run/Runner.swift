@@ -36,7 +36,12 @@ struct Runner: ~Copyable {
     private(set) var recordFile: RecordFile?
 
     /// After this many rounds, about five seconds, surviving processes are reported.
-    private static var reportAfterRounds: Int { 30 }
+    static var reportAfterRounds: Int { 30 }
+
+    /// The time until the next round of killing.
+    static func pause(afterKillRounds rounds: Int) -> Nanoseconds {
+        .milliseconds(min(1 << Int64(min(rounds, 8)), 200))
+    }
 
     /// Signals that are forwarded to the command, or that end the wait for the lease. Signals that this process ignored
     /// from the start stay ignored, also by the command.
@@ -46,8 +51,7 @@ struct Runner: ~Copyable {
     }
 
     /// Creates a runner from the command line.
-    static func prepare(_ arguments: Arguments) throws(CommandError) -> Runner {
-        let plan = try RunOptions(arguments)
+    static func prepare(_ plan: RunOptions, _ arguments: Arguments) throws(CommandError) -> Runner {
         var session = try ClientSession(arguments)
         let signals: SignalQueue
         do throws(SystemError) { signals = try blockSignals(for: &session) } catch {
@@ -142,7 +146,7 @@ struct Runner: ~Copyable {
                 return outcome
             }
             if resumeBackoff.nextResume <= SystemClocks.monotonic { resume(over: channel) }
-            let pause = SystemClocks.monotonic + .milliseconds(min(1 << Int64(min(killRounds, 8)), 200))
+            let pause = SystemClocks.monotonic + Self.pause(afterKillRounds: killRounds)
             try session.loop.runTurn(
                 until: min(killRounds > 0 ? pause : max(run.killDeadline, pause), resumeBackoff.nextResume))
             for event in session.loop.coreEvents {

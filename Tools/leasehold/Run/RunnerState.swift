@@ -126,8 +126,14 @@ package struct RunnerState: Sendable {
     package mutating func mustKillAll(now: MonotonicTime) -> Bool {
         guard outcome == nil else { return false }
         if missedDeadline == nil, now >= killDeadline { missedDeadline = killDeadline }
-        return hasLostGuardian || missedDeadline != nil
+        return isKilling
     }
+
+    /// Whether the runner has taken over from the guardian.
+    package var isKilling: Bool { hasLostGuardian || missedDeadline != nil }
+
+    /// The command is no longer wanted, and no guardian was started for it.
+    package mutating func cancelStart() { finish(.leaseLostBeforeStart(loss?.reason ?? .cancelled)) }
 
     /// A child process has ended.
     package mutating func recordExit(of id: Int32, _ status: ExitStatus) {

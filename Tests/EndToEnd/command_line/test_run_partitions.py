@@ -1,0 +1,310 @@
+"""`leasehold run --partitions`: one command for each owned partition, and never two for the same one."""
+
+import collections
+import json
+import os
+import pathlib
+import re
+import signal
+import sys
+import time
+
+import pytest
+
+from harness import paths, processes
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.timing import milliseconds, percentile, say, wait_for
+from programs.worker import identity
+
+#: A command that ignores SIGTERM and starts a daemon. Both keep the lock of their partition until they have ended.
+STUBBORN = """
+    trap '' TERM
+    exec 9> "lock-$LEASE_PARTITION"
+    flock -n 9 || echo "overlap $LEASE_PARTITION $LEASE_TOKEN 0 0" >> events
+    (setsid sleep 1000 &)
+    echo "start $LEASE_PARTITION $LEASE_TOKEN $$ $PPID" >> events
+    exec sleep 1000"""
+Event = collections.namedtuple("Event", "kind partition token first second")
+
+
+@pytest.fixture(scope="module")
+def cluster(module_stage):
+    cluster = Cluster(module_stage, "partitions", nodes=1)
+    cluster.start()
+    return cluster
+
+
+class Group:
+    """Workers, oldest first, and the events that their commands report."""
+
+    def __init__(self, stage, line, count, flags, command):
+        self.directory, self.line, self.count = pathlib.Path(stage.directory), line, count
+        self.name = self.directory.name
+        self.words = [line.binary, "run", self.name, "--partitions", str(count), *flags.split()]
+        self.command, self.workers, self.started = command, {}, 0
+        (self.directory / "events").touch()
+
+    def join(self):
+        self.started += 1
+        label = f"worker-{self.started}"
+        with open(self.directory / "run.log", "ab") as log:
+            self.workers[label] = processes.start(
+                [*self.words, "--holder", label, "--", *self.command],
+                stdout=log,
+                stderr=log,
+                cwd=self.directory,
+                env=self.line.environment | {"TMPDIR": str(self.directory)},
+            )
+        return label
+
+    def events(self, kind):
+        rows = (row.split() for row in (self.directory / "events").read_text().split("\n")[:-1])
+        return [Event(row[0], *map(int, row[1:])) for row in rows if row[0] == kind]
+
+    def owners(self):
+        """The label and the token of the holder of each partition."""
+        status, output, _ = self.line.run("list", f"{self.name}/", "-o", "json")
+        leases = {lease["name"].rsplit("/", 1)[1]: lease["holders"] for lease in (json.loads(output) if status == 0 else [])}
+        return {
+            int(name): (holders[0]["holder"], int(holders[0]["token"]))
+            for name, holders in leases.items()
+            if name.isdigit() and holders
+        }
+
+    def settle(self):
+        """Waits until each worker runs the commands of its share. Returns the owners."""
+        share, extra = divmod(self.count, len(self.workers))
+        shares = collections.Counter({label: share + (age < extra) for age, label in enumerate(self.workers)})
+
+        def settled():
+            owners, started = self.owners(), {event.token for event in self.events("start")}
+            is_even = collections.Counter(label for label, _ in owners.values()) == shares
+            return owners if is_even and all(token in started for _, token in owners.values()) else None
+
+        owners = wait_for(settled, 60, f"the shares {dict(shares)}", interval=0.1)
+        assert self.events("overlap") == [], "commands that ran beside another one of their partition"
+        return owners
+
+    def grow(self, workers):
+        for _ in range(workers):
+            self.join()
+            owners = self.settle()
+        return owners
+
+    def stop(self):
+        for worker in self.workers.values():
+            worker.terminate()
+        assert [worker.wait(30) for worker in self.workers.values()] == [0] * len(self.workers), "exit status after SIGTERM"
+        assert self.events("overlap") == [], "commands that ran beside another one of their partition"
+
+
+def stubborn_group(stage, line, count, ttl="10m"):
+    return Group(stage, line, count, f"--ttl {ttl} --grace 100ms", ["sh", "-c", STUBBORN])
+
+
+def consumer_group(stage, cluster, count, flags):
+    addresses = [node.http_address for node in cluster.nodes.values()]
+    command = [sys.executable, "-S", paths.PROGRAMS / "partition_consumer.py", stage.directory, *addresses]
+    return Group(stage, CommandLine(cluster.binary, cluster.endpoints), count, f"--record {flags}", command)
+
+
+def check_counts(group):
+    """Checks that each tenure has continued where the saved work of the one before had ended."""
+    reported = {kind: {event.token: event.first for event in group.events(kind)} for kind in ("tried", "saved", "stop")}
+    total = 0
+    for partition in range(group.count):
+        counts = dict(json.loads(group.line.value(None, "record", "get", f"{group.name}/{partition}")["content"]))
+        offset = 0
+        for start in (event for event in group.events("start") if event.partition == partition):
+            assert start.first == offset, f"the first message of {start}"
+            count = counts.pop(start.token, 0)
+            if start.token in reported["stop"]:
+                assert count == reported["stop"][start.token], f"the count after the graceful stop of {start}"
+            else:
+                assert reported["saved"].get(start.token, 0) <= count <= reported["tried"].get(start.token, 0), start
+            offset += count
+        assert counts == {}, "counts of tenures that never started"
+        total += offset
+    assert total > 0, "messages that were counted"
+    return total
+
+
+def report_pauses(group, moves):
+    """Prints how long moves took. Each move is a partition, its old token and its new token."""
+    stops, starts = ({event.token: event.second for event in group.events(kind)} for kind in ("stop", "start"))
+    unowned, idle = [], []
+    for partition, old, new in moves:
+        tenures = {int(tenure["token"]): tenure for tenure in group.line.value(None, "history", f"{group.name}/{partition}")}
+        unowned.append((tenures[new]["granted_at_ms"] - tenures[old]["ended_at_ms"]) / 1e3)
+        idle.append((starts[new] - stops[old]) / 1e9)
+    for what, times in (("without an owner", unowned), ("without work", idle)):
+        say(f"a move leaves a partition {what} for {milliseconds(percentile(times, 0.5))}, at most {milliseconds(max(times))}")
+
+
+@pytest.mark.parametrize(
+    ("count", "workers"), [(6, 3), pytest.param(32, 8, marks=[pytest.mark.nightly, pytest.mark.timeout(900)])]
+)
+def test_workers_join_and_leave_with_the_fewest_moves_while_leaders_are_killed(stage, count, workers):
+    cluster = Cluster(stage, "failing", http=True)
+    cluster.start()
+    group = consumer_group(stage, cluster, count, "--ttl 30s --grace 15s --timeout 30s")
+    owners, moves, undisturbed = group.grow(1), 0, []
+    for step in range(2 * (workers - 1)):
+        starts, leaving = len(group.events("start")), None
+        if step < workers - 1:
+            label = group.join()
+        else:
+            label = list(group.workers)[step % len(group.workers)]
+            leaving = group.workers.pop(label)
+            leaving.terminate()
+        killed = cluster.leader() if step % 2 == 1 else None
+        if killed:
+            # In turn, the failover meets the change of the members and the moves that follow it.
+            time.sleep(1 if step % 4 == 3 and not leaving else 0)
+            killed.kill()
+        before, owners = owners, group.settle()
+        moved = {partition for partition in owners if owners[partition] != before[partition]}
+        needed = {partition for partition, (owner, _) in (before if leaving else owners).items() if owner == label}
+        assert moved == needed, f"partitions that have moved for {label}"
+        assert len(group.events("start")) - starts == len(needed), f"commands that were started for {label}"
+        moves += len(moved)
+        assert leaving is None or leaving.wait(60) == 0, "exit status after SIGTERM"
+        if killed:
+            killed.start()
+            cluster.ready()
+        else:
+            undisturbed += [(partition, before[partition][1], owners[partition][1]) for partition in moved]
+    group.stop()
+    assert len(group.events("stop")) == len(group.events("start")), "commands that have stopped gracefully"
+    say(f"{check_counts(group)} messages, {moves} moves")
+    report_pauses(group, undisturbed)
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+@pytest.mark.parametrize("fault", ["runner", "machine"])
+def test_partitions_of_a_killed_worker_resume_within_its_ttl_and_a_second(stage, fault):
+    cluster, ttl = Cluster(stage, "killed", http=True), 5
+    cluster.start()
+    group = consumer_group(stage, cluster, 32, f"--ttl {ttl}s")
+    group.grow(8)
+    runner = group.workers.pop("worker-3")
+    guardians = processes.children_of(runner.pid) if fault == "machine" else []
+    began = time.monotonic_ns()
+    # No process of a machine that loses its power sees the end of another one.
+    for number in (signal.SIGSTOP, signal.SIGKILL):
+        for pid in (*guardians, runner.pid):
+            os.kill(pid, number)
+    group.settle()
+    took = (max(event.second for event in group.events("start")) - began) / 1e9
+    say(f"killed {fault}, TTL {ttl} s: all partitions have resumed after {milliseconds(took)}")
+    assert took <= ttl + 1
+    group.stop()
+    check_counts(group)
+
+
+def test_killed_guardian_ends_only_the_processes_of_its_partition(stage, line):
+    group = stubborn_group(stage, line, 3)
+    before = group.grow(1)
+    victim, *others = group.events("start")
+    os.kill(victim.second, signal.SIGKILL)
+    wait_for(lambda: len(group.events("start")) == 4, 30, "a new command for the partition")
+    after = group.settle()
+    assert [partition for partition in after if after[partition] != before[partition]] == [victim.partition]
+    assert identity(victim.first) is None and all(identity(event.first) for event in others)
+    group.stop()
+    assert line.value(None, "list", f"{group.name}/") == []
+
+
+def test_others_take_over_from_a_killed_runner_without_waiting_for_its_ttl(stage, line):
+    group = stubborn_group(stage, line, 4)
+    group.grow(2)
+    group.workers.pop("worker-1").kill()
+    group.settle()
+    group.stop()
+
+
+# A stubborn command gets SIGKILL only a twentieth of the TTL before the next grant, so that delay is the rule.
+@pytest.mark.nightly
+@pytest.mark.alone
+def test_commands_of_a_stopped_runner_end_in_time_and_it_joins_again(stage, line):
+    group = stubborn_group(stage, line, 4, ttl="4s")
+    group.grow(2)
+    runner = group.workers.pop("worker-1")
+    runner.send_signal(signal.SIGSTOP)
+    group.settle()
+    runner.send_signal(signal.SIGCONT)
+    group.workers["worker-1"] = runner
+    group.settle()
+    group.stop()
+
+
+@pytest.mark.nightly
+def test_runner_ends_the_command_of_a_stopped_guardian_during_an_outage(stage, cluster, line):
+    group = stubborn_group(stage, line, 2, ttl="4s")
+    group.grow(1)
+    commands = group.events("start")
+    os.kill(commands[0].second, signal.SIGSTOP)
+    cluster.nodes[1].process.send_signal(signal.SIGSTOP)
+    try:
+        wait_for(lambda: not any(identity(event.first) for event in commands), 30, "the end of all commands")
+    finally:
+        cluster.nodes[1].process.send_signal(signal.SIGCONT)
+    wait_for(lambda: len(group.events("start")) == 4, 30, "new commands")
+    group.stop()
+
+
+def test_command_that_ends_is_started_again_with_growing_pauses(stage, line):
+    script = """echo "start $LEASE_PARTITION $LEASE_TOKEN $(wc -c < "$LEASE_RECORD") $(date +%s%N)" >> events
+        printf x >> "$LEASE_RECORD"; [ "$(wc -l < events)" = 2 ]"""
+    group = Group(stage, line, 1, "--ttl 10m --record", ["sh", "-c", script])
+    group.join()
+    wait_for(lambda: len(group.events("start")) >= 5, 30, "five runs")
+    time.sleep(1)
+    group.stop()
+    starts = group.events("start")
+    assert [event.first for event in starts[:5]] == [0, 0, 1, 1, 1], "only the record of the second run is saved"
+    # The pauses are random, and soon up to 5 s long.
+    assert sum(event.second - starts[0].second < 1e9 for event in starts) < 20, "runs in the first second"
+    assert f"{group.name}/0 has ended: exited with code 1" in (group.directory / "run.log").read_text()
+
+
+def test_commands_get_user_signals_and_no_input(stage, line):
+    script = """report() { echo "$1 $LEASE_PARTITION $LEASE_TOKEN 0 0" >> events; }
+        trap 'report signal' USR1
+        [ /dev/stdin -ef /dev/null ] && report start
+        while true; do sleep 0.1; done"""
+    group = Group(stage, line, 2, "--ttl 10m", ["sh", "-c", script])
+    group.words = ["sh", "-c", 'exec "$@" < events', "sh", *group.words]
+    group.grow(1)
+    group.workers["worker-1"].send_signal(signal.SIGUSR1)
+    wait_for(lambda: len(group.events("signal")) == 2, 30, "the signal in both commands")
+    group.stop()
+
+
+def test_worker_that_cannot_work_exits_and_disturbs_nobody(stage, line):
+    group = stubborn_group(stage, line, 2)
+    assert line.run("run", group.name, "--partitions", "2", "--ttl", "10m", "--", "/missing")[0] == 127
+    before = group.grow(1)
+    status, _, error = line.run("run", group.name, "--partitions", "3", "--", "true")
+    assert status == 64 and "(partition_count_mismatch)" in error
+    assert group.settle() == before
+    group.stop()
+
+
+def test_example_of_the_manual_continues_at_its_saved_offset(stage, line):
+    page = (paths.TOP / "Tools/manual/use/running-commands.md").read_text(encoding="utf-8")
+    [example] = re.findall(r"```sh\nleasehold (run orders --partitions.*?)```", page, re.DOTALL)
+    log = pathlib.Path(stage.directory) / "example.log"
+    for _ in range(2):
+        records = line.value(None, "record", "list", "orders/", "--content")
+        offsets = {record["name"]: record["content"] for record in records}
+        with open(log, "wb") as output:
+            worker = processes.start(["sh", "-c", f'exec "$0" {example}', line.binary], stdout=output, env=line.environment)
+        wait_for(lambda: log.read_text().count("\n") == 4, 30, "four commands")
+        worker.terminate()
+        assert worker.wait(30) == 0
+        expected = [f"partition {number} of 4 starts at {offsets.get(f'orders/{number}', 0)}" for number in range(4)]
+        assert sorted(log.read_text().splitlines()) == expected
+    assert len(offsets) == 4, "records after the first run"

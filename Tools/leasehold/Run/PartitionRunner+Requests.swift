@@ -1,0 +1,160 @@
+internal import CommandLineToolkit
+internal import LeaseModel
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdReports
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// The requests of a worker, and their results.
+extension PartitionRunner {
+    /// What a request is for.
+    enum Purpose: Equatable {
+        case acquire(GroupLeaseName.Role)
+        case read
+        /// Saves the record of a partition and releases it, in one log entry.
+        case save(GroupLeaseName.Role, Runner.Grant)
+        /// `isHeld` is false after a loss. The cluster may still count the lease as held then.
+        case release(GroupLeaseName.Role, name: String, isHeld: Bool)
+    }
+
+    mutating func perform(_ action: PartitionWorker.Action) {
+        let (holder, ttl) = (plan.acquire.holder, plan.acquire.ttl)
+        switch action {
+        case .register:
+            let (acquire, previous) = (worker.registration(holder: holder, ttl: ttl), lastRegistration)
+            submit(.acquire(.members)) { (core, now) throws(SubmissionError) in
+                try core.acquire(acquire, isManaged: true, resuming: previous, now: now)
+            }
+        case .deregister:
+            if let grant = registration.take() { release(.members, grant) } else { abandon(.acquire(.members)) }
+        case .read(let request):
+            submit(.read) { (core, now) throws(SubmissionError) in
+                try core.getAssignment(request, wait: PartitionWorker.readWait, now: now)
+            }
+        case .cancelRead: abandon(.read)
+        case .acquire(let partition):
+            var acquire = worker.acquire(partition, holder: holder, ttl: ttl)
+            (acquire.value, acquire.wantsRecord) = (plan.acquire.value, plan.acquire.wantsRecord)
+            submit(.acquire(.partition(partition))) { (core, now) throws(SubmissionError) in
+                try core.acquire(acquire, isManaged: true, now: now)
+            }
+        case .cancel(let partition): abandon(.acquire(.partition(partition)))
+        case .stop(let partition): commands.stop(partition, now: SystemClocks.monotonic)
+        }
+    }
+
+    /// Releases a lease under which nothing runs.
+    mutating func release(_ role: GroupLeaseName.Role, _ grant: Runner.Grant, saving write: RecordWrite? = nil) {
+        if let write {
+            return submit(.save(role, grant)) { (core, now) throws(SubmissionError) in
+                try core.writeRecord(write, now: now)
+            }
+        }
+        session.resetDeadline()
+        let isHeld = session.loop.cores[session.coreIndex].lease(grant.handle) != nil
+        let timeout = min(
+            isHeld ? grant.lease.ttl : Runner.shortReleaseTimeout, session.remaining)
+        submit(.release(role, name: grant.lease.name, isHeld: isHeld)) { (core, now) throws(SubmissionError) in
+            try core.release(grant.lease.reference, timeout: timeout, now: now)
+        }
+    }
+
+    private mutating func submit(
+        _ purpose: Purpose, _ request: (inout ClientCore, MonotonicTime) throws(SubmissionError) -> RequestHandle
+    ) {
+        do throws(SubmissionError) {
+            requests[try request(&session.loop.cores[session.coreIndex], SystemClocks.monotonic)] = purpose
+        } catch { handleFailure(of: purpose, CommandError(error)) }
+    }
+
+    /// Stops waiting for a request. Its result still arrives.
+    private mutating func abandon(_ purpose: Purpose) {
+        guard let request = requests.first(where: { $0.value == purpose })?.key else { return }
+        session.loop.cores[session.coreIndex].abandon(request, now: SystemClocks.monotonic)
+        abandonedRequests.insert(request)
+    }
+
+    // MARK: Results
+
+    mutating func handle(_ effect: ClientEffect) {
+        let now = SystemClocks.monotonic
+        switch effect {
+        case .completed(let request, let result):
+            let wasAbandoned = abandonedRequests.remove(request) != nil
+            guard let purpose = requests.removeValue(forKey: request) else { return }
+            do throws(CommandError) { try handleResult(result, of: purpose) } catch {
+                handleFailure(of: purpose, wasAbandoned ? nil : error)
+            }
+        case .leaseChanged(let handle, let state) where handle == registration?.handle:
+            guard case .lost(let reason) = state else { return }
+            Self.warn("the registration in \(worker.group) was lost (\(reason.code)); registering again")
+            registration = nil
+            worker.handleRegistrationEnd(now: now)
+        case .leaseChanged(let handle, let state): commands.handleLeaseState(state, of: handle, now: now)
+        default: break
+        }
+    }
+
+    private mutating func handleResult(_ result: RequestResult, of purpose: Purpose) throws(CommandError) {
+        let answer: RequestAnswer
+        switch result {
+        case .done(let value): answer = value
+        case .notDone(let reason): throw session.notDoneError(reason)
+        case .unknown: throw CommandError(.outcomeUnknown, "the cluster did not answer in time")
+        }
+        switch (purpose, answer) {
+        case (.acquire(let role), .acquired(let acquired)): handleAcquired(acquired, role)
+        case (.read, .assignment(let response)): worker.handleRead(response, now: SystemClocks.monotonic)
+        case (.save(let role, _), .outcome(.recordWritten)): handleClaimEnd(role)
+        case (.release(let role, _, _), _) where ReleaseFailure(result) == nil: handleClaimEnd(role)
+        default: throw ClientSession.unexpectedAnswerError(answer)
+        }
+    }
+
+    private mutating func handleAcquired(_ acquired: AcquiredClaim, _ role: GroupLeaseName.Role) {
+        let now = SystemClocks.monotonic
+        guard case .held(let handle, let lease) = AcquireOutcome(acquired, in: session.loop.cores[session.coreIndex])
+        else {
+            if role == .members { lastRegistration = nil }
+            return handleClaimEnd(role)
+        }
+        let grant = Runner.Grant(handle: handle, lease: lease, record: acquired.record)
+        switch role {
+        case .members:
+            guard worker.handleRegistration(lease.claim, now: now) else { return release(role, grant) }
+            (registration, lastRegistration) = (grant, lease)
+        case .partition(let partition):
+            guard worker.handleGrant(of: partition, now: now) else { return release(role, grant) }
+            commands.add(partition, grant)
+        }
+    }
+
+    /// Handles a request that has failed.
+    /// - Parameter error: Nil if the worker has abandoned the request.
+    private mutating func handleFailure(of purpose: Purpose, _ error: CommandError?) {
+        hasNewEvents = true
+        switch purpose {
+        case .acquire(let role):
+            if let error { handleFailedRequest(error) }
+            handleClaimEnd(role)
+        case .read:
+            if let error { handleFailedRequest(error) }
+            worker.handleRead(nil, now: SystemClocks.monotonic)
+        case .save(let role, let grant):
+            if let error { handleFailedSave(of: grant.lease, error) }
+            release(role, grant)
+        case .release(let role, let name, let isHeld):
+            if isHeld { Self.warn("\(name) could not be released; it becomes free when its TTL has passed") }
+            handleClaimEnd(role)
+        }
+    }
+
+    private mutating func handleClaimEnd(_ role: GroupLeaseName.Role) {
+        switch role {
+        case .members: worker.handleRegistrationEnd(now: SystemClocks.monotonic)
+        case .partition(let partition): worker.handleEnd(of: partition, now: SystemClocks.monotonic)
+        }
+    }
+}

@@ -1,0 +1,162 @@
+internal import CommandLineToolkit
+internal import LeaseModel
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdSystem
+
+/// `leasehold run --partitions`: a worker of a partition group that runs one command for each partition that it owns.
+///
+/// ``PartitionWorker`` decides which partitions to acquire and to give up. ``PartitionCommands`` supervises the
+/// processes. A lease is released only after all processes of its command have ended (trap 60). Nothing here waits for
+/// one request or one process, so one partition never delays the others.
+struct PartitionRunner: ~Copyable {
+    let plan: RunOptions
+    var session: ClientSession
+    private let signals: SignalQueue
+    var worker: PartitionWorker
+    var commands: PartitionCommands
+    /// The requests in flight: at most one for each partition, the registration and the assignment.
+    var requests: [RequestHandle: Purpose] = [:]
+    /// Requests whose failure is expected.
+    var abandonedRequests: Set<RequestHandle> = []
+    var registration: Runner.Grant?
+    /// The last registration. The cluster may still count it, and the worker then keeps its age.
+    var lastRegistration: HeldLease?
+    /// Whether the worker has had an event since its last actions.
+    var hasNewEvents = false
+    /// The first error that has stopped the worker.
+    private var failure: CommandError?
+    private var nextRetryWarning = MonotonicTime.zero
+
+    /// Many requests fail together during an outage, and one warning is enough.
+    private static var retryWarningInterval: Nanoseconds { .seconds(10) }
+    /// Each command takes a descriptor. With more partitions, the usual limit of 1,024 may not be enough.
+    private static var maxPartitionsWithUsualLimit: Int { 512 }
+
+    /// Creates a runner from the command line.
+    static func prepare(_ plan: RunOptions, count: Int, _ arguments: Arguments) throws(CommandError) -> PartitionRunner
+    {
+        var session = try ClientSession(arguments)
+        let worker: PartitionWorker
+        do throws(LeaseError) {
+            let seed = session.loop.cores[session.coreIndex].instance.rawValue
+            worker = try PartitionWorker(group: plan.acquire.name, partitionCount: count, seed: seed)
+        } catch {
+            throw CommandError(.nameInvalid, "the name of a group has 1 to \(GroupLeaseName.maxGroupBytes) bytes")
+        }
+        if count > maxPartitionsWithUsualLimit { _ = CurrentProcess.raiseDescriptorLimit() }
+        let commands: PartitionCommands?
+        do throws(SystemError) { commands = try PartitionCommands(plan) } catch { throw CommandError(error) }
+        guard let commands else {
+            throw CommandError(.ioError, "--partitions needs the list of processes to supervise commands; mount /proc")
+        }
+        let signals: SignalQueue
+        do throws(SystemError) { signals = try blockSignals(for: &session) } catch { throw CommandError(error) }
+        return PartitionRunner(plan, session, signals, worker, commands)
+    }
+
+    private static func blockSignals(for session: inout ClientSession) throws(SystemError) -> SignalQueue {
+        let handled: [Signal] = [.interrupt, .terminate, .hangUp, .quit, .user1, .user2]
+        let signals = try SignalQueue(handled.filter { !SignalQueue.isIgnored($0) } + [.child])
+        try session.loop.watch(signals)
+        return signals
+    }
+
+    private init(
+        _ plan: RunOptions, _ session: consuming ClientSession, _ signals: consuming SignalQueue,
+        _ worker: PartitionWorker, _ commands: PartitionCommands
+    ) {
+        self.plan = plan
+        self.session = session
+        self.signals = signals
+        self.worker = worker
+        self.commands = commands
+    }
+
+    /// Returns after a signal has stopped the worker, and all its leases are released.
+    mutating func run() throws(CommandError) {
+        // If this process ends here, the guardians end the commands and release the leases.
+        do throws(SystemError) { while try runTurn() {} } catch { throw CommandError(error) }
+        session.loop.stopWatching(signals)
+        _ = session.waitForCancellations()
+        if let failure { throw failure }
+    }
+
+    /// Returns false when the worker is done.
+    private mutating func runTurn() throws(SystemError) -> Bool {
+        for command in try commands.takeEnded(now: SystemClocks.monotonic) { handleEnd(of: command) }
+        hasNewEvents = false
+        for action in worker.nextActions(now: SystemClocks.monotonic) { perform(action) }
+        if worker.isDone { return false }
+        // Other workers take over the partitions of one that cannot start processes.
+        do throws(SystemError) {
+            if !worker.isStopping { try commands.start(membership: registration?.lease.reference) }
+        } catch { fail(CommandError(.ioError, "a command cannot be started: \(error)")) }
+        session.loop.scheduleTurn(of: session.coreIndex)
+        try session.loop.runTurn(until: hasNewEvents ? .zero : min(worker.deadline, commands.deadline))
+        for event in session.loop.coreEvents { handle(event.effect) }
+        while let signal = try signals.next() {
+            switch signal {
+            case .child: break
+            case .user1, .user2: commands.forward(signal)
+            default: worker.stop()
+            }
+        }
+        return true
+    }
+
+    /// Reports how a command has ended, saves its record, and releases its partition.
+    private mutating func handleEnd(of command: PartitionCommands.Command) {
+        defer { command.recordFile?.remove() }
+        let lease = command.grant.lease
+        switch command.state.outcome {
+        case .ended(.exited(0)), .leaseLostBeforeStart, nil: break
+        case .ended where command.state.hasLostGuardian:
+            Self.warn("the guardian of \(lease.name) was killed, and the command with it")
+        case .ended(let status): Self.warn("the command of \(lease.name) has ended: \(status)")
+        case .stopped(let status):
+            guard status != .exited(0), plan.acquire.wantsRecord else { break }
+            Self.warn(
+                "the record file of \(lease.name) is not saved, because its command did not exit with 0 after TERM")
+        case .leaseLost(let reason): Self.warn(Runner.lost(lease.name, lease.token, reason).message)
+        case .executionFailed(let code): fail(plan.executionError(code))
+        }
+        var write: RecordWrite?
+        do throws(CommandError) {
+            if command.state.outcome?.savesRecord == true {
+                write = try command.recordFile?.change(of: lease.name, claim: .release(lease.claim))
+            }
+        } catch { handleFailedSave(of: lease, error) }
+        release(.partition(command.partition), command.grant, saving: write)
+    }
+
+    // MARK: Failures
+
+    /// Stops the worker. The runner exits with the first error.
+    mutating func fail(_ error: CommandError) {
+        failure = failure ?? error
+        worker.stop()
+        hasNewEvents = true
+    }
+
+    /// Reports a failed request, which the worker repeats. Stops the worker if that would not help.
+    mutating func handleFailedRequest(_ error: CommandError) {
+        guard !worker.isStopping else { return }
+        // A limit that is reached for one partition must not end the work on the others.
+        let isLimit = error.code == .quotaExceeded || error.code == .requestExpired
+        guard error.code.isTransient || isLimit else { return fail(error) }
+        guard SystemClocks.monotonic >= nextRetryWarning else { return }
+        nextRetryWarning = SystemClocks.monotonic + Self.retryWarningInterval
+        Self.warn("\(error.message); retrying")
+    }
+
+    /// Reports a record that may not have been saved. A worker that is stopping exits with the error.
+    mutating func handleFailedSave(of lease: HeldLease, _ error: CommandError) {
+        Self.warn("the command has succeeded, but saving the record of \(lease.name) failed: \(error.message)")
+        if worker.isStopping { fail(error) }
+    }
+
+    /// Does not wait for a slow reader, which would delay the renewals of all partitions.
+    static func warn(_ text: String) { StandardStream.error.writeNonblocking("leasehold: \(printable(text))\n") }
+}

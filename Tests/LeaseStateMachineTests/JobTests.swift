@@ -111,16 +111,27 @@ struct JobTests {
         #expect(log.machine.overdueJobCount == 0 && jobs.map(\.name) == ["a"] && log.violations == [])
     }
 
-    @Test mutating func newJobEvictsOnlyAJobThatCanRunAgain() {
+    @Test mutating func newJobEvictsOnlyAnOverdueJob() {
         limitJobs(to: 3)
         run("a")
         run("b", period: .seconds(120))
         run("c", period: .seconds(60))
         let runs = [run("d"), run("d"), run("c", period: .seconds(60))]
         #expect(runs == [true, true, false] && jobs.map(\.name) == ["a", "b", "c"])
-        log.pulse(after: .seconds(90))
+        log.pulse(after: .seconds(60))
+        run("d")
+        #expect(jobs.map(\.name) == ["a", "b", "c"], "c can run again, but is on schedule")
+        log.pulse(after: .seconds(30))
         run("d")
         #expect(jobs.map(\.name) == ["a", "b", "d"] && log.violations == [])
+    }
+
+    @Test mutating func successEndsItsWaitersEvenIfTheJobIsNotRemembered() throws {
+        limitJobs(to: 1)
+        run("a")
+        let (holder, waiter) = (start("b"), start("b"))
+        apply(.complete(try #require(holder)))
+        #expect(log.events.last == "cancelled b \(try #require(waiter).id)" && jobs.map(\.name) == ["a"])
     }
 
     @Test mutating func principalWithAFullShareEvictsOnlyItsOwnJobs() throws {

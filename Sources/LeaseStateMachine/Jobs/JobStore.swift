@@ -24,8 +24,8 @@ struct Job: Sendable {
     /// The additional quarter of the period is for runs that start late, or take longer than the previous one.
     var overdueAt: LogTime { awaitedSince + period / 4 * 5 }
 
-    /// From this time on, a new job may take the place of this one.
-    var evictableAt: LogTime { max(doneUntil, awaitedSince) }
+    /// From this time on, a new job may take the place of this one. A job that runs on schedule keeps its place.
+    var evictableAt: LogTime { periodStart == nil ? awaitedSince : overdueAt }
 
     /// Returns the success that satisfies an acquire made at `time` with this period, or nil. The shorter of the two
     /// periods counts, because repeating work is better than skipping it.

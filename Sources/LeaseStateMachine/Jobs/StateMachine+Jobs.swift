@@ -23,11 +23,10 @@ extension StateMachine {
             endClaimAndGrantWaiters(slot, .released, into: &output)
             return .released(claim: id, .released)
         }
-        let name = claimStore.name(ofLease: row.lease).array
+        // The waiters learn of the success even if the store has no room for the job.
+        let job = job(after: slot, .released, hasSucceeded: true)
         endClaim(slot, .released, note: .succeeded, skippingLockDelay: true, into: &output)
-        if let job = unsafe jobStore.job(named: name.span.bytes) {
-            endSatisfiedWaiters(by: job, ofLease: row.lease, into: &output)
-        }
+        endSatisfiedWaiters(by: job, ofLease: row.lease, into: &output)
         grantWaiters(ofLease: row.lease, into: &output)
         return .released(claim: id, .released)
     }
@@ -69,13 +68,25 @@ extension StateMachine {
             return
         }
         claimStore.work += Work.jobRun
-        guard var job = jobStore.job(named: claimStore.name(ofLease: claim.lease)) ?? admitJob(of: slot) else { return }
+        let job = job(after: slot, reason, hasSucceeded: hasSucceeded)
+        guard unsafe jobStore.job(named: job.name.span.bytes) != nil || makeRoom(for: job) else { return }
+        marks.hit(!hasSucceeded ? .jobFailureRecorded : details.isForced ? .forcedSuccessRecorded : .completionRecorded)
+        jobStore.store(job)
+    }
+
+    /// The job of a claim, with the run that ends now.
+    private func job(after slot: ClaimSlot, _ reason: EndReason, hasSucceeded: Bool) -> Job {
+        let (claim, details) = (claimStore.claims[slot], claimStore.details(ofClaim: slot))
+        var job =
+            jobStore.job(named: claimStore.name(ofLease: claim.lease))
+            ?? Job(
+                name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.principal(ofClaim: slot).array,
+                period: details.oncePer, awaitedSince: logTime)
         let tenure = Completion(
             claimID: claim.id, token: claim.token, holder: Text.string(claimStore.holder(ofClaim: slot)),
             startedAt: claim.grantedAtWallTime, endedAt: wallTime)
         let run = JobRun(tenure, reason: reason, isForced: details.isForced)
         if hasSucceeded {
-            marks.hit(run.isForced ? .forcedSuccessRecorded : .completionRecorded)
             (job.lastSuccess, job.awaitedSince) = (run, logTime)
             if !run.isForced { (job.period, job.periodStart) = (details.oncePer, details.requestedAt) }
             #if PLANTED_BUGS
@@ -83,32 +94,27 @@ extension StateMachine {
             if planted(.forcedRunUsesPeriod) { job.periodStart = details.requestedAt }
             #endif
         } else {
-            marks.hit(.jobFailureRecorded)
             job.lastFailure = run
         }
-        jobStore.store(job)
+        return job
     }
 
-    /// Makes room for the job of a claim, and returns it without runs. Nil if there is no room.
+    /// Makes room for a new job. Returns false if there is none.
     ///
     /// A principal that has used up its share replaces one of its own jobs, so it cannot evict those of others. A job
-    /// that still satisfies acquires is never evicted, because its work would then run twice.
-    private mutating func admitJob(of slot: ClaimSlot) -> Job? {
-        let job = Job(
-            name: claimStore.name(ofLease: claimStore.claims[slot].lease).array,
-            owner: claimStore.principal(ofClaim: slot).array, period: claimStore.details(ofClaim: slot).oncePer,
-            awaitedSince: logTime)
+    /// with a scheduled success is evicted only when it is overdue, because its work would otherwise run twice.
+    private mutating func makeRoom(for job: Job) -> Bool {
         let owner = unsafe job.owner.span.bytes
         let isShareUsed = exceedsShare(
             jobStore.principalUsage.usage(of: owner).count + 1, of: settings.jobs, for: owner)
-        guard isShareUsed || UInt64(jobStore.count) >= settings.jobs else { return job }
+        guard isShareUsed || UInt64(jobStore.count) >= settings.jobs else { return true }
         guard let evicted = jobStore.firstToEvict(of: isShareUsed ? job.owner : nil), mayEvict(evicted) else {
             marks.hit(.jobNotRemembered)
-            return nil
+            return false
         }
         marks.hit(.jobEvicted)
         unsafe jobStore.remove(named: evicted.name.span.bytes)
-        return job
+        return true
     }
 
     private func mayEvict(_ job: Job) -> Bool {

@@ -137,3 +137,15 @@ def test_paused_reader_blocks_no_writer_and_does_not_see_its_write(postgres):
     paused, _ = postgres.begin(READ, 1)
     assert postgres.write(2)
     assert paused.execute("SELECT balance FROM accounts").fetchall() == [(100,)]
+
+
+@pytest.mark.nightly
+def test_open_transaction_of_a_paused_reader_is_ended(postgres):
+    import psycopg
+
+    paused, _ = postgres.begin(READ, 1, timeout="5s")
+    paused.execute("SELECT balance FROM accounts")
+    successor, _ = postgres.begin(WRITE, 2)
+    successor.execute("TRUNCATE accounts")
+    with pytest.raises(psycopg.errors.IdleInTransactionSessionTimeout):
+        paused.execute("COMMIT")

@@ -187,7 +187,8 @@ extension ReferenceModel {
         let former = claims[offset]
         endClaim(former, .released, note: .succeeded, freesSlot: true)
         for waiter in queue(for: former.name) {
-            guard let success = success(of: former.name, satisfying: waiter.oncePer) else { continue }
+            let remembered = success(of: former.name, satisfying: waiter.oncePer)
+            guard let success = remembered ?? success(ofForgotten: former, satisfying: waiter.oncePer) else { continue }
             endClaim(waiter, .cancelled, note: .alreadyDone(success))
         }
         grantNextWaiter(of: former.name)

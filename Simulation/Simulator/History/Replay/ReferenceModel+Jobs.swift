@@ -24,6 +24,7 @@ extension ReferenceModel {
         var failure: JobRun?
 
         fileprivate var doneUntil: LogTime { requestedAt.map { $0 + period / 4 * 3 } ?? .zero }
+        fileprivate var evictableAt: LogTime { requestedAt == nil ? since : since + period / 4 * 5 }
     }
 
     /// The success that makes a request unnecessary. The shorter of the two periods counts, reduced to three quarters.
@@ -32,6 +33,17 @@ extension ReferenceModel {
             let requestedAt = job.requestedAt, asked.from - requestedAt < min(asked.period, job.period) / 4 * 3
         else { return nil }
         return job.success?.tenure
+    }
+
+    /// The success of a claim that has just ended, if it makes a waiter's request unnecessary although its job is not
+    /// remembered.
+    func success(ofForgotten claim: Claim, satisfying asked: Schedule?) -> Completion? {
+        guard let asked, let own = claim.oncePer, let grant = claim.grant, !asked.isForced, !own.isForced,
+            !jobs.contains(where: { $0.name == claim.name }),
+            asked.from - own.from < min(asked.period, own.period) / 4 * 3
+        else { return nil }
+        return Completion(
+            claimID: claim.id, token: grant.token, holder: claim.holder, startedAt: grant.wallTime, endedAt: wallTime)
     }
 
     /// Records the end of a tenure, if it was a run of a job.
@@ -51,15 +63,15 @@ extension ReferenceModel {
         if !asked.isForced { (jobs[position].period, jobs[position].requestedAt) = (asked.period, asked.from) }
     }
 
-    /// At a limit, removes the job that has been ready to run for the longest time. A principal that has used up its
+    /// At a limit, removes the job that has been overdue, or without a success, for the longest time. A principal that has used up its
     /// share can only remove its own.
     private mutating func makeRoomForJob(of principal: String) -> Bool {
         let own = jobs.filter { $0.owner == principal }
         let isShareUsed = !principal.isEmpty && own.count >= share(of: settings.jobs, for: principal)
         guard isShareUsed || jobs.count >= Int(settings.jobs) else { return true }
-        let candidates = (isShareUsed ? own : jobs).filter { $0.doneUntil <= logTime }
+        let candidates = (isShareUsed ? own : jobs).filter { $0.evictableAt <= logTime }
         let oldest = candidates.min { left, right in
-            let times = (max(left.doneUntil, left.since), max(right.doneUntil, right.since))
+            let times = (left.evictableAt, right.evictableAt)
             return times.0 == times.1 ? left.name.precedes(right.name) : times.0 < times.1
         }
         jobs.removeAll { $0.name == oldest?.name }

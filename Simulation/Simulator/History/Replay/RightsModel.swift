@@ -17,7 +17,9 @@ struct RightsModel: Hashable {
     /// Whether a principal has a right to a lease, or to all leases whose names begin like this.
     func allows(_ principal: String, _ right: Right, _ name: String) -> Bool {
         if principal.isEmpty, rules.isEmpty { return true }
-        if blocked.contains(principal) || principal == "node" || principal.hasPrefix("node/") { return false }
+        // An identity is a kind and a name. Anything else has no rights, even under a rule for everybody.
+        if !principal.isEmpty, !principal.utf8.contains(UInt8(ascii: "/")) { return false }
+        if blocked.contains(principal) || principal.hasPrefix("node/") { return false }
         if principal.hasPrefix("admin/") { return true }
         if right == .administer { return false }
         if rules.isEmpty { return principal.hasPrefix("client/") && right != .manage }

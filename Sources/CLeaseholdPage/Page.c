@@ -14,6 +14,6 @@ const size_t leasehold_page_size = sizeof page;
 // Tools/live-page/policy updates the hashes.
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-    "script-src 'sha256-2QDMgnXanSnz81w+tmLebgFZE0P+YmdEcO4zc1vTEN0='; "
-    "style-src 'sha256-eb4cnya/QTk7AuolDlAGQuItX4rIhepvnFT+SyyD5Cw='; "
+    "script-src 'sha256-tJp32oOTZRicscKvlP69nqzUeVU1eaYNfrAbDRIRfnk='; "
+    "style-src 'sha256-RXNcK8uBgNUlUkAEjSS27hzntnuRu3l36X3LYizS7xM='; "
     "require-trusted-types-for 'script'; trusted-types 'none'";

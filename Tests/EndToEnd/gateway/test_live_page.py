@@ -143,6 +143,21 @@ def test_scheduled_jobs_are_listed_with_failures_first(node, page):
     shows(page, "#detail-body", "<b>host</b>")
 
 
+def test_partition_groups_show_owners_moves_and_partitions_without_an_owner(node, page):
+    caller = Caller(node.http_address)
+    assert not page.locator("#groups").is_visible(), "the section without groups"
+    old, new = ({"worker": str(worker), "partition_count": 8, "ttl": "10m"} for worker in (1, 2))
+    caller.post("acquire", name="orders/members", capacity="unlimited", holder="<b>old</b>", **old)
+    for number in range(7):
+        caller.post("acquire", name=f"orders/{number}", holder="<b>old</b>", **old)
+    caller.post("acquire", name="orders/members", capacity="unlimited", holder="new", **new)
+    shows(page, "#group-count", "1 · 3 moving · 1 without an owner")
+    for words in ("<b>old</b> \u00d77, new \u00d70", "4\u20136: <b>old</b> → new, 7: nobody → new"):
+        shows(page, "#group-rows", words)
+    page.locator("#group-rows button").click()
+    shows(page, "#shown", "8 in orders/")
+
+
 def test_search_finds_any_part_of_a_name_or_holder(page, client):
     client.acquire("partitions/7", 3600.0, holder="Host-A (eu)")
     for words, count, name in (("IGHT", 1, "nightly"), ("a (eu", 1, "partitions"), ("s/", 6, "web")):

@@ -122,9 +122,9 @@ package enum ReplicaLimits {
     package static let watches = 20_000
     /// Requests that follow one waiting claim. A further one replaces the oldest, whose client then asks again.
     package static let followersPerClaim = 4
-    /// New requests that wait for a change of a partition group, in one ``groupFollowerLifetime``. Further clients learn
-    /// of a change when they ask again.
-    package static let groupFollowers = 16_384
+    /// New requests that wait for a change of a partition group, in one ``groupFollowerLifetime``. One principal has
+    /// a quarter. Further clients learn of a change when they ask again.
+    package static let groupFollowers = 32_768
     /// How long such a request is kept at least.
     package static let groupFollowerLifetime: Nanoseconds = .milliseconds(2_500)
     /// What a read of an assignment costs beside its content, in bytes of local reads.

@@ -92,6 +92,25 @@ struct PartitionGroupTests {
         #expect(log.claim(name, worker: 1, count: 4) == .refused(.malformed))
     }
 
+    @Test func workerNeedsTheRightToItsWholeGroup() {
+        var log = TestLog()
+        func apply(_ operation: Command.Operation, as principal: String) -> Outcome? {
+            var header = log.header()
+            header.principal = principal
+            return log.apply(Command(header, operation))
+        }
+        let rules = [("client/a", "g/members"), ("client/b", "g/")].map {
+            RightsRule(principal: $0, right: .hold, prefix: $1)
+        }
+        _ = apply(.changeRights(.setRules(rules, replacing: 0)), as: "admin/a")
+        var registration = Acquire(name: "g/members", holder: "h", ttl: .seconds(10), capacity: Limits.unlimited)
+        registration.worker = GroupWorker(id: WorkerID(1), partitionCount: 4)
+        #expect(
+            apply(.acquire(registration), as: "client/a") == .refused(.denied(principal: "client/a", .hold, name: "g/"))
+        )
+        #expect(apply(.acquire(registration), as: "client/b") == granted(3))
+    }
+
     @Test func limitsOfAGroupHold() {
         var log = TestLog()
         log.checksInvariants = false

@@ -77,6 +77,22 @@ import Testing
         await other.stop()
     }
 
+    @Test func partitionThatIsUsedAsAServiceDoesNotEndTheWorker() async throws {
+        let (bodies, other) = (Bodies(), cluster.client())
+        let first = try await other.register("orders/3", value: [], ttl: .seconds(3_600)) { member in
+            try await member.waitUntilRegistered()
+            let first = start("first", bodies)
+            await advance { bodies.count(of: "first") == 5 }
+            await cluster.advance(by: .seconds(1))
+            return first
+        }
+        await advance { bodies.count(of: "first") == 6 }
+        #expect(bodies.startCount == 6)
+        await first.client.stop()
+        try await first.task.value
+        await other.stop()
+    }
+
     @Test func errorOfABodyEndsTheCallUnlessItIsRetried() async throws {
         struct Failure: Error {}
         let client = cluster.client()
@@ -134,6 +150,8 @@ import Testing
             }
         }
         await advance { runningCount.load(ordering: .relaxed) == 2 }
+        let unowned = try await client.partitions(of: "orders").filter { $0.owner == nil }
+        #expect(unowned.isEmpty)
         cluster.isolate(client)
         await cluster.advance(by: .seconds(30))
         await advance { runningCount.load(ordering: .relaxed) == 0 }

@@ -12,7 +12,7 @@ struct PartitionConsumer {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         try await client.withPartitions(of: "orders", count: 6, ttl: .seconds(2)) { partition in
             var offset = partition.lease.record?.contentString.flatMap { Int($0) } ?? 0
-            while true {
+            while !Task.isCancelled {
                 offset += try await consume(partition.number, from: offset, fencedBy: partition.lease.token)
                 try await partition.lease.save("\(offset)".utf8)
             }

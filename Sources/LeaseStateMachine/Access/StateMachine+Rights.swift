@@ -15,6 +15,13 @@ extension StateMachine {
         {
             return error
         }
+        // A worker can be assigned any partition, and sets the count of its whole group.
+        if case .acquire(let acquire) = command.operation, acquire.worker != nil,
+            let parsed = GroupLeaseName(acquire.name)
+        {
+            return authorizationError(
+                for: principal, .hold, name: acquire.name.extracting(0..<parsed.groupByteCount + 1))
+        }
         switch command.traits.right {
         case .none: return nil
         case .toName(let right): return authorizationError(for: principal, right, name: command.operation.subject.name)

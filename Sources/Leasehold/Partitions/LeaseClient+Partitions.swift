@@ -16,16 +16,17 @@ extension LeaseClient {
     ///
     /// Each partition is an exclusive lease, so it never has two owners. When workers join or leave, as few partitions
     /// as possible move. The body of a moving partition is cancelled, and the lease is held until it has returned.
-    /// ``Lease/save(_:ttl:replacing:timeout:)`` still works then. Other bodies are not interrupted.
+    /// ``Lease/save(_:ttl:replacing:timeout:)`` still works then, so a body has to check for its cancellation
+    /// itself. Other bodies are not interrupted.
     ///
     /// The call keeps running through failovers and outages. A body also runs again, after a short delay, if it has
     /// returned or lost its lease while the partition is still assigned to this worker. The call ends when its task is
     /// cancelled, or when the client is drained or stopped. It then leaves the group, and waits for all bodies.
     ///
     /// ```swift
-    /// try await client.withPartitions(of: "orders", count: 32) { partition in
+    /// try await client.withPartitions(of: "orders", count: 6, ttl: .seconds(2)) { partition in
     ///     var offset = partition.lease.record?.contentString.flatMap { Int($0) } ?? 0
-    ///     while true {
+    ///     while !Task.isCancelled {
     ///         offset += try await consume(partition.number, from: offset, fencedBy: partition.lease.token)
     ///         try await partition.lease.save("\(offset)".utf8)
     ///     }
@@ -37,7 +38,7 @@ extension LeaseClient {
     ///   - count: The number of partitions, from 1 to 4,096. All workers of a group use the same count.
     ///   - ttl: How long the partitions of a worker that has died stay without an owner.
     ///   - grace: How long a body may take to return when its partition moves. After that, `onLoss` applies as after a
-    ///     loss. The lease is still not released before the body has returned.
+    ///     loss, with its own grace period. The lease is still not released before the body has returned.
     ///   - renewal: Whether a partition is renewed always, or only while its body calls ``Lease/ensureHeld()``.
     ///   - onLoss: What happens if a body does not return after a loss.
     ///   - onError: Whether an error of a body ends the call, or lets the body run again.

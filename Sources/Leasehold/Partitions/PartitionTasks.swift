@@ -23,7 +23,7 @@ final class PartitionTasks: Sendable {
         var read: Task<Void, Never>?
         var timer: (task: Task<Void, Never>, end: MonotonicTime)?
         var partitions: [Int: Task<Void, Never>] = [:]
-        /// The tenures whose bodies run.
+        /// The tenures whose bodies run or may begin, until they are asked to stop.
         var tenures: [Int: SharedTenure] = [:]
         var failures: [Int: ErrorPolicy.Failures] = [:]
         /// The first error that ends the call.
@@ -84,7 +84,7 @@ final class PartitionTasks: Sendable {
                 case .cancel(let number): cancelled.append(state.partitions[number])
                 case .stop(let number):
                     cancelled.append(state.partitions[number])
-                    if let tenure = state.tenures[number] { moving.append(tenure) }
+                    if let tenure = state.tenures.removeValue(forKey: number) { moving.append(tenure) }
                 }
             }
             let deadline = state.worker.deadline
@@ -127,8 +127,11 @@ final class PartitionTasks: Sendable {
     }
 
     private func read(_ request: AssignmentRequest) async {
-        let request = CoreRequest.assignment(request, wait: PartitionWorker.readWait)
-        let response = try? await client.thread.perform(request, timeout: options.timeout)
+        var response: AssignmentResponse?
+        do throws(LeaseholdError) {
+            let request = CoreRequest.assignment(request, wait: PartitionWorker.readWait)
+            response = try await client.thread.perform(request, timeout: options.timeout)
+        } catch { _ = handleFailure(error, acquiring: GroupLeaseName.members(of: group)) }
         update { state, now in state.worker.handleRead(response, now: now) }
     }
 
@@ -161,14 +164,14 @@ final class PartitionTasks: Sendable {
     private func runBody(of number: Int, under tenure: SharedTenure) async -> Nanoseconds {
         let startedAt = client.thread.now
         var end = LeaseClient.BodyEnd()
-        // A move may have cancelled the task before the engine knew of the body, so the body does not begin then.
         _ = await client.runBody(
             { lease in
-                try Task.checkCancellation()
+                // The engine knows of the body only now, so an earlier move has started no grace period.
+                guard state.withLock({ $0.tenures[number] != nil }) else { throw CancellationError() }
                 try await body(Partition(number: number, lease: lease))
             }, under: tenure, options.onLoss, options.timeout, &end)
         guard let error = end.error, !end.hasTenureEnded, end.loss == nil else { return .zero }
-        guard !Task.isCancelled, !end.wasDrained else {
+        guard state.withLock({ $0.tenures[number] != nil }), !end.wasDrained else {
             client.reportErrorAtEnd(error, of: tenure)
             return .zero
         }
@@ -183,10 +186,12 @@ final class PartitionTasks: Sendable {
         return Nanoseconds(delay)
     }
 
-    /// Reports a failed acquire, or ends the call if a retry would not help. Returns the least delay before a retry.
+    /// Reports a failed request, or ends the call if a retry would not help. Returns the least delay before a retry.
     private func handleFailure(_ error: LeaseholdError, acquiring name: String) -> Nanoseconds {
         if error.isStop || error.forCaller is CancellationError { return .zero }
-        guard error.isTransient else {
+        // One partition that is used as a service would otherwise end every worker in turn.
+        let isOfPartition = name != GroupLeaseName.members(of: group)
+        guard error.isTransient || isOfPartition && error == .refused(.capacityMismatch) else {
             update { state, _ in state.fail(error) }
             return .zero
         }

@@ -53,13 +53,22 @@ extension Lease {
         let write = RecordWrite(
             name: name, content: content, version: version, claim: .keep(tenure.details.claim),
             ttl: ttl.map { Nanoseconds($0) })
-        // A partition moves by the cancellation of its body, whose last save must still arrive. Like a release, it does
-        // not wait beyond the deadline of the lease.
-        let isPartition = tenure.use == .partition
-        let limit = isPartition ? min(timeout ?? thread.configuration.requestTimeout, tenure.remaining) : timeout
-        let written = try await thread.write(write, timeout: limit, ignoresCancellation: isPartition)
+        let written =
+            tenure.use == .partition
+            ? try await writeUntilLost(write, timeout: timeout) : try await thread.write(write, timeout: timeout)
         let saved = content.map { LeaseRecord(name: name, content: $0, version: written, ttl: ttl ?? record?.ttl) }
         tenure.setRecord(saved, version: written)
         return written
+    }
+
+    /// Writes a record even if the calling task is cancelled, because that is how a partition moves. Only the end of the
+    /// tenure cancels the write.
+    private func writeUntilLost(_ write: RecordWrite, timeout: Duration?) async throws -> UInt64 {
+        let writing = Task { [thread] in try await thread.write(write, timeout: timeout) }
+        let watching = Task { [tenure] in
+            if await tenure.waitForEnd(isInBackground: true) != nil { writing.cancel() }
+        }
+        defer { watching.cancel() }
+        return try await writing.value
     }
 }

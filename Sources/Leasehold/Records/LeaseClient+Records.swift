@@ -52,14 +52,13 @@ extension LeaseClient {
 
 extension ClientThread {
     /// Writes a record, and returns its version.
-    func write(_ write: RecordWrite, timeout: Duration?, ignoresCancellation: Bool = false) async throws -> UInt64 {
+    func write(_ write: RecordWrite, timeout: Duration?) async throws -> UInt64 {
         let request = CoreRequest<UInt64>(.record) { core, timeout, now throws(SubmissionError) in
             try core.writeRecord(write, timeout: timeout, now: now)
         } answer: {
             if case .outcome(.recordWritten(let version, _, _)) = $0 { version } else { nil }
         }
-        guard ignoresCancellation else { return try await call(request, timeout: timeout) }
-        return try await perform(request, timeout: timeout, ignoresCancellation: true)
+        return try await call(request, timeout: timeout)
     }
 }
 

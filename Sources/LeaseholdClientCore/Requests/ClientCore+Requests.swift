@@ -173,11 +173,12 @@ extension ClientCore {
         completeUnanswered(index, .abandoned)
     }
 
-    /// Rejects new acquires, and abandons those in flight. Called before the client ends.
+    /// Rejects new acquires, and abandons those in flight and the reads of assignments. Called before the client ends.
     package mutating func stopAcquiring(now: MonotonicTime) {
         advance(to: now)
         isAcquiring = false
-        for index in requests.indices where requests.isActive(index) && requests[index].kind == .acquire {
+        for index in requests.indices where requests.isActive(index) {
+            guard requests[index].kind == .acquire || requests[index].kind == .assignment else { continue }
             completeUnanswered(index, .abandoned)
         }
     }

@@ -19,6 +19,8 @@ struct PartitionsCall: HTTPCall {
     {
         switch event {
         case .begin: break
+        // The gateway is stopping, which ends the wait.
+        case .result(.notDone(.abandoned)) where request.knownVersion != 0: request.knownVersion = 0
         case .result(let result):
             guard case .assignment(let response) = try channel.answer(result) else { throw .unexpectedAnswer }
             if let json = json(response) { return .respond(HTTPResponse(json)) }

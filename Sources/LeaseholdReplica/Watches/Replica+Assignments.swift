@@ -34,7 +34,8 @@ extension Replica {
         let (version, byteCount) = content.version()
         if version == request.knownVersion {
             content = .unchanged
-            watches.groupFollowers.add(requester, of: group, wantsOwners: request.worker == nil, now: now.monotonic)
+            watches.groupFollowers.add(
+                requester, ownedBy: ticket.owner, of: group, wantsOwners: request.worker == nil, now: now.monotonic)
         }
         respond(to: requester, with: AssignmentResponse(metadata: metadata, version: version, content: content))
         ticket.units = ReplicaLimits.assignmentBytes + byteCount + examinedClaims * ReplicaLimits.readBytesPerClaim
@@ -72,24 +73,41 @@ struct GroupFollowers: Sendable {
         var wantsOwners: Bool
     }
 
-    /// Never iterated.
-    private var current: [Topic: [Requester]] = [:]
-    private var previous: [Topic: [Requester]] = [:]
-    private var currentCount = 0
+    private struct Generation {
+        /// Never iterated.
+        var followers: [Topic: [(requester: Requester, owner: FairShare.Owner)]] = [:]
+        var countsByOwner: [FairShare.Owner: Int] = [:]
+        var count = 0
+
+        mutating func remove(_ topic: Topic) -> [Requester] {
+            let removed = followers.removeValue(forKey: topic) ?? []
+            for follower in removed { countsByOwner[follower.owner]? -= 1 }
+            count -= removed.count
+            return removed.map(\.requester)
+        }
+    }
+
+    private var current = Generation()
+    private var previous = Generation()
     private var currentEndsAt = MonotonicTime.zero
 
-    var isEmpty: Bool { current.isEmpty && previous.isEmpty }
+    var isEmpty: Bool { current.count + previous.count == 0 }
 
     /// Adds a request.
     /// - Parameter wantsOwners: Whether it waits for any change, or only for one of the assignment.
-    mutating func add(_ requester: Requester, of group: [UInt8], wantsOwners: Bool, now: MonotonicTime) {
+    mutating func add(
+        _ requester: Requester, ownedBy owner: FairShare.Owner, of group: [UInt8], wantsOwners: Bool, now: MonotonicTime
+    ) {
         if now >= currentEndsAt {
-            (previous, current, currentCount) = (current, [:], 0)
+            (previous, current) = (current, Generation())
             currentEndsAt = now + ReplicaLimits.groupFollowerLifetime
         }
-        guard currentCount < ReplicaLimits.groupFollowers else { return }
-        current[Topic(group: group, wantsOwners: wantsOwners), default: []].append(requester)
-        currentCount += 1
+        guard current.count < ReplicaLimits.groupFollowers,
+            current.countsByOwner[owner, default: 0] < ReplicaLimits.groupFollowers / 4
+        else { return }
+        current.followers[Topic(group: group, wantsOwners: wantsOwners), default: []].append((requester, owner))
+        current.countsByOwner[owner, default: 0] += 1
+        current.count += 1
     }
 
     /// Removes the requests that wait for a change, and returns them.
@@ -97,9 +115,7 @@ struct GroupFollowers: Sendable {
         var requesters: [Requester] = []
         for wantsOwners in [true, false] where wantsOwners || change.affectsAssignment {
             let topic = Topic(group: change.group, wantsOwners: wantsOwners)
-            let recent = current.removeValue(forKey: topic) ?? []
-            currentCount -= recent.count
-            requesters += (previous.removeValue(forKey: topic) ?? []) + recent
+            requesters += previous.remove(topic) + current.remove(topic)
         }
         return requesters
     }

@@ -4,7 +4,7 @@ import LeaseholdBase
 /// Partition groups.
 extension ReferenceModel {
     /// The name of a lease without its last part, and that part.
-    private static func split(_ name: String) -> (group: String, suffix: String) {
+    static func split(_ name: String) -> (group: String, suffix: String) {
         let bytes = Array(name.utf8)
         guard let slash = bytes.lastIndex(of: UInt8(ascii: "/")) else { return ("", name) }
         return (

@@ -31,7 +31,8 @@ extension ReferenceModel {
         switch command.operation {
         case .renew, .release, .complete, .cancel: return nil
         case .acquire(let acquire):
-            return acquire.budget.flatMap { need(.read, $0.service) } ?? need(.hold, acquire.name)
+            let name = acquire.worker == nil ? acquire.name : Self.split(acquire.name).group + "/"
+            return acquire.budget.flatMap { need(.read, $0.service) } ?? need(.hold, name)
         case .update(let update): return need(.hold, update.claim)
         case .transfer(let transfer): return need(.hold, transfer.claim)
         case .forceEnd(let end):

@@ -9,6 +9,7 @@ extension ModelRun {
 
     mutating func command() -> Command {
         if usesRecords, random.chance(1, in: 2) { return recordCommand() }
+        if usesGroup, random.chance(1, in: 3) { return Command(header(), .acquire(workerAcquire())) }
         return switch random.below(24) {
         case 0...5: Command(header(), .acquire(acquire()))
         case 6...8: .renew((0..<random.integer(in: 0...5)).map { _ in renewal() })
@@ -121,6 +122,22 @@ extension ModelRun {
     }
 
     mutating func value() -> [UInt8] { [UInt8](repeating: 7, count: random.integer(in: 0...20)) }
+
+    /// A registration or the acquire of a partition in the group `a`. Some have another count, or invalid terms.
+    private mutating func workerAcquire() -> Acquire {
+        let isRegistration = random.chance(1, in: 3)
+        var acquire = Acquire(
+            name: isRegistration ? "a/members" : "a/\(random.below(5))", holder: "worker",
+            ttl: .seconds(Int64(1 + random.below(20))), capacity: isRegistration ? Limits.unlimited : 1)
+        if random.chance(isRegistration ? 1 : 10, in: 20) { acquire.wait = .forever }
+        if random.chance(1, in: 30) { acquire.lockDelay = .seconds(1) }
+        if random.chance(1, in: 30) { acquire.capacity = 2 }
+        let count = random.chance(1, in: 10) ? 4 : 5
+        if random.chance(9, in: 10) {
+            acquire.worker = GroupWorker(id: WorkerID(1 + random.below(3)), partitionCount: count)
+        }
+        return acquire
+    }
 
     private mutating func acquire() -> Acquire {
         let name = name()

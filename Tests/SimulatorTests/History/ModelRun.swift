@@ -24,6 +24,8 @@ struct ModelRun {
     let hotName: String
     /// Whether half of the commands concern records.
     let usesRecords: Bool
+    /// Whether a third of the commands are those of the workers of a partition group.
+    let usesGroup: Bool
     /// Copies of the state that must not change.
     private var frozen: [(StateMachine, ReferenceModel, Digest)] = []
     /// The next commands, in reverse order.
@@ -35,6 +37,7 @@ struct ModelRun {
         random = RandomSource(seed: seed)
         hotName = Self.names[random.integer(in: 0...Self.names.count - 1)]
         usesRecords = seed % 3 == 0
+        usesGroup = seed % 5 == 0
         var settings = Settings.initial
         settings.expirationsPerEntry = 1 + random.below(3)
         settings.retention = .seconds(Int64(2 + random.below(40)))
@@ -115,6 +118,11 @@ struct ModelRun {
         if first.nextDue != model.nextDue { differ("due \(String(describing: first.nextDue))") }
         differences += first.violations().map { "entry \(index): \($0)" }
         compareReads(first, model)
+        for worker in (1...3).map(WorkerID.init) where usesGroup {
+            var examinedClaims = 0
+            let found = first.assignment(of: worker, inGroupNamed: Array("a".utf8), examinedClaims: &examinedClaims)
+            if found.partitions != model.assignment(of: worker, in: "a") { differ("worker \(worker) gets \(found)") }
+        }
         note(expected.outcome, events)
     }
 

@@ -293,6 +293,35 @@ def test_worker_that_cannot_work_exits_and_disturbs_nobody(stage, line):
     group.stop()
 
 
+def test_partition_that_is_used_as_a_service_does_not_end_the_worker(stage, line):
+    group = Group(stage, line, 2, "", ["sleep", "1000"])
+    stray = line.value(None, "acquire", f"{group.name}/1", "--capacity", "unlimited", "--ttl", "10m")
+    label = group.join()
+    wait_for(lambda: "retrying" in (group.directory / "run.log").read_text(), 30, "a warning")
+    line.value(None, "release", stray["name"], "--claim", stray["claim"])
+    wait_for(lambda: [owner for owner, _ in group.owners().values()] == [label] * 2, 30, "both partitions")
+    group.stop()
+
+
+@pytest.mark.nightly
+def test_worker_outlasts_the_loss_of_the_majority(stage):
+    cluster = Cluster(stage, "outage")
+    cluster.start()
+    group = Group(stage, CommandLine(cluster.binary, cluster.endpoints), 2, "--ttl 10m --timeout 1s", ["sleep", "1000"])
+    label = group.join()
+    before = wait_for(lambda: len(owners := group.owners()) == 2 and owners, 30, "both partitions")
+    killed = cluster.running[:2]
+    for node in killed:
+        node.kill()
+    wait_for(lambda: "retrying" in (group.directory / "run.log").read_text(), 30, "a warning")
+    time.sleep(5)
+    for node in killed:
+        node.start()
+    wait_for(lambda: group.owners() == before, 30, "the same tenures")
+    assert group.workers[label].poll() is None
+    group.stop()
+
+
 def test_example_of_the_manual_continues_at_its_saved_offset(stage, line):
     page = (paths.TOP / "Tools/manual/use/running-commands.md").read_text(encoding="utf-8")
     [example] = re.findall(r"```sh\nleasehold (run orders --partitions.*?)```", page, re.DOTALL)

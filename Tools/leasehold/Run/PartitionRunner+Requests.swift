@@ -124,7 +124,7 @@ extension PartitionRunner {
         switch role {
         case .members:
             guard worker.handleRegistration(lease.claim, now: now) else { return release(role, grant) }
-            (registration, lastRegistration) = (grant, lease)
+            (registration, lastRegistration, wasRegistered) = (grant, lease, true)
         case .partition(let partition):
             guard worker.handleGrant(of: partition, now: now) else { return release(role, grant) }
             commands.add(partition, grant)
@@ -137,10 +137,10 @@ extension PartitionRunner {
         hasNewEvents = true
         switch purpose {
         case .acquire(let role):
-            if let error { handleFailedRequest(error) }
+            if let error { handleFailedRequest(error, acquiring: role) }
             handleClaimEnd(role)
         case .read:
-            if let error { handleFailedRequest(error) }
+            if let error { handleFailedRequest(error, acquiring: nil) }
             worker.handleRead(nil, now: SystemClocks.monotonic)
         case .save(let role, let grant):
             if let error { handleFailedSave(of: grant.lease, error) }

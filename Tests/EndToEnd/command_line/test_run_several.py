@@ -133,6 +133,12 @@ def test_nested_run_of_a_held_lease_is_an_error(line, names):
     assert (status, error["error"], error["name"]) == (64, "deadlock", b)
 
 
+def test_nested_run_hides_the_variables_of_the_outer_leases(line, names):
+    a, b, c = names
+    inner = ["--", line.binary, "run", c, "--", "sh", "-c", 'echo "$LEASE_NAME,$LEASE_NAME_2,$LEASE_RECORD"']
+    assert [line.run("run", a, flag, *inner)[1] for flag in (b, "--record")] == [f"{c},,\n"] * 2
+
+
 def test_nested_run_is_allowed_on_another_cluster_and_after_the_outer_run(stage, line, names):
     a = names[0]
     other = Cluster(stage, "other", nodes=1)

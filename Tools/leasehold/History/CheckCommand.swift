@@ -14,7 +14,8 @@ extension Subcommand {
         details: """
             For resources that cannot store the highest token that they have seen, which is safer. The lease can change
             hands right after the answer, so act on it immediately. The answer includes the capacity of the claim. Accept
-            a write only if it is 1: other holders may be readers.
+            a write only if it is 1: other holders may be readers. The exit status is 0 for both answers, so a script
+            must read "current" from -o json.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

@@ -125,6 +125,11 @@ struct RunOptions {
         if let partition, let partitionCount {
             list += [("LEASE_PARTITION", "\(partition)"), ("LEASE_PARTITION_COUNT", "\(partitionCount)")]
         }
-        return list
+        // What an outer run has set describes other leases. A write to its file would change their record.
+        let numbered = (leases.count..<max(leases.count, outerLeases.count)).flatMap { index in
+            ["LEASE_NAME", "LEASE_TOKEN", "LEASE_CLAIM"].map { "\($0)_\(index + 1)" }
+        }
+        let outdated = numbered + (recordPath == nil ? ["LEASE_RECORD"] : [])
+        return list + outdated.filter { CurrentProcess.environment($0) != nil }.map { ($0, "") }
     }
 }

@@ -61,6 +61,18 @@ struct WorkTests {
 
     private let never = BudgetRule(of: "service", .minAvailable(.count(100_000)))
 
+    @Test func estimateIncludesTheOutdatedKeysOfExpiredClaims() {
+        var log = TestLog()
+        // Keys are corrected only at the front of the heap, where this claim stays.
+        log.acquire("first", ttl: .seconds(5))
+        for number in 0..<5 { log.acquire("renewed/\(number)") }
+        log.pulse(after: .seconds(1))
+        log.renew(2, 3, 4, 5, 6)
+        let estimate = log.machine.estimatedDueWork(at: log.machine.logTime + .seconds(20), limit: .max).total
+        log.pulse(after: .seconds(20))
+        #expect(log.machine.claimCount == 0 && log.machine.workOfLastEntry == Work.entry + estimate - 120)
+    }
+
     @Test func refusedTransferDoesNotVisitTheLockDelaysOfItsService() {
         var bench = Bench()
         for _ in 0..<2_000 { bench.acquire("service", ttl: 1, capacity: 100_000, lockDelay: 3_600) }

@@ -66,11 +66,11 @@ extension StateMachine {
     package func estimatedDueWork(at time: LogTime, limit: Int) -> (total: Int, perEntry: Int) {
         var (total, count) = (0, 0)
         claimStore.dueHeap.visit(through: time.rawValue) { slot in
+            // A renewal may have left the key outdated, whether the claim has expired since or not.
+            total += Work.reorder
             if claimStore.dueTime(of: slot) <= time {
                 total += work(ofEnding: slot, at: time, PendingGrowth())
                 count += 1
-            } else {
-                total += Work.reorder
             }
             return total < limit
         }

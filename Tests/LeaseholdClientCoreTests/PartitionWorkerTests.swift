@@ -66,6 +66,17 @@ struct PartitionWorkerTests {
         #expect(harness.actions() == [.acquire(2)])
     }
 
+    @Test func targetThatKeepsChangingWithTheSameMembersSlowsAcquiresDown() throws {
+        var harness = try Harness()
+        var acquireCount = 0
+        for step in 0..<300 {
+            let actions = harness.assign([0, 1, 2 + step % 2], members: 1) + harness.actions(after: .milliseconds(100))
+            for case .cancel(let partition) in actions { harness.worker.handleEnd(of: partition, now: harness.now) }
+            for case .acquire in actions { acquireCount += 1 }
+        }
+        #expect((5..<40).contains(acquireCount))
+    }
+
     @Test func workThatEndsByItselfRunsAgainAfterADelay() throws {
         var harness = try Harness()
         harness.worker.handleEnd(of: 1, retryAfter: .seconds(1), now: harness.now)

@@ -45,6 +45,9 @@ package struct PartitionWorker: Sendable {
     /// Work that has run for longer than the longest delay begins again with the shortest.
     private static let backoff = Backoff(shortest: .milliseconds(100), longest: .seconds(5))
 
+    /// The pause of acquires after the target has changed although the members have not.
+    private static let shiftBackoff = Backoff(shortest: .milliseconds(20), longest: .seconds(5))
+
     /// A request that the worker makes again and again.
     private struct Activity {
         enum Phase { case idle, requested, running, ending }
@@ -101,6 +104,11 @@ package struct PartitionWorker: Sendable {
     private var membersVersion: UInt64?
     /// When the members first changed after the last round of moves, and when the next round begins.
     private var pendingMoves: (since: MonotonicTime, at: MonotonicTime)?
+
+    /// No partition is acquired before this time.
+    private var acquiresResumeAt = MonotonicTime.zero
+    /// How many such pauses have followed each other.
+    private var pauseCount = 0
 
     /// Creates a worker. The caller draws the seed at random, and the worker's ID follows from it.
     /// - Throws: The error with which every cluster would refuse the worker.
@@ -175,8 +183,19 @@ package struct PartitionWorker: Sendable {
             membersVersion = assignment.membersVersion
             let since = pendingMoves?.since ?? now
             pendingMoves = (since, min(now + Self.quietPeriod, since + Self.maxMoveDelay))
+        } else if now >= acquiresResumeAt {
+            pauseAcquires(now: now)
         }
         setTarget(assignment.partitions)
+    }
+
+    /// Pauses acquires, because a grant under an older assignment has changed the target.
+    ///
+    /// Workers that followed each such change at once would cause the next one with their own acquires and cancels,
+    /// without end. The pause grows until the requests in flight have ended, and all workers see the same target.
+    private mutating func pauseAcquires(now: MonotonicTime) {
+        pauseCount = now - acquiresResumeAt > Self.shiftBackoff.longest ? 1 : pauseCount + 1
+        acquiresResumeAt = now + Self.shiftBackoff.delay(afterFailures: pauseCount, &random)
     }
 
     /// Records the grant of a partition. Returns whether its work starts. If not, the driver releases the lease.
@@ -234,6 +253,10 @@ package struct PartitionWorker: Sendable {
 
     private mutating func nextAction(for partition: Int, now: MonotonicTime) -> Action? {
         if isTarget[partition] {
+            guard now >= acquiresResumeAt else {
+                partitionsDeadline = min(partitionsDeadline, acquiresResumeAt)
+                return nil
+            }
             guard partitions[partition].begin(now: now, deadline: &partitionsDeadline) else { return nil }
             activeCount += 1
             return .acquire(partition)

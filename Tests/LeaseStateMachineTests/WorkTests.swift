@@ -192,14 +192,10 @@ struct WorkTests {
         for number in 0..<1_200 { bench.acquire("lease/\(number)", ttl: 1) }
         let time = LogTime.zero + .seconds(1)
         #expect(bench.log.machine.estimatedDueWork(at: .zero, limit: .max) == (0, 0))
-        #expect(
-            bench.log.machine.estimatedDueWork(at: time, limit: .max) == (
-                1_200 * Work.claimChange, 500 * Work.claimChange
-            ))
-        #expect(
-            bench.log.machine.estimatedDueWork(at: time, limit: 10 * Work.claimChange) == (
-                10 * Work.claimChange, 500 * Work.claimChange
-            ))
+        // The end of a claim, and the correction of its key in the heap.
+        let cost = Work.claimChange + 120
+        #expect(bench.log.machine.estimatedDueWork(at: time, limit: .max) == (1_200 * cost, 500 * cost))
+        #expect(bench.log.machine.estimatedDueWork(at: time, limit: 10 * cost) == (10 * cost, 500 * cost))
     }
 
     @Test func workAtTheDefaultLimitsStaysWithinTheStatedBound() {

@@ -73,6 +73,8 @@ extension SimulatedClient {
             partitions.changeAt = now + random.duration(in: .zero...(.seconds(3)))
             if random.chance(1, in: 2) { acquireAsOutsider(plan, &random, world, now) }
         } else {
+            // The registration of an earlier worker has another ID, so the new one must not resume it.
+            lapsedRegistrations.removeAll { $0.name == GroupLeaseName.members(of: Self.group) }
             let count = partitions.reportedCount.take() ?? plan.count + (random.chance(1, in: 8) ? 1 : 0)
             partitions.worker = try? PartitionWorker(group: Self.group, partitionCount: count, seed: random.next())
             partitions.changeAt = now + random.duration(in: .zero...(.milliseconds(Int64(plan.lifetimeAtMost))))

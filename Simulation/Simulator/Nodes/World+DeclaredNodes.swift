@@ -89,7 +89,7 @@ extension World {
     // MARK: Directories
 
     /// Whether each founder has stored the first entry.
-    private var areFoundersInitialized: Bool {
+    var areFoundersInitialized: Bool {
         checks.memberships.changeCount > 1 || checks.memberships.committed?.voters.allSatisfy(isIntact) == true
     }
 

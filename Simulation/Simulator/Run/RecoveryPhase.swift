@@ -153,6 +153,11 @@ struct RecoveryPhase {
                 }
             }
         }
+        // Empty nodes follow only declared ones. So an operator does not drop the only founder with the first entry from
+        // the list, but lets it pass the entry on.
+        if !world.isBootstrapped, world.nodes.contains(where: \.declared.belongsToCluster) {
+            world.run(for: .seconds(60)) { [world] in world.areFoundersInitialized }
+        }
         for node in world.nodes { world.declare(declared.finalList, on: node) }
         // A lost learner is removed after 30 s, and its successor replaces a lost voter after another 10 s. A new leader
         // begins these times again.

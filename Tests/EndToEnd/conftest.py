@@ -34,7 +34,7 @@ def pytest_sessionstart(session):
         if not shutil.which(os.path.abspath(named)):
             raise pytest.UsageError(f"LEASEHOLD names {named}, which is not a program")
         return
-    for product in ("leasehold", "leasehold-examples", "leasehold-worker"):
+    for product in ("leasehold", "leasehold-examples", "leasehold-worker", "leasehold-driver"):
         if subprocess.run(["swift", "build", "-c", "release", "--product", product], cwd=TOP).returncode != 0:
             pytest.exit("the build failed")
     os.environ["LEASEHOLD"] = str(BUILD / "release/leasehold")

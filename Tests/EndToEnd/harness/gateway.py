@@ -89,11 +89,11 @@ def metrics_of(caller):
     return {name: float(value) for name, value in samples}
 
 
-def start_gateway(stage, cluster, *flags, port=None):
-    """Starts a gateway, which survives the nodes. Returns its address and its process."""
+def start_gateway(stage, cluster, *flags, port=None, tls=None):
+    """Starts a gateway, which survives the nodes. Returns its address and its process. `tls` is a folder that trusts it."""
     address = f"127.0.0.1:{port or free_base() + 1}"
     process = processes.start([stage.binary, "gateway", "--endpoints", cluster.endpoints, "--listen-http", address, *flags])
-    wait_for(lambda: reachable(address), 10, "the gateway")
+    wait_for(lambda: reachable(address, tls=tls), 10, "the gateway")
     return address, process
 
 

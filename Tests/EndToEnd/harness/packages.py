@@ -26,6 +26,8 @@ NIGHTLY = {"kubernetes-python": ["kubernetes==37.0.3"], "browser": ["playwright=
 #: Helm, and the programs of the local Kubernetes cluster, from conda-forge.
 KUBERNETES = [f"kubernetes-{part}=1.34.3" for part in ("server", "node", "client")]
 KUBERNETES += ["kubernetes-helm=4.2.0", "etcd=3.4.16", "coredns=1.8.4"]
+#: Compilers and linters for the libraries in Go and TypeScript, from conda-forge.
+LANGUAGES = ["go-nocgo=1.26", "nodejs=20", "typescript=5.9.3", "biome=2.4.8"]
 
 
 def _description(packages):
@@ -58,9 +60,9 @@ def install(name, packages):
 
 
 def installed(name):
-    """Returns the folder of an entry of `REQUIRED` or `NIGHTLY`. It downloads nothing."""
+    """Returns the folder of an entry of `REQUIRED` or `NIGHTLY`, or of `languages`. It downloads nothing."""
     command = "Tests/EndToEnd/install" + (" --nightly" if name in NIGHTLY else "")
-    assert _is_installed(name, (REQUIRED | NIGHTLY)[name]), f"{name} is missing: run {command}"
+    assert _is_installed(name, (REQUIRED | NIGHTLY | {"languages": LANGUAGES})[name]), f"{name} is missing: run {command}"
     return BUILD / name
 
 
@@ -86,19 +88,21 @@ def _install_from_conda_forge(folder, packages):
     subprocess.run(["micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", *packages], check=True)
 
 
-def _install_kubernetes():
-    if _is_installed("kubernetes", KUBERNETES):
+def _install_programs(name, packages, what):
+    if _is_installed(name, packages):
         return
     if not shutil.which("micromamba"):
-        print("Some tests will fail until you install micromamba, which installs Kubernetes and Helm", file=sys.stderr)
+        print(f"Some tests will fail until you install micromamba, which installs {what}", file=sys.stderr)
         return
-    shutil.rmtree(BUILD / "kubernetes", ignore_errors=True)
-    _install_from_conda_forge(BUILD / "kubernetes", KUBERNETES)
-    (BUILD / "kubernetes/ready").write_text(_description(KUBERNETES))
+    print(f"Installing {what} in {BUILD / name}", file=sys.stderr)
+    shutil.rmtree(BUILD / name, ignore_errors=True)
+    _install_from_conda_forge(BUILD / name, packages)
+    (BUILD / name / "ready").write_text(_description(packages))
 
 
 if __name__ == "__main__":
     for entry in (REQUIRED | NIGHTLY if "--nightly" in sys.argv else REQUIRED).items():
         install(*entry)
+    _install_programs("languages", LANGUAGES, "Go and TypeScript")
     if "--nightly" in sys.argv:
-        _install_kubernetes()
+        _install_programs("kubernetes", KUBERNETES, "Kubernetes and Helm")

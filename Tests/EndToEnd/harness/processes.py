@@ -17,7 +17,7 @@ def _die_with_parent():
 
 def start(arguments, **options):
     """Starts a process. It ends with this program at the latest."""
-    process = subprocess.Popen(arguments, stdin=subprocess.DEVNULL, preexec_fn=_die_with_parent, **options)
+    process = subprocess.Popen(arguments, preexec_fn=_die_with_parent, **{"stdin": subprocess.DEVNULL} | options)
     _started.append(process)
     return process
 

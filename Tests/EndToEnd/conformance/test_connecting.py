@@ -1,0 +1,170 @@
+"""Rules 19 to 21: the environment, TLS, credentials, nginx, and other clusters."""
+
+import os
+import pathlib
+import shutil
+import time
+
+import pytest
+
+from harness import network
+from harness.access import WRONG, new_token
+from harness.gateway import SecureCluster, start_gateway, start_http
+from harness.ports import free_base
+from harness.proxy import PREFIX, Proxy
+from harness.timing import wait_for
+from harness.tls import add, create
+
+speaks_http = pytest.mark.not_for("swift", reason="it does not speak HTTP")
+#: Far less than the timeout of the drivers below.
+AT_ONCE = 5
+
+
+@pytest.fixture(scope="module")
+def secure_cluster(module_stage):
+    return SecureCluster(module_stage, nodes=3)
+
+
+@pytest.fixture
+def secure(secure_cluster, lab):
+    lab.cluster = secure_cluster
+    return secure_cluster
+
+
+def replace_file(path, text):
+    pathlib.Path(f"{path}.new").write_text(text)
+    os.replace(f"{path}.new", path)
+    return str(path)
+
+
+def token_file(lab, secret):
+    return replace_file(f"{lab.stage.directory}/token", secret + "\n")
+
+
+def test_rule19_endpoints_of_the_command_line_are_enough(lab):
+    host, ports = "127.0.0.1", [address.split(":")[1] for address in lab.cluster.addresses]
+    # Nothing listens at the first address.
+    lab.start([], LEASE_ENDPOINTS=f"{host}:9,{','.join(ports)}", LEASE_HTTP_ENDPOINTS="", LEASE_TLS="").hold(lab.name).started()
+
+
+@speaks_http
+def test_rule19_http_endpoints_take_precedence(lab):
+    lab.start([f"http://{address}/" for address in lab.addresses()], LEASE_ENDPOINTS="127.0.0.1:9").hold(lab.name).started()
+
+
+@pytest.mark.short
+def test_rule20_certificate_and_bearer_token_identify_a_client(lab, secure):
+    identity = add(lab.stage, secure.certificates, "client", lab.name)
+    first = lab.start(LEASE_TLS=identity).hold(lab.name)
+    first.started()
+    first.finish()
+    second = lab.start(LEASE_TLS=secure.trust, LEASE_BEARER_TOKEN_FILE=token_file(lab, new_token(secure.admin)[1])).hold(lab.name)
+    second.started()
+    second.finish()
+    assert [tenure["principal"] for tenure in secure.admin.value(None, "history", lab.name)] == [
+        "client/worker",
+        f"client/{lab.name}",
+    ]
+
+
+def test_rule20_holder_keeps_its_lease_when_its_token_is_replaced(lab, secure):
+    old, secret = new_token(secure.admin)
+    driver = lab.start(LEASE_TLS=secure.trust, LEASE_BEARER_TOKEN_FILE=token_file(lab, secret))
+    tenure = driver.hold(lab.name, ttl=4).started()
+    token_file(lab, new_token(secure.admin)[1])
+    secure.admin.value(None, "token", "revoke", old)
+    tenure.check_held(5)
+
+
+def test_rule20_new_connection_uses_the_replaced_certificate(lab, secure):
+    old, new = (add(lab.stage, secure.certificates, "client", f"{lab.name}-{age}") for age in ("old", "new"))
+    driver = lab.start(LEASE_TLS=old)
+    driver.send("get", name=lab.name).result()
+    for file in ("tls.key", "tls.crt"):
+        replace_file(f"{old}/{file}", pathlib.Path(new, file).read_text())
+    secure.admin.value(None, "rights", "block", f"client/{lab.name}-old")
+    wait_for(lambda: not driver.send("get", name=lab.name).ended().get("error"), 10, "a read with the new certificate", 0.2)
+
+
+def check_refused_at_once(lab, driver, *codes):
+    for call in (driver.send("get", name=lab.name), driver.hold(lab.name)):
+        call.error(*codes, seconds=AT_ONCE)
+
+
+@pytest.mark.short
+def test_rule20_missing_tls_setting_is_reported_at_once(lab, secure):
+    check_refused_at_once(lab, lab.start(timeout=30), "tls_required")
+    driver = lab.start(timeout=30)
+    candidate = driver.send("lead", name=lab.name, ttl_ms=15_000)
+    reasons = wait_for(lambda: [candidate.done["error"]["message"]] if candidate.done else driver.messages, AT_ONCE, "a reason")
+    assert "TLS" in reasons[0], f"the reason does not name TLS: {reasons[0]}"
+
+
+def test_rule20_node_of_another_authority_is_refused_at_once(lab, secure):
+    driver = lab.start(timeout=30, LEASE_TLS=f"{create(lab.stage, 'foreign')}/admin-ana")
+    check_refused_at_once(lab, driver, "untrusted_node")
+
+
+def test_rule20_wrong_token_is_reported_at_once(lab, secure):
+    driver = lab.start(timeout=30, LEASE_TLS=secure.trust, LEASE_BEARER_TOKEN_FILE=token_file(lab, WRONG))
+    check_refused_at_once(lab, driver, "unauthenticated")
+
+
+def test_rule20_cluster_without_tls_is_reported_at_once(lab):
+    check_refused_at_once(lab, lab.start(timeout=30, LEASE_TLS=f"{create(lab.stage, 'certs')}/admin-ana"), "tls_not_spoken")
+
+
+def test_rule20_token_is_not_sent_to_another_machine_without_tls(lab, namespace):
+    lab.cluster = start_http(lab.stage)
+    proxy = lab.proxy(network.ADDRESS)
+    driver = lab.start(proxy.addresses, timeout=3, LEASE_BEARER_TOKEN_FILE=token_file(lab, WRONG))
+    error = driver.send("get", name=lab.name).ended().get("error")
+    assert not any(request.mentions(WRONG) for request in proxy.requests), "the token was sent without TLS"
+    assert error and error["code"] in ("tls_required", "usage"), error
+
+
+@speaks_http
+def test_rule20_client_works_behind_the_nginx_of_the_manual(lab, secure):
+    folder = pathlib.Path(add(lab.stage, secure.certificates, "client", lab.name, "--host", "localhost,127.0.0.1"))
+    for extension in ("crt", "key"):
+        shutil.copy(folder / f"tls.{extension}", folder / f"proxy.{extension}")
+    gateway, _ = start_gateway(lab.stage, secure, "--tls", folder, tls=secure.trust)
+    nginx = Proxy(lab.stage, "nginx", free_base() + 1, str(folder), changes={"127.0.0.1:7700": gateway})
+    variables = {"LEASE_TLS": secure.trust, "LEASE_BEARER_TOKEN_FILE": token_file(lab, new_token(secure.admin)[1])}
+    first, second = (lab.start([f"https://{nginx.address}{PREFIX}"], **variables) for _ in range(2))
+    name = f"{lab.name}//a/../b"
+    watch = second.send("watch", prefix=lab.name)
+    time.sleep(1)
+    call = first.hold(name, ttl=3)
+    tenure = call.started()
+    rival = second.hold(name, ttl=3, wait="forever")
+    tenure.check_held(4)
+    call.send("save", content="through nginx").result()
+    call.finish()
+    assert rival.started().records == ["through nginx"]
+    wait_for(lambda: [change["kind"] for change in watch.changes].count("granted") == 2, 10, "the events behind nginx")
+
+
+def test_rule21_endpoint_of_another_cluster_grants_nothing(lab):
+    proxy, other = lab.proxy(), start_http(lab.stage)
+    lab.start().hold(lab.name).started()
+    proxy_and_other = proxy.addresses + lab.addresses(other.nodes.values())
+    other.nodes[1].kill()
+    driver = lab.start(proxy_and_other, timeout=3)
+    driver.hold(lab.name).error("held")
+    other.start()
+    proxy.refuse()
+    call = driver.hold(lab.name)
+    wait_for(lambda: call.done or call.tenures, 20, "the end of the acquire")
+    assert not call.tenures, "another cluster has granted the lease"
+
+
+def test_rule21_candidate_moves_to_a_reinstalled_cluster(lab):
+    lab.cluster = start_http(lab.stage)
+    call = lab.start().send("lead", name=lab.name, ttl_ms=2000)
+    call.started()
+    node = lab.cluster.nodes[1]
+    node.kill()
+    shutil.rmtree(node.data)
+    lab.cluster.start()
+    call.started(2, seconds=45)

@@ -1,0 +1,185 @@
+"""Rules 8 to 10: timeouts, the queue, and what a client says about a request without an answer."""
+
+import threading
+import time
+
+import pytest
+
+from harness.driver import TIMEOUT
+from harness.fault_proxy import DROP, DROP_RESPONSE, RESET_AT_RESPONSE, Fault
+from harness.timing import wait_for
+
+NO_ANSWER = ("unreachable", "outcome_unknown")
+
+
+def response(status, body, *fields):
+    return "\r\n".join([f"HTTP/1.1 {status} X", f"Content-Length: {len(body)}", "Connection: close", *fields, "", body]).encode()
+
+
+def test_rule08_requests_to_silent_nodes_end_at_the_timeout(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    proxy.silence()
+    calls = [driver.send("get", name=lab.name), driver.send("list", prefix=lab.name), driver.hold(lab.name)]
+    for call in calls:
+        call.error(*NO_ANSWER, seconds=10)
+        assert 1.9 < call.duration < 4.5, f"{call} took {call.duration:.1f} s"
+
+
+def test_rule08_timeout_covers_the_whole_response(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    proxy.rule = lambda request: Fault(trickle=0.2)
+    driver.send("get", name=lab.name).error("unreachable", seconds=10)
+
+
+@pytest.mark.not_for("swift", reason="it does not speak HTTP")
+@pytest.mark.parametrize(
+    "substitute",
+    [
+        b"\x00\xff" * 100,
+        response(200, "{", "Leasehold-API: 1"),
+        response(200, "null", "Leasehold-API: 1"),
+        response(200, '{"name": 1, "claim": [], "token": "x", "valid_ms_from_request": "1e999"}', "Leasehold-API: 1"),
+        response(200, '{"name": "other", "claim": "1", "token": "1", "valid_ms_from_request": 9999}', "Leasehold-API: 1"),
+        response(307, "", "Location: http://127.0.0.1:9/"),
+    ],
+    ids=["binary", "cut", "null", "types", "other_lease", "redirect"],
+)
+def test_rule08_damaged_response_is_retried(lab, substitute):
+    driver, proxy = lab.start_behind_proxy()
+    proxy.once(lab.name, Fault(substitute=substitute))
+    assert str(driver.hold(lab.name).started().token) == lab.lease()["holders"][0]["token"]
+
+
+@pytest.mark.short
+def test_rule09_wait_ends_with_held(lab):
+    lab.caller().post("acquire", name=lab.name, ttl="10m")
+    driver = lab.start()
+    driver.hold(lab.name).error("held")
+    call = driver.hold(lab.name, wait=1)
+    call.error("held")
+    assert call.duration > 0.9 and not call.tenures
+    lab.wait_for_claims(1, 0)
+
+
+def test_rule09_waiter_keeps_its_place_when_its_node_is_silent(lab):
+    first = lab.start().hold(lab.name)
+    first.started()
+    driver, proxy = lab.start_behind_proxy()
+    call = driver.hold(lab.name, ttl=6, wait="forever")
+    lab.wait_for_claims(1, 1)
+    later = lab.start().hold(lab.name, wait="forever")
+    lab.wait_for_claims(1, 2)
+    proxy.silence(proxy.node_in_use(lab.name))
+    time.sleep(8)
+    first.finish()
+    wait_for(lambda: call.tenures or later.tenures, TIMEOUT, "a successor")
+    assert call.tenures, "the waiter has lost its place"
+
+
+def test_rule09_waiter_queues_again_after_an_outage(lab):
+    first = lab.start().hold(lab.name)
+    first.started()
+    driver, proxy = lab.start_behind_proxy()
+    call = driver.hold(lab.name, ttl=2, wait="forever")
+    lab.wait_for_claims(1, 1)
+    proxy.refuse()
+    lab.wait_for_claims(1, 0)
+    proxy.heal()
+    lab.wait_for_claims(1, 1)
+    first.finish()
+    call.started()
+
+
+def test_rule09_candidate_waits_through_outages_and_campaigns_after_a_loss(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=1)
+    proxy.refuse()
+    call = driver.send("lead", name=lab.name, ttl_ms=2000, value="address")
+    time.sleep(3)
+    proxy.heal()
+    first = call.started()
+    assert lab.lease()["holders"][0]["value"] == "address"
+    proxy.silence()
+    first.wait_for_interruption()
+    proxy.heal()
+    assert call.started(2).token > first.token
+    lab.line.value(None, "revoke", lab.name)
+    call.started(3)
+    call.finish()
+
+
+def test_rule09_dead_standby_delays_a_handover_by_at_most_its_ttl(lab):
+    first = lab.start().hold(lab.name)
+    first.started()
+    standby = lab.start()
+    standby.send("lead", name=lab.name, ttl_ms=4000)
+    lab.wait_for_claims(1, 1)
+    last = lab.start().send("lead", name=lab.name, ttl_ms=4000)
+    lab.wait_for_claims(1, 2)
+    standby.kill()
+    first.finish()
+    assert last.started().started_at - first.done["time"] < 4 + 2
+
+
+@pytest.mark.short
+def test_rule10_acquire_whose_response_is_lost_gets_its_own_claim(lab):
+    driver, proxy = lab.start_behind_proxy()
+    proxy.once(lab.name, RESET_AT_RESPONSE)
+    call = driver.hold(lab.name)
+    call.started()
+    call.finish()
+    lab.wait_for_claims(0)
+
+
+def test_rule10_write_whose_response_is_lost_takes_effect_once(lab):
+    driver, proxy = lab.start_behind_proxy()
+    proxy.once(lab.name, RESET_AT_RESPONSE)
+    version = driver.send("put_record", name=lab.name, content="first", version=None).result()["version"]
+    assert driver.send("get_record", name=lab.name).result() == {"content": "first", "version": version}
+
+
+@pytest.mark.short
+def test_rule10_refused_retries_leave_the_outcome_unknown(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    proxy.once(lab.name, DROP_RESPONSE, then=DROP)
+    call = driver.send("put_record", name=lab.name, content="written", version=None)
+    wait_for(lab.record, TIMEOUT, "the write")
+    proxy.refuse()
+    call.error("outcome_unknown")
+
+
+@pytest.mark.not_for("swift", reason="it does not speak HTTP")
+@pytest.mark.parametrize(
+    "substitute",
+    [response(502, "<html>Bad Gateway</html>"), response(412, '{"error": "version_mismatch", "message": "from a proxy"}')],
+    ids=["html", "json"],
+)
+def test_rule10_response_of_a_proxy_leaves_the_outcome_unknown(lab, substitute):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    proxy.rule = lambda request: Fault(substitute=substitute) if request.mentions(lab.name) else None
+    driver.send("put_record", name=lab.name, content="written", version=None).error("outcome_unknown")
+
+
+@pytest.mark.not_for("swift", reason="it does not speak HTTP")
+@pytest.mark.parametrize(("status", "code"), [(503, "unreachable"), (403, "denied"), (429, "quota_exceeded")])
+def test_rule10_error_of_a_retry_says_nothing_about_an_earlier_attempt(lab, status, code):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    refusal = response(status, f'{{"error": "{code}", "message": "refused"}}', "Leasehold-API: 1")
+    proxy.once(lab.name, RESET_AT_RESPONSE, then=Fault(substitute=refusal))
+    driver.send("put_record", name=lab.name, content="written", version=None).error("outcome_unknown")
+
+
+def test_rule10_request_that_was_never_sent_is_unreachable(lab):
+    driver = lab.start(["127.0.0.1:9"], timeout=1)
+    driver.send("put_record", name=lab.name, content="never", version=None).error("unreachable")
+
+
+def test_rule10_late_attempt_of_a_released_acquire_has_no_effect(lab):
+    driver, proxy = lab.start_behind_proxy()
+    arrival = threading.Event()
+    proxy.once(lab.name, Fault(delay=arrival))
+    call = driver.hold(lab.name)
+    call.started()
+    call.finish()
+    arrival.set()
+    time.sleep(1)
+    assert not lab.lease()["holders"], "the late attempt has acquired the lease"

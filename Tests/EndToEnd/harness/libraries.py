@@ -1,0 +1,77 @@
+"""The client libraries, and how to build and start their drivers."""
+
+import dataclasses
+import fcntl
+import functools
+import os
+import shlex
+import shutil
+import sys
+
+from harness import packages, processes
+from harness.paths import BUILD, PYTHON_CLIENT, TESTS, TOP
+
+DRIVERS = TESTS / "conformance/drivers"
+#: `threads` and `asyncio` are the two forms of the Python library. `-k go` would select other tests too.
+NAMES = ("swift", "threads", "asyncio", "golang", "typescript")
+
+
+@dataclasses.dataclass(frozen=True)
+class Library:
+    name: str
+    #: The command that starts its driver, and the variables that it needs.
+    command: tuple
+    environment: dict = dataclasses.field(default_factory=dict)
+
+    @property
+    def is_native(self):
+        """Whether it speaks the native protocol, and not HTTP."""
+        return self.name == "swift"
+
+
+def tool_environment():
+    """The environment in which the compilers of Go and TypeScript are found."""
+    return os.environ | {"PATH": f"{packages.installed('languages')}/bin:{os.environ['PATH']}"}
+
+
+def _compile(command, **options):
+    status, output, error = processes.run(command, 600, env=tool_environment(), **options)
+    assert status == 0, f"{shlex.join(map(str, command))} failed:\n{output}{error}"
+
+
+def _build_golang(folder):
+    _compile(["go", "build", "-buildvcs=false", "-o", folder / "driver"], cwd=DRIVERS / "go")
+
+
+def _build_typescript(folder):
+    _compile([TOP / "Tools/clients/typescript/build", folder / "node_modules/leasehold"])
+    shutil.copy(DRIVERS / "node.mjs", folder)
+
+
+def _built(name, build):
+    """Returns the folder of a driver. One worker of a run builds it."""
+    folder, run = BUILD / "drivers" / name, os.environ.get("PYTEST_XDIST_TESTRUNUID", str(os.getpid()))
+    folder.mkdir(parents=True, exist_ok=True)
+    with open(folder / "built-by", "a+", encoding="utf-8") as mark:
+        fcntl.flock(mark, fcntl.LOCK_EX)
+        mark.seek(0)
+        if mark.read() != run:
+            build(folder)
+            mark.truncate(0)
+            mark.write(run)
+    return folder
+
+
+@functools.cache
+def library(name):
+    """Returns a library of `NAMES`, or with `other` the one whose driver is the command in CONFORMANCE_DRIVER."""
+    match name:
+        case "swift":
+            return Library(name, (os.path.join(os.path.dirname(os.environ["LEASEHOLD"]), "leasehold-driver"),))
+        case "threads" | "asyncio":
+            return Library(name, (sys.executable, DRIVERS / f"python_{name}.py"), {"PYTHONPATH": str(PYTHON_CLIENT)})
+        case "golang":
+            return Library(name, (_built(name, _build_golang) / "driver",))
+        case "typescript":
+            return Library(name, (packages.installed("languages") / "bin/node", _built(name, _build_typescript) / "node.mjs"))
+    return Library(name, tuple(shlex.split(os.environ["CONFORMANCE_DRIVER"])))

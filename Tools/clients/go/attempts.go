@@ -1,0 +1,206 @@
+package leasehold
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptrace"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+)
+
+// maxAttemptsInFlight limits the attempts of one request that are open together.
+const maxAttemptsInFlight = 3
+
+// The states of an attempt. It leaves the first one only once.
+const (
+	attemptUnsent int32 = iota
+	attemptSent
+	attemptWithdrawn
+)
+
+// An attempt is one try of a request at one endpoint.
+type attempt struct {
+	endpoint int
+	sentAt   instant
+	cancel   context.CancelFunc
+	state    atomic.Int32
+
+	// One of these is set when the attempt arrives on its channel.
+	response *response
+	failure  *Error
+}
+
+func (c *Client) startAttempt(ctx context.Context, index int, m message, ended chan<- *attempt) *attempt {
+	ctx, cancel := context.WithCancel(ctx)
+	a := &attempt{endpoint: index, sentAt: c.now(), cancel: cancel}
+	// An attempt counts as sent as soon as it has a connection. The transport can still write after a cancellation, so
+	// an attempt that was reported as unsent closes the connection first.
+	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
+		if !a.state.CompareAndSwap(attemptUnsent, attemptSent) && a.state.Load() == attemptWithdrawn {
+			info.Conn.Close()
+		}
+	}}
+	go func() {
+		var resp *http.Response
+		if resp, a.failure = c.endpoints[index].open(httptrace.WithClientTrace(ctx, trace), m); a.failure == nil {
+			a.response, a.failure = c.endpoints[index].read(resp)
+		}
+		if ctx.Err() == nil {
+			select {
+			case ended <- a:
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return a
+}
+
+// end stops the attempt, and reports whether a node may have received it.
+func (a *attempt) end() (wasSent bool) {
+	wasSent = !a.state.CompareAndSwap(attemptUnsent, attemptWithdrawn)
+	a.cancel()
+	return wasSent
+}
+
+// sendAttempts tries the endpoints in turn. A silent node does not end an attempt: the next one starts beside it, and
+// the first answer counts.
+func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
+	var (
+		inFlight []*attempt
+		latest   *attempt
+		started  int
+		first    = c.cluster.preferredEndpoint()
+		count    = len(c.endpoints)
+		failures = make(endpointFailures, count)
+		ended    = make(chan *attempt)
+		timer    = time.NewTimer(r.silence + r.hold)
+	)
+	finish := func(a *attempt, isResolved bool) {
+		if a.end() && !isResolved && r.isChange {
+			r.isUnresolved = true
+		}
+		inFlight = slices.DeleteFunc(inFlight, func(other *attempt) bool { return other == a })
+	}
+	fail := func(a *attempt, failure *Error) {
+		c.cluster.recordFailure(a.endpoint)
+		failures[a.endpoint], r.hasFailedAttempt = failure, true
+	}
+	start := func() {
+		if len(inFlight) == maxAttemptsInFlight {
+			finish(inFlight[1], false) // The oldest stays, so that a slow cluster has the whole timeout to answer.
+		}
+		latest = c.startAttempt(ctx, (first+started)%count, c.nextMessage(r, started == 0), ended)
+		inFlight = append(inFlight, latest)
+		started++
+	}
+	defer func() {
+		timer.Stop()
+		for len(inFlight) > 0 {
+			finish(inFlight[0], false)
+		}
+	}()
+
+	if ctx.Err() == nil {
+		start()
+	}
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-timer.C:
+			if slices.Contains(inFlight, latest) {
+				// If this connection is dead, the idle ones may be dead too.
+				c.endpoints[latest.endpoint].closeIdleConnections()
+				if fail(latest, c.endpoints[latest.endpoint].silenceError()); failures.isHopeless() {
+					return failures.summary()
+				}
+			}
+			start()
+			timer.Reset(r.silence)
+		case a := <-ended:
+			if !slices.Contains(inFlight, a) {
+				continue
+			}
+			failure, verdict, isResolved := c.judge(r, a)
+			finish(a, isResolved)
+			switch verdict {
+			case conclusive:
+				c.cluster.prefer(a.endpoint)
+				c.endpoints[a.endpoint].isReported.Store(false)
+				r.isAnswered, r.sentAt, r.endpoint = true, a.sentAt, a.endpoint
+				return failure
+			case refused:
+				return failure
+			}
+			fail(a, failure)
+			if c.hasLeftCluster(r) {
+				return replacedError()
+			}
+			if verdict == unusable {
+				c.endpoints[a.endpoint].closeIdleConnections() // The next connection reads the certificates again.
+			}
+			if failures.isHopeless() {
+				return failures.summary()
+			}
+			if verdict == unusable && !c.endpoints[a.endpoint].isReported.Swap(true) {
+				c.log.warn("cannot use an endpoint", "endpoint", c.endpoints[a.endpoint].url.String(), "error", failure)
+			}
+			if a == latest && started%count == 0 {
+				timer.Reset(backoff(started/count, minSilence, r.silence))
+			} else if a == latest {
+				timer.Reset(0)
+			}
+		}
+	}
+	if failure := failures.summary(); failure != nil {
+		return failure
+	}
+	return c.endpoints[first].silenceError()
+}
+
+// judge reads the result of an attempt. It is resolved if the client knows whether it has taken effect.
+func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isResolved bool) {
+	if a.failure != nil {
+		// A node that refuses the TLS handshake reads no request.
+		return a.failure, classify(a.failure.Code, 0), a.failure.Code == ErrUnauthenticated
+	}
+	resp, endpoint := a.response, c.endpoints[a.endpoint]
+	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusAccepted {
+		if failure = parseError(resp.body); failure == nil {
+			return endpoint.damageError(), transient, false
+		}
+		isResolved = failure.Code != ErrOutcomeUnknown && failure.Code != "internal"
+	}
+	if id := resp.Header.Get("Leasehold-Cluster"); id != "" {
+		logTime, err := strconv.ParseUint(resp.Header.Get("Leasehold-Log-Time"), 10, 64)
+		if err != nil || !isClusterID(id) {
+			return endpoint.damageError(), transient, false
+		}
+		if !c.cluster.recordResponse(a.endpoint, id, logTime, c.now()) {
+			failure = newError(ErrWrongCluster, "%s belongs to another cluster; check the endpoints", endpoint.url)
+			return failure, unusable, isResolved
+		}
+		if r.cluster == "" {
+			r.cluster = id
+		}
+	}
+	switch {
+	case failure == nil && r.parse != nil && r.parse(resp) != nil:
+		return endpoint.damageError(), transient, false
+	case failure == nil:
+		return nil, conclusive, true
+	case failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown:
+		// The message of the node advises callers that retry by hand.
+		failure = newError(ErrUnreachable, "%s has no answer from a leader", endpoint.url)
+	}
+	return failure, classify(failure.Code, resp.StatusCode), isResolved
+}
+
+// hasLeftCluster moves to a replacement of the cluster if that is due, and reports whether r was made for the old one.
+func (c *Client) hasLeftCluster(r *request) bool {
+	if c.renewer.leaseCount.Load() == 0 && c.cluster.moveIfReplaced() {
+		c.log.warn("another cluster has replaced the old one", "cluster", c.cluster.current())
+	}
+	return r.cluster != "" && r.cluster != c.cluster.current()
+}

@@ -1,0 +1,103 @@
+package leasehold
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+const (
+	// cleanupGrace is how long a shutdown waits for a release or a cancel. The claim expires without it.
+	cleanupGrace = time.Second
+	// The range of times for which the client retries a release or a cancel in the background.
+	minCleanupTimeout, maxCleanupTimeout = 10 * time.Second, time.Minute
+)
+
+// A cleanup is a release or a cancel that runs in the background.
+type cleanup struct {
+	// done is closed at its end, and settled at its end or after cleanupGrace.
+	done, settled chan struct{}
+	// reason says why the claim had ended before its release, or is empty. Read it after done.
+	reason string
+	// endedAt is when the result arrived. Read it after done.
+	endedAt instant
+}
+
+// startCleanup sends a request, and passes its error to finish.
+func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish func(*cleanup, error)) *cleanup {
+	r.isChange, r.isRepeatable, r.slots, r.silence = true, true, c.cleanupSlots, silenceFor(ttl)
+	r.timeout = max(minCleanupTimeout, 2*min(ttl, maxCleanupTimeout/2))
+	u := &cleanup{done: make(chan struct{}), settled: make(chan struct{})}
+	c.recentCleanups.Add(1)
+	settle := sync.OnceFunc(func() {
+		close(u.settled)
+		c.recentCleanups.Done()
+	})
+	timer := time.AfterFunc(cleanupGrace, settle)
+	c.spawn(func() {
+		err := c.send(c.running, r)
+		u.endedAt = c.now()
+		finish(u, err)
+		if err != nil && endReason(err) == "" {
+			c.log.warn("a claim may stay until its TTL has passed", "name", name, "error", err)
+		}
+		close(u.done)
+		timer.Stop()
+		settle()
+	})
+	return u
+}
+
+// release ends a claim that holds or waits.
+func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration) *cleanup {
+	type resultJSON struct {
+		claimJSON
+		Released bool   `json:"released"`
+		Reason   string `json:"reason"`
+	}
+	var result resultJSON
+	r := &request{
+		message:     post("release", claim),
+		parse:       decodeInto(&result, func(result *resultJSON) bool { return result.claimJSON == claim }),
+		onlyCluster: cluster,
+	}
+	return c.startCleanup(r, claim.Name, ttl, func(u *cleanup, err error) {
+		if u.reason = endReason(err); err == nil && !result.Released {
+			u.reason = result.Reason
+		}
+		if r.isUnresolved && (u.reason == "released" || u.reason == "claim_unknown") {
+			u.reason = "" // An earlier attempt has released it.
+		}
+	})
+}
+
+// cancelAcquire ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later.
+func (c *Client) cancelAcquire(acquire *request, name string, ttl time.Duration) *cleanup {
+	r := &request{
+		message:     post("cancel", map[string]string{"name": name, "request": c.ids.format(acquire.number)}),
+		onlyCluster: acquire.cluster,
+	}
+	// If the number were finished earlier, the cluster could forget the acquire before the cancel arrives.
+	return c.startCleanup(r, name, ttl, func(*cleanup, error) { c.ids.finish(acquire.number) })
+}
+
+// wait waits until the cleanup has ended, or has used up its grace. While ctx lasts, it goes on waiting until
+// deadline. It reports whether the cleanup has ended. A nil cleanup has.
+func (u *cleanup) wait(ctx context.Context, deadline time.Time) bool {
+	if u == nil {
+		return true
+	}
+	<-u.settled
+	select {
+	case <-u.done:
+		return true
+	default:
+	}
+	select {
+	case <-u.done:
+		return true
+	case <-ctx.Done():
+	case <-time.After(time.Until(deadline)):
+	}
+	return false
+}

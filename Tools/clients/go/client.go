@@ -1,0 +1,139 @@
+package leasehold
+
+import (
+	"context"
+	"net"
+	"os"
+	"sync"
+)
+
+// Limits of the requests that are in flight together. Each kind has its own, so that none can hold up another.
+const (
+	maxRequests = 64
+	maxCleanups = 64
+	// maxPolls limits the waiters that have a request of their own. Further ones share the requests of renewals.
+	maxPolls = 128
+)
+
+// A Client talks to one cluster. It is safe for concurrent use. A process needs only one, which renews all its leases
+// together.
+type Client struct {
+	config    Config
+	now       func() instant
+	endpoints []*endpoint
+	cluster   *clusterView
+	ids       *requestIDs
+	renewer   *renewer
+	log       *logQueue
+
+	requestSlots, cleanupSlots, pollSlots semaphore
+
+	// open ends when Close begins, and cancels all calls. mu orders that with calls.Add.
+	mu          sync.Mutex
+	open        context.Context
+	cancelCalls context.CancelCauseFunc
+	calls       sync.WaitGroup
+	// recentCleanups counts the cleanups that have neither ended nor used up cleanupGrace.
+	recentCleanups sync.WaitGroup
+	// running ends after all calls have returned, and stops the goroutines in background.
+	running    context.Context
+	stop       context.CancelFunc
+	background sync.WaitGroup
+}
+
+type semaphore chan struct{}
+
+type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// New returns a client. It connects at the first request, so it fails only for an invalid setting.
+func New(config Config) (*Client, error) {
+	config, err := config.withDefaults(os.Getenv)
+	if err != nil {
+		return nil, err
+	}
+	return newClient(config, newClock(), new(net.Dialer).DialContext)
+}
+
+func newClient(config Config, now func() instant, dial dialFunc) (*Client, error) {
+	c := &Client{
+		config:       config,
+		now:          now,
+		cluster:      newClusterView(len(config.Endpoints)),
+		ids:          newRequestIDs(),
+		requestSlots: make(semaphore, maxRequests),
+		cleanupSlots: make(semaphore, maxCleanups),
+		pollSlots:    make(semaphore, maxPolls),
+	}
+	c.open, c.cancelCalls = context.WithCancelCause(context.Background())
+	c.running, c.stop = context.WithCancel(context.Background())
+	for _, address := range config.Endpoints {
+		u, err := parseEndpoint(address, config.TLSFolder != "")
+		if err != nil {
+			return nil, err
+		}
+		c.endpoints = append(c.endpoints, newEndpoint(c.running, u, config, dial))
+	}
+	c.log = startLogQueue(c.running, config.Logger)
+	c.renewer = &renewer{client: c, wake: make(chan struct{}, 1)}
+	c.spawn(c.renewer.run)
+	return c, nil
+}
+
+// Close cancels all calls with the cause [ErrStopped], and waits until they have returned. Their leases are renewed
+// until then, and each release gets at most 1 s. Later calls fail with [ErrStopped].
+//
+// Close waits for all work, so work must not call it. It can be called more than once, and always returns nil.
+func (c *Client) Close() error {
+	c.mu.Lock()
+	c.cancelCalls(newError(ErrStopped, "the client was closed"))
+	c.mu.Unlock()
+	c.calls.Wait()
+	c.recentCleanups.Wait()
+	c.stop()
+	c.background.Wait()
+	for _, e := range c.endpoints {
+		e.closeIdleConnections()
+	}
+	c.log.flush()
+	return nil
+}
+
+// begin starts a call for which Close waits. Close also cancels the returned context. The caller must call end.
+func (c *Client) begin(parent context.Context) (ctx context.Context, end func(), err error) {
+	c.mu.Lock()
+	if c.open.Err() != nil {
+		c.mu.Unlock()
+		return nil, nil, context.Cause(c.open)
+	}
+	c.calls.Add(1)
+	c.mu.Unlock()
+	ctx, cancel := c.untilClosed(parent)
+	return ctx, func() { cancel(); c.calls.Done() }, nil
+}
+
+// untilClosed returns a context that also ends when Close begins.
+func (c *Client) untilClosed(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	stop := context.AfterFunc(c.open, func() { cancel(context.Cause(c.open)) })
+	return ctx, func() { stop(); cancel(nil) }
+}
+
+// spawn runs f in the background. It must return soon after c.running has ended.
+func (c *Client) spawn(f func()) {
+	c.background.Add(1)
+	go func() {
+		defer c.background.Done()
+		f()
+	}()
+}
+
+// call sends one request as a call of its own.
+func (c *Client) call(ctx context.Context, r *request) error {
+	ctx, end, err := c.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	r.slots = c.requestSlots
+	return c.send(ctx, r)
+}

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package leasehold
+
+func newClock() func() instant { return newPortableClock() }

@@ -1,0 +1,187 @@
+package leasehold
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	maxResponseBytes = 16 << 20
+	maxHeaderBytes   = 64 << 10
+	// idleTimeout is shorter than the time after which nodes, proxies and firewalls drop an idle connection.
+	idleTimeout = 30 * time.Second
+)
+
+// An endpoint is a node, a gateway or a proxy, with the connections to it.
+//
+// It uses transports directly, because an http.Client follows redirects. They speak only HTTP/1.1, so that no request
+// waits behind another, and they ignore proxies in the environment. A transport repeats some requests by itself after
+// a pooled connection has failed. That is safe, because a change keeps its request ID.
+type endpoint struct {
+	url       *url.URL
+	baseURL   string
+	tokenFile string
+	// Renewals have connections of their own, which other requests cannot take.
+	general, renewals *http.Transport
+	// isReported is set from a warning about this endpoint until its next success.
+	isReported atomic.Bool
+}
+
+// A response comes from Leasehold, and not from a proxy.
+type response struct {
+	*http.Response
+	body []byte
+}
+
+// newEndpoint returns an endpoint that stops connecting when running ends.
+func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFunc) *endpoint {
+	// A transport goes on connecting after its request has ended, so connecting needs a timeout of its own.
+	connect := func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, max(config.RequestTimeout, defaultTimeout))
+		defer cancel()
+		defer context.AfterFunc(running, cancel)()
+		if u.Scheme == "http" {
+			return dial(ctx, network, address)
+		}
+		tlsConfig, failure := loadTLSConfig(config.TLSFolder, u.Hostname())
+		if failure != nil {
+			return nil, failure
+		}
+		plain, err := dial(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		conn := tls.Client(plain, tlsConfig)
+		if err := conn.HandshakeContext(ctx); err != nil {
+			plain.Close()
+			return nil, err
+		}
+		return conn, nil
+	}
+	newTransport := func() *http.Transport {
+		return &http.Transport{
+			DialContext:            connect,
+			DialTLSContext:         connect,
+			DisableCompression:     true,
+			MaxIdleConnsPerHost:    maxRequests + maxCleanups + maxPolls,
+			IdleConnTimeout:        idleTimeout,
+			MaxResponseHeaderBytes: maxHeaderBytes,
+		}
+	}
+	return &endpoint{
+		url:       u,
+		baseURL:   u.String() + "/leasehold/v1/",
+		tokenFile: config.BearerTokenFile,
+		general:   newTransport(),
+		renewals:  newTransport(),
+	}
+}
+
+func (e *endpoint) closeIdleConnections() {
+	e.general.CloseIdleConnections()
+	e.renewals.CloseIdleConnections()
+}
+
+// isPrivate reports whether nobody else can read what is sent to the endpoint.
+func (e *endpoint) isPrivate() bool {
+	host := e.url.Hostname()
+	return e.url.Scheme == "https" || strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}
+
+// A message is the content of one attempt.
+type message struct {
+	method, path string
+	header       http.Header
+	body         []byte
+	isRenewal    bool
+}
+
+// open sends a message, and reads the header of the response. The caller closes its body.
+func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error) {
+	req, err := http.NewRequestWithContext(ctx, m.method, e.baseURL+m.path, bytes.NewReader(m.body))
+	if err != nil {
+		return nil, newError(ErrUsage, "cannot make a request for %s: %v", e.url, err)
+	}
+	req.Header = m.header
+	req.Header.Set("User-Agent", "leasehold-go/"+Version)
+	if e.tokenFile != "" {
+		if !e.isPrivate() {
+			return nil, newError(ErrTLSRequired, "others could read the bearer token on its way to %s; use https", e.url)
+		}
+		token, failure := readBearerToken(e.tokenFile)
+		if failure != nil {
+			return nil, failure
+		}
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
+	transport := e.general
+	if m.isRenewal {
+		transport = e.renewals
+	}
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return nil, e.describe(err)
+	}
+	var failure *Error
+	if resp.Header.Get("Leasehold-Api") != "1" {
+		failure = newError(ErrUnreachable, "a proxy or another program answers at %s (status %d)", e.url, resp.StatusCode)
+	} else if encoding := resp.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
+		failure = newError(ErrUnreachable, "a proxy at %s compresses responses, which the client does not accept", e.url)
+	}
+	if failure != nil {
+		resp.Body.Close()
+		return nil, failure
+	}
+	return resp, nil
+}
+
+// read reads the body of a response, and closes it.
+func (e *endpoint) read(resp *http.Response) (*response, *Error) {
+	defer resp.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1))
+	if err != nil {
+		return nil, e.describe(err)
+	}
+	if len(body) > maxResponseBytes {
+		return nil, newError(ErrUnreachable, "the response of %s has more than %d MiB", e.url, maxResponseBytes>>20)
+	}
+	return &response{resp, body}, nil
+}
+
+// describe converts an error of a connection.
+func (e *endpoint) describe(err error) *Error {
+	var (
+		own          *Error
+		verification *tls.CertificateVerificationError
+		operation    *net.OpError
+	)
+	switch {
+	case errors.As(err, &own) && own.Code == ErrCertificateInvalid:
+		return own
+	case errors.As(err, &verification):
+		return newError(ErrUntrustedNode, "the certificate of %s is not trusted: %v; check LEASE_TLS", e.url, verification.Err)
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return newError(ErrTLSNotSpoken, "%s does not use TLS; use http://, or enable TLS there", e.url)
+	// Package tls has no exported type for the alerts that it receives.
+	case errors.As(err, &operation) && operation.Op == "remote error" && strings.Contains(err.Error(), "certificate"):
+		return newError(ErrUnauthenticated, "%s refuses the certificate of this client: %v", e.url, operation.Err)
+	}
+	return newError(ErrUnreachable, "%s cannot be reached: %v", e.url, err)
+}
+
+func (e *endpoint) silenceError() *Error {
+	return newError(ErrUnreachable, "%s did not answer in time", e.url)
+}
+
+func (e *endpoint) damageError() *Error {
+	return newError(ErrUnreachable, "the response of %s is damaged, or of an unknown version", e.url)
+}

@@ -1,0 +1,140 @@
+package leasehold
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// A Code is the stable name of an error. Test for it with [errors.Is]. The page "Error codes" of the manual lists all
+// codes. For one without a constant, write Code("disk_low").
+type Code string
+
+// Codes that the cluster reports.
+const (
+	ErrHeld                   Code = "held"                     // Another client holds the lease, or the wait has ended.
+	ErrVersionMismatch        Code = "version_mismatch"         // The record has another version. Read it again.
+	ErrNotFound               Code = "not_found"                // There is no such record.
+	ErrEnded                  Code = "ended"                    // An administrator has ended the waiting claim.
+	ErrCapacityMismatch       Code = "capacity_mismatch"        // A service and a lease cannot have the same name.
+	ErrPartitionCountMismatch Code = "partition_count_mismatch" // The group has another number of partitions.
+	ErrQuotaExceeded          Code = "quota_exceeded"           // A quota is used up.
+	ErrOverloaded             Code = "overloaded"               // A limit of the cluster is reached. Try again.
+	ErrDenied                 Code = "denied"                   // No rule allows the request.
+	ErrUnauthenticated        Code = "unauthenticated"          // The cluster refuses the certificate or the token.
+	ErrUsage                  Code = "usage"                    // An argument or a setting is invalid.
+	ErrNameInvalid            Code = "name_invalid"             // A name has 1 to 255 bytes of printable UTF-8.
+	ErrHolderInvalid          Code = "holder_invalid"           // The same applies to the label of the holder.
+	ErrTTLOutOfRange          Code = "ttl_out_of_range"         // The message names the range.
+	ErrValueTooLong           Code = "value_too_long"           // A value has at most 4 KiB.
+	ErrRecordTooLong          Code = "record_too_long"          // A record has at most 16 KiB.
+)
+
+// Codes of the client.
+const (
+	ErrLost               Code = "lost"                // The lease was lost. [Error.Reason] says why.
+	ErrUnreachable        Code = "unreachable"         // No leader was reached, and nothing has changed.
+	ErrOutcomeUnknown     Code = "outcome_unknown"     // The request may have taken effect, or may still do so.
+	ErrWrongCluster       Code = "wrong_cluster"       // The endpoints belong to another cluster than before.
+	ErrDeadlock           Code = "deadlock"            // The call would wait for a lease that its caller holds.
+	ErrTooManyNames       Code = "too_many_names"      // [Client.HoldAll] got more than 100 names.
+	ErrStopped            Code = "stopped"             // The client was closed.
+	ErrTLSRequired        Code = "tls_required"        // The node or the bearer token needs TLS.
+	ErrTLSNotSpoken       Code = "tls_not_spoken"      // The node does not use TLS.
+	ErrUntrustedNode      Code = "untrusted_node"      // The certificate of the node is not trusted.
+	ErrCertificateInvalid Code = "certificate_invalid" // The TLS folder or the file with the token cannot be used.
+)
+
+// Error returns the code.
+func (c Code) Error() string { return string(c) }
+
+// An Error describes a failed request or a lost lease. Fields that do not apply to its code are zero.
+type Error struct {
+	Code Code
+	// Message says what has happened, for people. It can change between versions.
+	Message string
+	// Name is the lease, with [ErrLost], [ErrHeld] and [ErrDeadlock].
+	Name string
+	// Reason says why a claim has ended, with [ErrLost] and [ErrEnded]. The cluster reports "expired", "revoked",
+	// "broken", "transferred", "released", "cancelled" and "restored". The client adds "expired_locally",
+	// "claim_unknown" and "unauthorized".
+	Reason string
+	// Holder is the label of the present holder, with [ErrHeld]. It is empty after a wait.
+	Holder string
+	// Remaining is the time until the claim ends without a renewal, with [ErrHeld] and [ErrEnded].
+	Remaining time.Duration
+
+	// lastCode is the last failure of a request whose outcome is unknown. It must not match in errors.Is, because it
+	// says that nothing has changed.
+	lastCode Code
+	// contextErr is set if a context has ended a request whose outcome is unknown.
+	contextErr error
+}
+
+// Error returns the message and the code.
+func (e *Error) Error() string { return fmt.Sprintf("leasehold: %s (%s)", e.Message, e.Code) }
+
+// Is reports whether target is the code of e.
+func (e *Error) Is(target error) bool { return target == error(e.Code) }
+
+// Unwrap returns the error of the context that has ended a request whose outcome is unknown, or nil.
+func (e *Error) Unwrap() error { return e.contextErr }
+
+func newError(code Code, format string, args ...any) *Error {
+	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// codeOf returns the code of err itself. It ignores wrapped errors, which can concern another lease.
+func codeOf(err error) Code {
+	if e, ok := err.(*Error); ok {
+		return e.Code
+	}
+	return ""
+}
+
+// endReason returns why a claim has ended, or "" if err says nothing about that.
+func endReason(err error) string {
+	e, ok := err.(*Error)
+	switch {
+	case !ok || e.Code != ErrEnded && e.Code != "claim_unknown":
+		return ""
+	case e.Reason != "":
+		return e.Reason
+	}
+	return string(e.Code)
+}
+
+var lossDescriptions = map[string]string{
+	"expired_locally": "no renewal was confirmed before the TTL had passed",
+	"expired":         "the cluster received no renewal before the TTL had passed",
+	"released":        "it was released",
+	"revoked":         "an administrator has revoked it",
+	"broken":          "an administrator has ended it",
+	"transferred":     "it was transferred to another client",
+	"restored":        "the cluster was restored from a backup",
+	"claim_unknown":   "the cluster does not know the claim",
+	"unauthorized":    "this client may no longer hold it",
+}
+
+func lostError(name, reason string) *Error {
+	description, ok := lossDescriptions[reason]
+	if !ok {
+		description = reason
+	}
+	return &Error{Code: ErrLost, Name: name, Reason: reason, Message: "the lease " + name + " was lost: " + description}
+}
+
+// contextError returns the error of a call that ctx has ended. It includes only a loss or the closing of the client as
+// the cause. Any other cause, such as the error of another goroutine, would look like the result of this call.
+func contextError(ctx context.Context) error {
+	if cause := context.Cause(ctx); codeOf(cause) == ErrLost || codeOf(cause) == ErrStopped {
+		return fmt.Errorf("%w: %w", ctx.Err(), cause)
+	}
+	return ctx.Err()
+}
+
+// isCancellation reports whether err only repeats that ctx has ended.
+func isCancellation(ctx context.Context, err error) bool {
+	return ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)))
+}

@@ -1,0 +1,3 @@
+module leasehold.invalid/leasehold
+
+go 1.23

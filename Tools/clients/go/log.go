@@ -1,0 +1,69 @@
+package leasehold
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	logQueueLength = 256
+	// logFlushTimeout is how long Close waits for the log handler.
+	logFlushTimeout = 100 * time.Millisecond
+)
+
+// A logQueue calls the log handler on a goroutine of its own, so that a slow handler delays nothing else.
+type logQueue struct {
+	records chan slog.Record
+	dropped atomic.Int64
+	done    chan struct{}
+}
+
+// startLogQueue writes records until ctx has ended and the queue is empty. Without a logger, it uses the default one.
+func startLogQueue(ctx context.Context, logger *slog.Logger) *logQueue {
+	q := &logQueue{records: make(chan slog.Record, logQueueLength), done: make(chan struct{})}
+	go func() {
+		defer close(q.done)
+		for ctx.Err() == nil || len(q.records) > 0 {
+			select {
+			case record := <-q.records:
+				if count := q.dropped.Swap(0); count > 0 {
+					record.Add("dropped_messages", count)
+				}
+				writeRecord(logger, record)
+			case <-ctx.Done():
+			}
+		}
+	}()
+	return q
+}
+
+func writeRecord(logger *slog.Logger, record slog.Record) {
+	// A handler that panics must not end a process that holds leases.
+	defer func() { _ = recover() }()
+	if logger == nil {
+		logger = slog.Default()
+	}
+	if ctx := context.Background(); logger.Enabled(ctx, record.Level) {
+		_ = logger.Handler().Handle(ctx, record)
+	}
+}
+
+// warn never blocks. It drops the message if the queue is full.
+func (q *logQueue) warn(message string, args ...any) {
+	record := slog.NewRecord(time.Now(), slog.LevelWarn, "leasehold: "+message, 0)
+	record.Add(args...)
+	select {
+	case q.records <- record:
+	default:
+		q.dropped.Add(1)
+	}
+}
+
+func (q *logQueue) flush() {
+	select {
+	case <-q.done:
+	case <-time.After(logFlushTimeout):
+	}
+}

@@ -1,0 +1,144 @@
+package leasehold
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// quietPeriod is how long the members must be unchanged before an owner gives up a partition. So workers that start
+	// together cause one round of moves.
+	quietPeriod = time.Second
+	// maxMoveDelay limits the delay of a move while the members keep changing.
+	maxMoveDelay = 5 * time.Second
+	// maxWorkerPause is the longest pause before a worker tries something again.
+	maxWorkerPause = 5 * time.Second
+	// minShiftPause is the first pause of acquires after the assignment has changed although the members have not.
+	minShiftPause = 20 * time.Millisecond
+)
+
+type partitionPhase int
+
+const (
+	partitionIdle partitionPhase = iota
+	partitionAcquiring
+	partitionRunning
+	// partitionEnding lasts until the work has returned and the claim is released.
+	partitionEnding
+)
+
+type partitionState struct {
+	phase      partitionPhase
+	isAssigned bool
+	startedAt  time.Time
+	retryAt    time.Time
+	failures   int
+}
+
+// A partitionPlan makes the decisions of one worker: what to acquire, what to give up, and when to retry. It has no
+// clock and does no I/O. It decides nothing about safety, which comes from the lease of each partition.
+type partitionPlan struct {
+	partitions []partitionState
+	// changed lists the partitions to look at in the next call of actions.
+	changed []int
+	// wakeAt is when actions must look at all partitions, or zero.
+	wakeAt time.Time
+
+	hasAssignment  bool
+	membersVersion uint64
+	// changedSince is when the members first changed after the last round of moves, and movesAt begins the next round.
+	changedSince, movesAt time.Time
+	// No partition is acquired before acquiresAt. pauseCount is how many such pauses have followed each other.
+	acquiresAt time.Time
+	pauseCount int
+}
+
+func newPartitionPlan(count int) *partitionPlan {
+	return &partitionPlan{partitions: make([]partitionState, count)}
+}
+
+// handleAssignment records an assignment that differs from the one before.
+func (p *partitionPlan) handleAssignment(assigned []int, membersVersion uint64, now time.Time) {
+	if !p.hasAssignment || membersVersion != p.membersVersion {
+		p.hasAssignment, p.membersVersion = true, membersVersion
+		if !now.Before(p.movesAt) {
+			p.changedSince = now
+		}
+		p.movesAt = now.Add(min(quietPeriod, maxMoveDelay-now.Sub(p.changedSince)))
+	} else if !now.Before(p.acquiresAt) {
+		// A grant under an older assignment has changed this one. Workers that followed at once would cause the next
+		// change with their own acquires and cancels, without end.
+		if now.Sub(p.acquiresAt) > maxWorkerPause {
+			p.pauseCount = 0
+		}
+		p.pauseCount++
+		p.acquiresAt = now.Add(backoff(p.pauseCount, minShiftPause, maxWorkerPause))
+	}
+	assigned = slices.Sorted(slices.Values(assigned))
+	for number := range p.partitions {
+		if _, isAssigned := slices.BinarySearch(assigned, number); isAssigned != p.partitions[number].isAssigned {
+			p.partitions[number].isAssigned = isAssigned
+			p.changed = append(p.changed, number)
+		}
+	}
+}
+
+// handleGrant reports whether the work of a partition starts. If not, the worker releases the lease.
+func (p *partitionPlan) handleGrant(number int, now time.Time) bool {
+	state := &p.partitions[number]
+	if state.phase != partitionAcquiring || !state.isAssigned {
+		state.phase = partitionEnding
+		return false
+	}
+	state.phase, state.startedAt = partitionRunning, now
+	return true
+}
+
+// handleEnd records that the worker has neither a claim nor work for a partition. An end that the worker has not asked
+// for delays the next acquire.
+func (p *partitionPlan) handleEnd(number int, now time.Time) {
+	state := &p.partitions[number]
+	if !state.startedAt.IsZero() && now.Sub(state.startedAt) > maxWorkerPause {
+		state.failures = 0
+	}
+	if state.phase != partitionEnding {
+		state.failures++
+		state.retryAt = now.Add(backoff(state.failures, minPause, maxWorkerPause))
+	}
+	state.phase, state.startedAt = partitionIdle, time.Time{}
+	p.changed = append(p.changed, number)
+}
+
+// actions returns the partitions to acquire, and those whose acquire or work must be cancelled. Call it after each
+// event, and at wakeAt.
+func (p *partitionPlan) actions(now time.Time) (acquire, stop []int) {
+	if !p.wakeAt.IsZero() && !now.Before(p.wakeAt) {
+		p.wakeAt, p.changed = time.Time{}, p.changed[:0]
+		for number := range p.partitions {
+			p.changed = append(p.changed, number)
+		}
+	}
+	for _, number := range p.changed {
+		switch state := &p.partitions[number]; {
+		case state.isAssigned:
+			if state.phase == partitionIdle && p.isDue(p.acquiresAt, now) && p.isDue(state.retryAt, now) {
+				state.phase, acquire = partitionAcquiring, append(acquire, number)
+			}
+		case state.phase == partitionAcquiring, state.phase == partitionRunning && p.isDue(p.movesAt, now):
+			state.phase, stop = partitionEnding, append(stop, number)
+		}
+	}
+	p.changed = p.changed[:0]
+	return acquire, stop
+}
+
+// isDue reports whether a time has come. If not, it makes the plan wake up then.
+func (p *partitionPlan) isDue(at, now time.Time) bool {
+	if !now.Before(at) {
+		return true
+	}
+	if p.wakeAt.IsZero() || at.Before(p.wakeAt) {
+		p.wakeAt = at
+	}
+	return false
+}

@@ -1,0 +1,168 @@
+package leasehold
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A request is sent until it is answered, or its time has passed.
+type request struct {
+	message
+	// parse reads a successful response. If it fails, the attempt counts as unanswered.
+	parse func(*response) error
+	// slots limits the requests of this kind. It is nil if the caller does that.
+	slots semaphore
+	// timeout defaults to that of the client.
+	timeout time.Duration
+	// silence is the time without a response after which the next attempt starts. The default is maxSilence.
+	silence time.Duration
+	// held, if set, is the first attempt, which the node may hold for the time hold. Retries are not held, so that a
+	// second silent node is noticed quickly.
+	held *message
+	hold time.Duration
+	// onlyCluster is the only cluster in which the request has a meaning, or "".
+	onlyCluster string
+
+	// isChange gives the request an ID, so that it takes effect at most once.
+	isChange bool
+	// isRepeatable says that a second execution does no harm, so that the request can always get a new ID.
+	isRepeatable bool
+	// keepsNumber leaves it to the caller to finish the ID, because a cancel may follow.
+	keepsNumber bool
+
+	// The fields below are set by send.
+
+	number, logTime uint64
+	// cluster is where the request was sent, or where it was answered.
+	cluster string
+	// isUnresolved says that an attempt of a change may have taken effect without the client's knowledge.
+	isUnresolved bool
+	// isAnswered says that the result holds for all attempts.
+	isAnswered bool
+	// hasFailedAttempt is false after a timeout if the node was still allowed to be silent.
+	hasFailedAttempt bool
+	// sentAt and endpoint describe the attempt that was answered.
+	sentAt   instant
+	endpoint int
+}
+
+// send performs a request. Its error is an *Error, or the result of contextError.
+func (c *Client) send(ctx context.Context, r *request) error {
+	timeout := cmp.Or(r.timeout, c.config.RequestTimeout)
+	r.silence = max(minSilence, min(cmp.Or(r.silence, maxSilence), timeout/4))
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	failure := c.sendInTurn(limited, r)
+	if !r.keepsNumber && r.number != 0 {
+		c.ids.finish(r.number)
+	}
+	switch {
+	case failure == nil:
+		return nil
+	case r.isAnswered:
+		return failure
+	case r.isUnresolved:
+		operation, _, _ := strings.Cut(r.path, "?")
+		reason := failure.Message
+		if ctx.Err() != nil {
+			reason = ctx.Err().Error()
+		}
+		unknown := newError(ErrOutcomeUnknown, "the request %q may have taken effect, or may still do so: %s", operation, reason)
+		unknown.lastCode, unknown.contextErr = failure.Code, contextError(ctx)
+		return unknown
+	case ctx.Err() != nil:
+		return contextError(ctx)
+	}
+	return failure
+}
+
+// sendInTurn waits for a slot, and sends the request. It starts over once if the cluster has never seen the request,
+// and either its log time was too old or the client has moved to another cluster.
+func (c *Client) sendInTurn(ctx context.Context, r *request) *Error {
+	if r.slots != nil {
+		select {
+		case r.slots <- struct{}{}:
+			defer func() { <-r.slots }()
+		case <-ctx.Done():
+			return newError(ErrUnreachable, "the request was not sent, because the cluster is slow to answer earlier ones")
+		}
+	}
+	for isFirst := true; ; isFirst = false {
+		if failure := c.prepare(ctx, r); failure != nil {
+			return failure
+		}
+		failure := c.sendAttempts(ctx, r)
+		if failure == nil || !isFirst || r.isUnresolved && !r.isRepeatable {
+			return failure
+		}
+		hasMoved := failure.Code == ErrWrongCluster && r.cluster != c.cluster.current()
+		if failure.Code != "request_expired" && !hasMoved {
+			return failure
+		}
+		c.ids.finish(r.number)
+		r.number = 0
+	}
+}
+
+// prepare chooses the cluster of a request, and gives a change its ID.
+func (c *Client) prepare(ctx context.Context, r *request) *Error {
+	id, logTime, isFresh := c.cluster.newestLogTime(c.now())
+	if r.isChange && !isFresh {
+		probe := clusterRequest()
+		probe.silence = r.silence
+		if failure := c.sendInTurn(ctx, probe); failure != nil {
+			return failure
+		}
+		id, logTime, _ = c.cluster.newestLogTime(c.now())
+	}
+	if r.onlyCluster != "" && r.onlyCluster != id {
+		return replacedError()
+	}
+	r.cluster = id
+	if r.isChange {
+		r.number, r.logTime = c.ids.next(), logTime
+	}
+	return nil
+}
+
+// clusterRequest reads the cluster ID and the log time, which are in the header of each response.
+func clusterRequest() *request {
+	return &request{message: get("cluster"), parse: func(resp *response) error {
+		if resp.Header.Get("Leasehold-Cluster") == "" {
+			return errDamaged
+		}
+		return nil
+	}}
+}
+
+func replacedError() *Error {
+	return newError(ErrWrongCluster, "another cluster has replaced the one that this request was made for")
+}
+
+// nextMessage returns the content of an attempt.
+func (c *Client) nextMessage(r *request, isFirst bool) message {
+	m := r.message
+	if isFirst && r.held != nil {
+		m = *r.held
+	}
+	if m.header = m.header.Clone(); m.header == nil {
+		m.header = make(http.Header, 8)
+	}
+	if m.method == http.MethodPost {
+		m.header.Set("Content-Type", "application/json")
+	}
+	if id := cmp.Or(r.cluster, c.cluster.current()); id != "" {
+		m.header.Set("Leasehold-Cluster", id)
+	}
+	if r.isChange {
+		m.header.Set("Leasehold-Request", c.ids.format(r.number))
+		m.header.Set("Leasehold-Lowest-Unanswered", strconv.FormatUint(c.ids.lowestUnanswered(r.number), 10))
+		m.header.Set("Leasehold-Log-Time", strconv.FormatUint(r.logTime, 10))
+	}
+	return m
+}

@@ -1,0 +1,137 @@
+package leasehold
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+const (
+	// The range of times for which a node can be silent before the next attempt starts.
+	minSilence, maxSilence = 50 * time.Millisecond, time.Second
+	// The range of pauses between the requests of a waiter, a service member or a watch.
+	minPause, maxPause = 100 * time.Millisecond, 2 * time.Second
+)
+
+// silenceFor leaves time for six attempts to renew a lease.
+func silenceFor(ttl time.Duration) time.Duration {
+	return max(minSilence, min(maxSilence, ttl/10))
+}
+
+// backoff returns a random pause in the upper half of a range that doubles with each failure after the first.
+func backoff(failures int, shortest, longest time.Duration) time.Duration {
+	limit := min(longest, shortest<<min(max(failures-1, 0), 16))
+	return limit/2 + rand.N(limit/2+1)
+}
+
+// A verdict says what the error of one attempt means for its request.
+type verdict int
+
+const (
+	// conclusive errors hold for all attempts: the cluster stores them under the request ID, or the content is invalid.
+	conclusive verdict = iota
+	// refused errors come from every node, but say nothing about an earlier attempt.
+	refused
+	// transient errors pass. Another node may succeed, or the same one a moment later.
+	transient
+	// unusable errors do not pass, but concern only one endpoint.
+	unusable
+)
+
+// classify returns the verdict on an error. The status is 0 without a response.
+func classify(code Code, status int) verdict {
+	switch {
+	case isInvalid(code):
+		return conclusive
+	case isTransient(code):
+		return transient
+	case isSettingError(code), code == ErrWrongCluster:
+		return unusable
+	}
+	switch code {
+	case ErrHeld, ErrEnded, "claim_unknown", ErrVersionMismatch, ErrCapacityMismatch, "budget_exceeded":
+		return conclusive
+	case "disk_low", "quarantined":
+		return refused
+	}
+	if status >= 500 {
+		return unusable
+	}
+	return refused
+}
+
+// isInvalid reports whether the content of a request is wrong.
+func isInvalid(code Code) bool {
+	switch code {
+	case ErrUsage, ErrNameInvalid, ErrHolderInvalid, ErrValueTooLong, ErrRecordTooLong, ErrTTLOutOfRange,
+		ErrPartitionCountMismatch, "version_required", "name_reserved":
+		return true
+	}
+	return false
+}
+
+func isTransient(code Code) bool {
+	switch code {
+	case ErrUnreachable, ErrOutcomeUnknown, ErrOverloaded, "not_ready", "too_many_connections", "request_timeout":
+		return true
+	}
+	return false
+}
+
+// isSettingError reports whether an endpoint and the settings of the client do not match.
+func isSettingError(code Code) bool {
+	switch code {
+	case ErrTLSRequired, ErrTLSNotSpoken, ErrUntrustedNode, ErrCertificateInvalid, ErrUnauthenticated, "host_unknown":
+		return true
+	}
+	return false
+}
+
+// isOutage reports whether a request that has failed with all its retries can succeed later.
+func isOutage(code Code) bool {
+	switch code {
+	case ErrWrongCluster, "quarantined", "disk_low", "request_expired":
+		return true
+	}
+	return isTransient(code)
+}
+
+// endpointFailures has the latest failure of a request at each endpoint, or nil.
+type endpointFailures []*Error
+
+// isHopeless reports whether further attempts are useless: all endpoints have failed, and none for a reason that can
+// pass. If most of them refuse the client's identity, the others do not count, because all nodes judge it alike.
+func (f endpointFailures) isHopeless() bool {
+	passing, refusals := 0, 0
+	for _, err := range f {
+		switch {
+		case err == nil:
+			return false
+		case isTransient(err.Code):
+			passing++
+		case err.Code == ErrUnauthenticated:
+			refusals++
+		}
+	}
+	return passing == 0 || 2*refusals > len(f)
+}
+
+// summary returns the failure to report, or nil. While there is hope, one that can pass takes precedence.
+func (f endpointFailures) summary() *Error {
+	var passing, lasting *Error
+	for _, err := range f {
+		switch {
+		case err == nil:
+		case !isTransient(err.Code):
+			lasting = err
+		case passing == nil || passing.Code == ErrUnreachable:
+			passing = err
+		}
+	}
+	switch {
+	case lasting == nil:
+		return passing
+	case passing == nil || f.isHopeless():
+		return lasting
+	}
+	return newError(passing.Code, "%s; %s", passing.Message, lasting.Message)
+}

@@ -1,0 +1,162 @@
+package leasehold
+
+import (
+	"bytes"
+	"context"
+	"sync"
+)
+
+// A Registration is the membership of this client in a service. It is safe for concurrent use.
+type Registration struct {
+	// turn orders the updates, so that the last one has the latest value.
+	turn semaphore
+	// retry asks the background goroutine to publish the value.
+	retry chan struct{}
+
+	mu    sync.Mutex
+	value []byte
+	// lease is nil while the member is not registered.
+	lease *Lease
+}
+
+// Register makes this client a member of a service while work runs, and returns the error of work. Others find
+// options.Value with [Client.Members].
+//
+// Work starts at once, and continues through outages. The client registers in the background, and again after each
+// loss. Only if the first registration fails in a way that no retry can change, work is cancelled, and Register
+// returns that error. When work has returned, Register waits at most 1 s for the cluster.
+func (c *Client) Register(ctx context.Context, service string, options Options, work func(context.Context, *Registration) error) (err error) {
+	if options, err = options.withDefaults(service); err != nil {
+		return err
+	}
+	ctx, end, err := c.begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+
+	options.Capacity, options.Wait = Unlimited, 0
+	registration := &Registration{turn: make(semaphore, 1), retry: make(chan struct{}, 1), value: bytes.Clone(options.Value)}
+	workCtx, cancelWork := context.WithCancelCause(ctx)
+	memberCtx, leave := context.WithCancel(context.WithoutCancel(ctx))
+	refusal := make(chan error, 1)
+	go func() {
+		err := c.stayRegistered(memberCtx, service, options, registration)
+		cancelWork(err)
+		refusal <- err
+	}()
+	defer func() {
+		cancelWork(nil)
+		leave()
+		if refused := <-refusal; refused != nil {
+			err = refused
+		}
+	}()
+	return work(workCtx, registration)
+}
+
+// stayRegistered returns nil when ctx ends, or the error of a first registration that cannot succeed.
+func (c *Client) stayRegistered(ctx context.Context, service string, options Options, r *Registration) error {
+	wasRegistered := false
+	for failures := 1; ; failures++ {
+		options.Value, _ = r.state()
+		result := c.runTenure(ctx, []string{service}, &claimSpec{Options: options}, func(ctx context.Context, leases []*Lease) error {
+			wasRegistered, failures = true, 1
+			r.keepPublished(ctx, leases[0], options.Value)
+			return nil
+		})
+		if ctx.Err() != nil {
+			return nil
+		}
+		if result.err != nil {
+			if code := codeOf(result.err); !wasRegistered && !isOutage(code) && code != ErrQuotaExceeded {
+				return result.err
+			}
+			c.log.warn("cannot register", "name", service, "error", result.err)
+		}
+		if sleep(ctx, backoff(failures, minPause, maxPause)) != nil {
+			return nil
+		}
+	}
+}
+
+// keepPublished repeats the updates that have failed, or were made during the acquire, until ctx ends.
+func (r *Registration) keepPublished(ctx context.Context, lease *Lease, registered []byte) {
+	r.setLease(lease)
+	defer r.setLease(nil)
+	if value, _ := r.state(); !bytes.Equal(value, registered) {
+		r.requestRetry()
+	}
+	for failures := 0; ctx.Err() == nil; {
+		select {
+		case <-ctx.Done():
+		case <-r.retry:
+			if r.publish(ctx) == nil {
+				failures = 0
+			} else {
+				failures++
+				_ = sleep(ctx, backoff(failures, minPause, maxPause))
+			}
+		}
+	}
+}
+
+// Update changes the value of the member, which has at most 4 KiB. While the member is not registered, Update returns
+// nil at once, and the next registration has the value. After any error but [ErrValueTooLong], the client goes on
+// trying in the background.
+func (r *Registration) Update(ctx context.Context, value []byte) error {
+	if err := checkValue(value); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	r.value = bytes.Clone(value)
+	r.mu.Unlock()
+	return r.publish(ctx)
+}
+
+// IsRegistered reports whether the member is registered now. It sends no request.
+func (r *Registration) IsRegistered() bool {
+	_, lease := r.state()
+	return lease != nil && lease.Check() == nil
+}
+
+func (r *Registration) publish(ctx context.Context) error {
+	select {
+	case r.turn <- struct{}{}:
+		defer func() { <-r.turn }()
+	case <-ctx.Done():
+		r.requestRetry()
+		return contextError(ctx)
+	}
+	value, lease := r.state()
+	if lease == nil {
+		return nil
+	}
+	err := lease.Update(ctx, value)
+	if err != nil {
+		r.requestRetry()
+	}
+	if lease.Check() != nil {
+		return nil
+	}
+	return err
+}
+
+func (r *Registration) requestRetry() {
+	select {
+	case r.retry <- struct{}{}:
+	default:
+	}
+}
+
+func (r *Registration) state() ([]byte, *Lease) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.value, r.lease
+}
+
+func (r *Registration) setLease(lease *Lease) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lease = lease
+}

@@ -1,0 +1,234 @@
+//go:build go1.25
+
+package leasehold
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+)
+
+func noWork(context.Context, *Lease) error { return nil }
+
+func workUntilCancelled(ctx context.Context, _ *Lease) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func expect[T comparable](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+func expectError(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Errorf("got the error %v, want %v", err, want)
+	}
+}
+
+func TestValidityCountsFromTheSendTime(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.on("acquire", fakeReply{200, grant("x"), 900 * time.Millisecond})
+		err := client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, lease *Lease) error {
+			expect(t, "token", lease.Token(), 1<<53+1)
+			f.on("renew", fakeReply{})
+			<-ctx.Done()
+			expect(t, "time of the loss", f.elapsed(), 15*time.Second)
+			expectError(t, context.Cause(ctx), ErrLost)
+			return nil
+		})
+		expectError(t, err, ErrLost)
+		expect(t, "releases", len(f.received("release")), 1)
+	})
+}
+
+func TestLossIsSignalledSoonAfterASuspension(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		time.AfterFunc(time.Second+1, func() { f.suspended.Store(int64(time.Hour)) })
+		expectError(t, client.Hold(t.Context(), "x", Options{}, workUntilCancelled), ErrLost)
+		expect(t, "time of the loss", f.elapsed(), time.Second+resumeCheckInterval)
+	})
+}
+
+func TestCheckReadsTheClock(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, lease *Lease) error {
+			f.suspended.Store(int64(15 * time.Second))
+			expectError(t, lease.Check(), ErrLost)
+			expectError(t, ctx.Err(), context.Canceled)
+			return nil
+		})
+	})
+}
+
+func TestLeasesShareRenewalsAndPassASilentNode(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.setRule(func(r fakeRequest) *fakeReply {
+			if r.route == "renew" && r.node == "a" {
+				return &fakeReply{}
+			}
+			return nil
+		})
+		var calls sync.WaitGroup
+		for i := range 20 {
+			calls.Go(func() {
+				time.Sleep(time.Duration(i) * 10 * time.Millisecond)
+				expectError(t, client.Hold(t.Context(), fmt.Sprint(i), Options{}, func(context.Context, *Lease) error {
+					time.Sleep(18 * time.Second)
+					return nil
+				}), nil)
+			})
+		}
+		calls.Wait()
+		var got []string
+		for _, r := range f.received("renew") {
+			got = append(got, fmt.Sprint(r.node, " ", r.at, " ", len(r.Claims)))
+		}
+		expect(t, "renewals", fmt.Sprint(got), "[a 5s 20 b 6s 20 b 11s 20 b 16s 20]")
+	})
+}
+
+func TestUnansweredAcquireHasAnUnknownOutcomeAndIsCancelled(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.setRule(func(r fakeRequest) *fakeReply {
+			switch {
+			case r.route != "acquire":
+				return nil
+			case r.node == "a":
+				return &fakeReply{}
+			}
+			return &fakeReply{status: 403, body: `{"error": "denied"}`}
+		})
+		expect(t, "code", codeOf(client.Hold(t.Context(), "x", Options{}, noWork)), ErrOutcomeUnknown)
+		client.Close()
+		acquires, cancels := f.received("acquire"), f.received("cancel")
+		expect(t, "ID of the retry", acquires[1].header.Get("Leasehold-Request"), acquires[0].header.Get("Leasehold-Request"))
+		expect(t, "lowest unanswered of the cancel", cancels[0].header.Get("Leasehold-Lowest-Unanswered"), "1")
+	})
+}
+
+func TestAcquireThatWasNeverSentIsUnreachable(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		expectError(t, client.Hold(t.Context(), "x", Options{}, noWork), nil)
+		time.Sleep(time.Second)
+		f.isDown.Store(true)
+		client.endpoints[0].closeIdleConnections()
+		expect(t, "code", codeOf(client.Hold(t.Context(), "x", Options{}, noWork)), ErrUnreachable)
+		expect(t, "time", f.elapsed(), time.Second+defaultTimeout)
+	})
+}
+
+func TestDamagedResponsesGrantNothing(t *testing.T) {
+	for _, body := range []string{"", "null", "[]", "{}", `{"name": "x", "claim": "7"}`, `{"token": 1e99}`, grant("y")} {
+		simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+			f.on("acquire", fakeReply{status: 200, body: body})
+			expectError(t, client.Hold(t.Context(), "x", Options{}, noWork), ErrOutcomeUnknown)
+		})
+	}
+}
+
+func TestPanicReleasesAndContinues(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		defer func() {
+			expect(t, "panic", recover(), any("bug"))
+			expect(t, "releases", len(f.received("release")), 1)
+		}()
+		client.Hold(t.Context(), "x", Options{}, func(context.Context, *Lease) error { panic("bug") })
+	})
+}
+
+func TestPanicOfAPartitionReachesTheCaller(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.on("assignments", fakeReply{status: 200, body: `{"assigned": [0], "version": "1", "index": 7}`})
+		defer func() {
+			expect(t, "has panicked", recover() != nil, true)
+			expect(t, "releases", len(f.received("release")), 2)
+		}()
+		client.Partitions(t.Context(), "x", 1, Options{}, func(context.Context, Partition) error { panic("bug") })
+	})
+}
+
+func TestCloseWaitsForTheWorkAndThenOneSecond(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.on("release", fakeReply{})
+		go client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, lease *Lease) error {
+			<-ctx.Done()
+			expectError(t, context.Cause(ctx), ErrStopped)
+			time.Sleep(time.Minute)
+			expectError(t, lease.Check(), nil)
+			return nil
+		})
+		time.Sleep(time.Second)
+		client.Close()
+		expect(t, "time", f.elapsed(), 62*time.Second)
+		expectError(t, client.Hold(t.Context(), "x", Options{}, noWork), ErrStopped)
+	})
+}
+
+func TestReleaseCanRevealALoss(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.on("release", fakeReply{status: 200, body: `{"name": "x", "claim": "7", "released": false, "reason": "revoked"}`})
+		expectError(t, client.Hold(t.Context(), "x", Options{}, noWork), ErrLost)
+	})
+}
+
+func TestNestedCallDoesNotWaitForItsCaller(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		expectError(t, client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, _ *Lease) error {
+			f.on("acquire", fakeReply{status: 202, body: `{"name": "x", "claim": "7", "position": 1}`})
+			return client.Hold(ctx, "x", Options{Wait: Forever}, noWork)
+		}), ErrDeadlock)
+		expect(t, "releases", len(f.received("release")), 2)
+	})
+}
+
+func TestWaitersBeyondTheLimitShareRequests(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		const waiting = `{"name": "x", "claim": "7", "position": 1}`
+		f.setRule(func(r fakeRequest) *fakeReply {
+			switch {
+			case r.route == "acquire":
+				return &fakeReply{status: 202, body: waiting}
+			case r.route == "renew" && r.Claims == nil:
+				return &fakeReply{202, waiting, maxHold}
+			}
+			return nil
+		})
+		results := make([]Code, maxPolls+10)
+		var calls sync.WaitGroup
+		for i := range results {
+			calls.Go(func() { results[i] = codeOf(client.Hold(t.Context(), "x", Options{Wait: 2 * time.Second}, noWork)) })
+		}
+		calls.Wait()
+		// Only the shared request gets grants. The others wait in vain.
+		slices.Sort(results)
+		expect(t, "grants", slices.Index(results, ErrHeld), 10)
+		expect(t, "renewals", len(f.received("renew")), maxPolls+1)
+	})
+}
+
+func TestOnlyHolderSavesAgainAfterAConflictWithItself(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.setRule(func(r fakeRequest) *fakeReply {
+			switch {
+			case r.header.Get("If-None-Match") != "":
+				return &fakeReply{status: 412, body: `{"error": "version_mismatch"}`}
+			case r.header.Get("If-Match") == `"8"`:
+				return &fakeReply{status: 200, body: `{"name": "x", "version": "9"}`}
+			}
+			return nil
+		})
+		client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, lease *Lease) error {
+			expectError(t, lease.Save(ctx, []byte("new")), nil)
+			expect(t, "version", lease.Record().Version, 9)
+			return nil
+		})
+	})
+}

@@ -1,0 +1,158 @@
+package leasehold
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestEndpointsComeFromTheEnvironment(t *testing.T) {
+	for _, test := range []struct {
+		variables map[string]string
+		want      string
+	}{
+		{nil, "http://127.0.0.1:7601 http://127.0.0.1:7602 http://127.0.0.1:7603"},
+		{map[string]string{"LEASE_ENDPOINTS": "a:7401,7402, [::1]:1"}, "http://a:7601 http://a:7602 http://[::1]:201"},
+		{map[string]string{"LEASE_ENDPOINTS": "a:1", "LEASE_HTTP_ENDPOINTS": "https://b/path/"}, "https://b/path"},
+		{map[string]string{"LEASE_HTTP_ENDPOINTS": "a:1,http://b", "LEASE_TLS": "folder"}, "https://a:1 http://b"},
+		{map[string]string{"LEASE_ENDPOINTS": "a"}, "usage"},
+		{map[string]string{"LEASE_ENDPOINTS": "a:65400"}, "usage"},
+		{map[string]string{"LEASE_HTTP_ENDPOINTS": "ftp://a"}, "usage"},
+		{map[string]string{"LEASE_HTTP_ENDPOINTS": "http://user:secret@a"}, "usage"},
+	} {
+		config, err := Config{}.withDefaults(func(name string) string { return test.variables[name] })
+		var got []string
+		if err != nil {
+			got = append(got, string(codeOf(err)))
+		}
+		for _, address := range config.Endpoints {
+			if u, err := parseEndpoint(address, config.TLSFolder != ""); err != nil {
+				got = append(got, string(codeOf(err)))
+			} else {
+				got = append(got, u.String())
+			}
+		}
+		if strings.Join(got, " ") != test.want {
+			t.Errorf("%v: got %v, want %s", test.variables, got, test.want)
+		}
+	}
+}
+
+func TestPortableClockCountsSuspensionAndNeverRunsBackward(t *testing.T) {
+	var clock portableClock
+	for _, step := range []struct{ monotonic, wall, want time.Duration }{
+		{1000, 1001, 1000},
+		{2000, 62_001, 62_000}, // suspended for a minute
+		{3000, 5, 63_000},      // the wall clock was set back
+		{4000, 3005, 66_000},   // suspended for 2 s
+	} {
+		if got := clock.advance(step.monotonic*time.Millisecond, step.wall*time.Millisecond); got.Milliseconds() != int64(step.want) {
+			t.Errorf("%+v: got %v", step, got)
+		}
+	}
+}
+
+func TestLowestUnansweredFollowsTheOldestRequest(t *testing.T) {
+	ids := newRequestIDs()
+	first, second, third := ids.next(), ids.next(), ids.next()
+	ids.finish(second)
+	if got := ids.lowestUnanswered(third); got != first {
+		t.Errorf("got %d, want %d", got, first)
+	}
+	ids.finish(first)
+	if got := ids.lowestUnanswered(third); got != third {
+		t.Errorf("got %d, want %d", got, third)
+	}
+	if got := ids.lowestUnanswered(third + sequenceWindow); got != third+1 {
+		t.Errorf("beyond the window: got %d, want %d", got, third+1)
+	}
+}
+
+func TestRequestGivesUpOnlyIfNoEndpointCanSucceed(t *testing.T) {
+	for _, test := range []struct {
+		codes      []Code
+		isHopeless bool
+		summary    Code
+	}{
+		{[]Code{ErrTLSRequired, ErrTLSRequired, ""}, false, ErrTLSRequired},
+		{[]Code{ErrTLSRequired, ErrTLSRequired, ErrTLSRequired}, true, ErrTLSRequired},
+		{[]Code{ErrWrongCluster, ErrUnreachable, ErrWrongCluster}, false, ErrUnreachable},
+		{[]Code{ErrUnauthenticated, ErrUnreachable, ErrUnauthenticated}, true, ErrUnauthenticated},
+		{[]Code{ErrUnreachable, ErrOverloaded, ErrUnreachable}, false, ErrOverloaded},
+	} {
+		failures := make(endpointFailures, len(test.codes))
+		for i, code := range test.codes {
+			if code != "" {
+				failures[i] = &Error{Code: code}
+			}
+		}
+		if failures.isHopeless() != test.isHopeless || failures.summary().Code != test.summary {
+			t.Errorf("%v: got %v and %v", test.codes, failures.isHopeless(), failures.summary())
+		}
+	}
+}
+
+func TestClientMovesOnlyToAClusterThatMostEndpointsReportForLong(t *testing.T) {
+	for name, test := range map[string]struct {
+		// Each round has what the three endpoints report, and follows 6 s after the one before. A dash is a failure.
+		rounds []string
+		moves  bool
+	}{
+		"all endpoints":       {[]string{"bbb", "bbb", "bbb"}, true},
+		"most endpoints":      {[]string{"bb-", "bb-", "bb-"}, true},
+		"too short":           {[]string{"bbb", "bbb"}, false},
+		"one endpoint":        {[]string{"b--", "b--", "b--"}, false},
+		"the old one answers": {[]string{"bb-", "bba", "bb-"}, false},
+	} {
+		view := newClusterView(3)
+		view.recordResponse(0, "a", 1, 0)
+		for round, reports := range test.rounds {
+			for endpoint, id := range reports {
+				if id == '-' {
+					view.recordFailure(endpoint)
+				} else {
+					view.recordResponse(endpoint, string(id), 1, time.Duration(round)*6*time.Second)
+				}
+			}
+		}
+		if view.moveIfReplaced() != test.moves {
+			t.Errorf("%s: want a move: %v", name, test.moves)
+		}
+	}
+}
+
+func TestBatchesStayWithinBothLimits(t *testing.T) {
+	// Package json writes six bytes for each "<".
+	for name, want := range map[string]int{"a": maxRenewalClaims, strings.Repeat("<", 255): 38} {
+		entries := slices.Repeat([]*renewal{{claim: claimJSON{name, 1}}}, 2000)
+		claims := nextBatch(entries)
+		if size := len(encode(map[string]any{"claims": claims})); len(claims) != want || size > maxRenewalBytes {
+			t.Errorf("got %d claims in %d bytes, want %d", len(claims), size, want)
+		}
+	}
+}
+
+func TestCancellationDoesNotBorrowTheCodeOfItsCause(t *testing.T) {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	cancel(newError(ErrUnreachable, "the error of another goroutine"))
+	if err := contextError(ctx); errors.Is(err, ErrUnreachable) || !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestEventReaderDeliversOnlyCompleteEvents(t *testing.T) {
+	event := `data: {"position": "3.0", "event": "granted", "token": "18446744073709551615", "value_base64": "/w=="}`
+	events := newEventReader(strings.NewReader("id: 2\n\n:\n\nid: 3.0\r\n" + event + "\r\n\r\nid: 4.0\n" + event))
+	if got, err := events.next(); err != nil || got.Position != "2" || got.Kind != "" {
+		t.Errorf("start: got %v, %v", got, err)
+	}
+	if got, err := events.next(); err != nil || got.Token != 1<<64-1 || string(got.Value) != "\xff" {
+		t.Errorf("event: got %v, %v", got, err)
+	}
+	if got, err := events.next(); err == nil {
+		t.Errorf("got the incomplete event %v", got)
+	}
+}

@@ -1,0 +1,149 @@
+//go:build go1.25
+
+package leasehold
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A fakeRequest is what a fake node has received.
+type fakeRequest struct {
+	node, route string
+	header      http.Header
+	at          time.Duration
+	claimJSON
+	Claims []claimJSON `json:"claims"`
+}
+
+// A fakeReply with the status 0 is never sent.
+type fakeReply struct {
+	status int
+	body   string
+	delay  time.Duration
+}
+
+// A fakeCluster has the nodes a, b and c. It grants every lease for 15 s, unless its rule replies first.
+type fakeCluster struct {
+	start     time.Time
+	isDown    atomic.Bool
+	suspended atomic.Int64
+
+	mu       sync.Mutex
+	rule     func(fakeRequest) *fakeReply
+	requests []fakeRequest
+}
+
+// simulate runs a test in virtual time. It fails if a goroutine outlives Close.
+func simulate(t *testing.T, test func(*testing.T, *Client, *fakeCluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fakeCluster{start: time.Now()}
+		config, _ := Config{Endpoints: []string{"a", "b", "c"}, Logger: slog.New(slog.DiscardHandler)}.
+			withDefaults(func(string) string { return "" })
+		client, err := newClient(config, func() instant { return f.elapsed() + instant(f.suspended.Load()) }, f.dial)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer client.Close()
+		test(t, client, f)
+	})
+}
+
+func (f *fakeCluster) elapsed() time.Duration { return time.Since(f.start) }
+
+// on replaces the rule with one reply for all requests of a route.
+func (f *fakeCluster) on(route string, reply fakeReply) {
+	f.setRule(func(r fakeRequest) *fakeReply {
+		if r.route == route {
+			return &reply
+		}
+		return nil
+	})
+}
+
+func (f *fakeCluster) setRule(rule func(fakeRequest) *fakeReply) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.rule = rule
+}
+
+func (f *fakeCluster) received(route string) (found []fakeRequest) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, r := range f.requests {
+		if r.route == route {
+			found = append(found, r)
+		}
+	}
+	return found
+}
+
+func (f *fakeCluster) dial(context.Context, string, string) (net.Conn, error) {
+	if f.isDown.Load() {
+		return nil, errors.New("connection refused")
+	}
+	near, far := net.Pipe()
+	go f.serve(far)
+	return near, nil
+}
+
+func (f *fakeCluster) serve(conn net.Conn) {
+	defer conn.Close()
+	for input := bufio.NewReader(conn); ; {
+		req, err := http.ReadRequest(input)
+		if err != nil {
+			return
+		}
+		r := fakeRequest{node: req.Host, route: path.Base(req.URL.Path), header: req.Header, at: f.elapsed()}
+		body, _ := io.ReadAll(req.Body)
+		json.Unmarshal(body, &r)
+		reply := f.reply(r)
+		if reply.status == 0 {
+			continue
+		}
+		// This read ends at the deadline, or when the client closes the connection.
+		conn.SetReadDeadline(time.Now().Add(reply.delay))
+		input.Peek(1)
+		conn.SetReadDeadline(time.Time{})
+		fmt.Fprintf(conn, "HTTP/1.1 %d -\r\nLeasehold-API: 1\r\nLeasehold-Cluster: %032d\r\nLeasehold-Log-Time: 1\r\n"+
+			"ETag: \"8\"\r\nContent-Length: %d\r\n\r\n%s", reply.status, 1, len(reply.body), reply.body)
+	}
+}
+
+func grant(name string) string {
+	return fmt.Sprintf(`{"name": %q, "claim": "7", "token": "9007199254740993", "valid_ms_from_request": 15000,
+		"record": null, "released": true}`, name)
+}
+
+func (f *fakeCluster) reply(r fakeRequest) fakeReply {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.requests = append(f.requests, r)
+	if f.rule != nil {
+		if reply := f.rule(r); reply != nil {
+			return *reply
+		}
+	}
+	if r.Claims == nil {
+		return fakeReply{status: 200, body: grant(r.Name)}
+	}
+	var grants []string
+	for _, claim := range r.Claims {
+		grants = append(grants, grant(claim.Name))
+	}
+	return fakeReply{status: 200, body: `{"claims": [` + strings.Join(grants, ",") + `]}`}
+}

@@ -163,17 +163,22 @@ func (e *endpoint) describe(err error) *Error {
 		own          *Error
 		verification *tls.CertificateVerificationError
 		operation    *net.OpError
+		alert        string
 	)
+	// Package tls has no exported type for the alerts that it receives.
+	if errors.As(err, &operation) && operation.Op == "remote error" {
+		alert = operation.Err.Error()
+	}
 	switch {
 	case errors.As(err, &own) && own.Code == ErrCertificateInvalid:
 		return own
 	case errors.As(err, &verification):
 		return newError(ErrUntrustedNode, "the certificate of %s is not trusted: %v; check LEASE_TLS", e.url, verification.Err)
-	case errors.As(err, new(tls.RecordHeaderError)):
+	// A node without TLS answers a handshake with this alert.
+	case errors.As(err, new(tls.RecordHeaderError)), strings.Contains(alert, "insufficient security"):
 		return newError(ErrTLSNotSpoken, "%s does not use TLS; use http://, or enable TLS there", e.url)
-	// Package tls has no exported type for the alerts that it receives.
-	case errors.As(err, &operation) && operation.Op == "remote error" && strings.Contains(err.Error(), "certificate"):
-		return newError(ErrUnauthenticated, "%s refuses the certificate of this client: %v", e.url, operation.Err)
+	case strings.Contains(alert, "certificate"):
+		return newError(ErrUnauthenticated, "%s refuses the certificate of this client: %s", e.url, alert)
 	}
 	return newError(ErrUnreachable, "%s cannot be reached: %v", e.url, err)
 }

@@ -137,7 +137,7 @@ import leasehold
 client = leasehold.Client("https://{proxy.address}{PREFIX}", tls="{proxy.folder}", bearer_token_file="token")
 with client.lease("python/https://example.com") as lease:
     lease.save("17")
-    assert len(client.get(lease.name)["holders"]) == 1
+    assert len(client.get(lease.name).holders) == 1
 """
     status, _, error = processes.run(
         [sys.executable, "-B", "-c", program], 30, cwd=stage.directory, env=os.environ | {"PYTHONPATH": str(PYTHON_CLIENT)}

@@ -149,7 +149,7 @@ def records(client):
         two.save("third")
         assert error_of(client.lease("python/shared", capacity=2, wait=None)(print)).code == "deadlock"
     with client.lease("python/read", shared=True), client.lease("python/read", shared=True):
-        assert [holder["capacity"] for holder in client.get("python/read")["holders"]] == [2**32 - 2] * 2
+        assert [holder["capacity"] for holder in client.call("GET", "leases/python/read")["holders"]] == [2**32 - 2] * 2
         assert error_of(client.lease("python/read")(print)).code == "held"
         assert error_of(client.lease("python/read", wait=None)(print)).code == "deadlock"
 
@@ -172,7 +172,7 @@ def identities(_, folder, token_file, stranger, plain_endpoint):
         (leasehold.Client(endpoint, tls=folder), "unauthenticated"),
         (leasehold.Client(endpoint, tls=stranger), "untrusted_node"),
         (leasehold.Client(endpoint.replace("https", "http")), "tls_required"),
-        (leasehold.Client(plain_endpoint.replace("http", "https"), tls=admin, timeout=1), "check that it uses TLS"),
+        (leasehold.Client(plain_endpoint.replace("http", "https"), tls=admin, timeout=1), "tls_not_spoken"),
         (leasehold.Client("http://127.0.0.1:1", timeout=1), "refuses connections"),
     ):
         message = str(error_of(hold, client, "other"))

@@ -1,13 +1,39 @@
-"""Leases with fencing tokens from a Leasehold cluster.
+"""Leases with fencing tokens from a Leasehold cluster. `Client` is for threads, and `AsyncClient` for asyncio.
 
-    client = leasehold.Client("http://10.0.0.1:7601,http://10.0.0.2:7601")
-    with client.lease("jobs/nightly") as lease:
-        lease.check()                       # raises LeaseLostError if the lease is lost
-        write(report, fenced_by=lease.token)
+client = leasehold.Client()
+with client.lease("jobs/nightly") as lease:
+    lease.check()                       # raises LeaseLostError if the lease is lost
+    write(report, fenced_by=lease.token)
 """
+
+from ._async_client import AsyncClient
+from ._blocks import LeaseBlock, LeasesBlock, RegistrationBlock
 from ._client import Client
 from ._core.errors import HeldError, LeaseholdError, LeaseLostError
+from ._core.results import Change, Holder, LeaseStatus, Record
 from ._exit import exit_process
-from ._lease import Lease
+from ._lease import AsyncLease, AsyncPartition, AsyncRegistration, Lease, Partition, Registration
+from ._watch import Watch
 
-__all__ = ["Client", "HeldError", "Lease", "LeaseLostError", "LeaseholdError", "exit_process"]
+__all__ = [
+    "AsyncClient",
+    "AsyncLease",
+    "AsyncPartition",
+    "AsyncRegistration",
+    "Change",
+    "Client",
+    "HeldError",
+    "Holder",
+    "Lease",
+    "LeaseBlock",
+    "LeaseLostError",
+    "LeaseStatus",
+    "LeaseholdError",
+    "LeasesBlock",
+    "Partition",
+    "Record",
+    "Registration",
+    "RegistrationBlock",
+    "Watch",
+    "exit_process",
+]

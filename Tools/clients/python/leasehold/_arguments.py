@@ -1,4 +1,5 @@
 """Checks the arguments of the public functions, on the caller's thread and before any request."""
+
 from __future__ import annotations
 
 import collections.abc
@@ -9,14 +10,15 @@ import inspect
 import numbers
 from typing import Any, TypeVar
 
+from ._core.errors import LeaseholdError
+
 Value = TypeVar("Value")
 
+_MAX_VALUE_BYTES = 4096
 #: The longest duration in seconds, about 100 years.
 _MAX_SECONDS = 3e9
 #: What `contextmanager` and `asynccontextmanager` return.
-_GENERATOR_CONTEXTS = (
-    type(contextlib.contextmanager(lambda: None)()),  # type: ignore
-    type(contextlib.asynccontextmanager(lambda: None)()))  # type: ignore
+_GENERATOR_CONTEXTS = (contextlib._GeneratorContextManager, contextlib._AsyncGeneratorContextManager)
 #: Results that compute their items on demand. The abstract classes include the generators of Cython.
 _LAZY_TYPES = (collections.abc.Generator, collections.abc.AsyncGenerator, map, filter, zip, enumerate)
 
@@ -32,6 +34,30 @@ def check_text(text: Any, what: str) -> str:
     return text
 
 
+def check_bytes(content: Any, what: str) -> bytes:
+    """Returns bytes, or text as UTF-8."""
+    if not isinstance(content, (str, bytes)):
+        raise TypeError(f"{what} must be str or bytes, not {type(content).__name__}")
+    return content if isinstance(content, bytes) else check_text(content, what).encode()
+
+
+def check_value(value: Any) -> bytes:
+    """Returns the value of a lease. Its length is checked here, because a registration sends it later."""
+    data = check_bytes(value, "value")
+    if len(data) > _MAX_VALUE_BYTES:
+        raise LeaseholdError("value_too_long", f"a value has at most {_MAX_VALUE_BYTES} bytes, not {len(data)}")
+    return data
+
+
+def check_integer(number: Any, what: str, highest: int = 2**64 - 1) -> int:
+    """Returns a positive integer."""
+    if isinstance(number, bool) or not isinstance(number, int):
+        raise TypeError(f"{what} must be int, not {type(number).__name__}")
+    if not 1 <= number <= highest:
+        raise ValueError(f"{what} must be from 1 to {highest}, not {number}")
+    return number
+
+
 def check_seconds(seconds: Any, what: str, may_be_zero: bool = False) -> float:
     """Returns a finite duration."""
     if isinstance(seconds, bool) or not isinstance(seconds, numbers.Real):
@@ -41,6 +67,13 @@ def check_seconds(seconds: Any, what: str, may_be_zero: bool = False) -> float:
         lowest = "at least 0" if may_be_zero else "above 0"
         raise ValueError(f"{what} must be a finite number of seconds, {lowest}, not {seconds}")
     return value
+
+
+def is_coroutine_function(function: Any) -> bool:
+    """Whether a call returns a coroutine, as far as that is visible."""
+    while isinstance(function, functools.partial):
+        function = function.func
+    return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
 
 
 def check_plain_function(function: Any, what: str) -> None:
@@ -59,6 +92,24 @@ def check_plain_function(function: Any, what: str) -> None:
 def check_callback(function: Any, what: str, argument: str) -> None:
     """Refuses a function that would fail only when it is needed, or would do its work after the call."""
     check_plain_function(function, what)
+    _check_signature(function, what, argument)
+
+
+def check_async_callback(function: Any, what: str, argument: str) -> None:
+    """Refuses a function that would fail only when it is needed. A lambda can hide a coroutine, so it is accepted."""
+    if not is_coroutine_function(function):
+        check_plain_function(function, what)
+    _check_signature(function, what, argument)
+
+
+def check_awaitable(result: Value, what: str) -> Value:
+    """Refuses the result of a plain function, which has blocked the event loop."""
+    if not inspect.isawaitable(result):
+        raise TypeError(f"{what} must be defined with `async def`; Client takes plain functions")
+    return result
+
+
+def _check_signature(function: Any, what: str, argument: str) -> None:
     try:
         signature = inspect.signature(function, follow_wrapped=False)
     except (TypeError, ValueError):
@@ -96,4 +147,5 @@ def refuse_unfinished_result(result: Value, what: str) -> Value:
 def _deferred_error(what: str, kind: str) -> TypeError:
     return TypeError(
         f"{what} returns {kind}, whose code would not run during the call; "
-        "use a plain function that does all the work, for example with asyncio.run()")
+        "use a function that does all the work before it returns. AsyncClient awaits coroutines"
+    )

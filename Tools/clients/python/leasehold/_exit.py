@@ -1,4 +1,5 @@
 """Ends the process when a lease is lost, whatever the process is doing."""
+
 from __future__ import annotations
 
 import math
@@ -66,14 +67,19 @@ class ExitTimers:
                 self._library.timer_delete(timer)
             raise LeaseholdError(
                 "not_supported",
-                "exit_process needs two kernel timers and the module ctypes; check `ulimit -i` and the limit of threads"
+                "exit_process needs two kernel timers and the module ctypes; check `ulimit -i` and the thread limit",
             ) from cause
 
     def _create(self, notify: int, number: int, function: Any) -> None:
         class SignalEvent(ctypes.Structure):
             _fields_ = [
-                ("value", ctypes.c_void_p), ("number", ctypes.c_int), ("notify", ctypes.c_int),
-                ("function", ctypes.c_void_p), ("attributes", ctypes.c_void_p), ("padding", ctypes.c_char * 64)]
+                ("value", ctypes.c_void_p),
+                ("number", ctypes.c_int),
+                ("notify", ctypes.c_int),
+                ("function", ctypes.c_void_p),
+                ("attributes", ctypes.c_void_p),
+                ("padding", ctypes.c_char * 64),
+            ]
 
         timer = ctypes.c_void_p()
         event = SignalEvent(EXIT_STATUS, number, notify, function)

@@ -1,4 +1,5 @@
 """Logs on a thread of its own, so that a full pipe or a slow handler delays nothing else."""
+
 from __future__ import annotations
 
 import _thread
@@ -38,7 +39,8 @@ class BackgroundLog:
         """
         self._is_ending = True
         while _system.now() < deadline and (
-                self._writing.locked() or (self._messages and _system.start_thread(self._write))):
+            self._writing.locked() or (self._messages and _system.start_thread(self._write))
+        ):
             _system.Wakeup().sleep(0.005)
 
     def _write(self) -> None:

@@ -4,9 +4,11 @@ Callers only append to a queue and sleep. So an exception from a signal handler 
 handler never finds a lock of the client taken. The thread blocks on nothing but `poll`: logs, callbacks, name lookups
 and files have other threads.
 """
+
 from __future__ import annotations
 
 import _thread
+import asyncio
 import atexit
 import collections
 import logging
@@ -16,119 +18,35 @@ import socket
 import sys
 import threading
 import weakref
-from typing import Any, Callable, Sequence
+from typing import TYPE_CHECKING, Any, Callable
 
 from . import _exit, _system
 from ._arguments import refuse_deferred_result
-from ._core.claim import Claim, Phase
+from ._core.activity import Activity
 from ._core.claims import ClaimsByOwner
-from ._core.core import Core
 from ._core.errors import LeaseholdError, LeaseLostError
-from ._core.http import Endpoint
-from ._core.messages import Abort, Attempt, Completed, Effect, Lost, Notice, Response
+from ._core.messages import Abort, Attempt, Changed, Completed, Effect, Lost, Notice, Response
 from ._core.requests import Instance
 from ._log import BackgroundLog
-from ._transport import Credentials, Transport
+from ._transport import Transport
+
+if TYPE_CHECKING:
+    from ._session import Session, Ticket
 
 #: For how many seconds the end of the process waits for releases, cancels and log messages.
-_EXIT_SECONDS = 2.0
-
-Command = Callable[[Core, Any, float], None]
-
-
-class Ticket(_system.Wakeup):
-    """The result for one caller."""
-
-    value: Any = None
-    error: BaseException | None = None
-    #: Whether its command may have been queued.
-    is_submitted = False
-
-
-class Session:
-    """A client in one process."""
-
-    def __init__(self, runtime: Runtime, endpoints: Sequence[Endpoint], credentials: Credentials) -> None:
-        self.runtime, self.endpoints, self.credentials = runtime, endpoints, credentials
-        #: The tickets that are not completed. Only the thread of the runtime uses this and the core.
-        self.tickets: set[Ticket] = set()
-        # With one instance for all clients, a request to a silent cluster would keep others from forgetting answers.
-        # `random` would repeat its numbers after a fork or a fixed seed.
-        self.instance = runtime.instances.setdefault(
-            (frozenset(map(str, endpoints)), credentials), Instance(int.from_bytes(os.urandom(8), "big") >> 1 or 1))
-        self.core = self.create_core()
-
-    def create_core(self) -> Core:
-        """Returns a core without claims or requests."""
-        return Core([str(endpoint) for endpoint in self.endpoints], self.instance, self.runtime.claims_by_owner)
-
-    def handle_end(self, attempt: Attempt, outcome: Response | LeaseholdError) -> None:
-        """Queues the end of an attempt for the core."""
-        self.runtime.outcomes.append((self, attempt, outcome))
-
-    def complete(self, result: Completed) -> None:
-        """Wakes a caller with its result. Only the thread of the runtime calls this."""
-        self.tickets.discard(result.ticket)
-        result.ticket.value, result.ticket.error = result.value, result.error
-        result.ticket.wake()
-
-    def call(self, method: str, path: str, body: bytes | None, timeout: float) -> Any:
-        """Sends any request. An acquire is cancelled if an exception ends the wait for it."""
-        ticket = Ticket()
-        try:
-            return self.perform(lambda core, ticket, now: core.call(method, path, body, timeout, ticket, now), ticket)
-        except BaseException:
-            if not ticket.is_set and ticket.is_submitted:
-                error = LeaseholdError("stopped", "the request was given up")
-                self.runtime.submit(self, lambda core, _, now: core.abandon_call(ticket, error, now), None)
-            raise
-
-    def perform(self, command: Command, ticket: Ticket | None = None) -> Any:
-        """Runs a command on the core, and waits for the completion of its ticket. The core limits the time."""
-        runtime = self.runtime
-        runtime.ensure_can_wait()
-        ticket = ticket or Ticket()
-        ticket.is_submitted = True
-        runtime.submit(self, command, ticket)
-        while not ticket.is_set:
-            ticket.sleep(math.inf)
-            if not ticket.is_set:
-                runtime.ensure_can_wait()
-        if ticket.error is not None:
-            raise ticket.error
-        return ticket.value
-
-    def close(self, claim: Claim, seconds: float) -> str | None:
-        """Ends a claim. Waits for the cluster at most that long; the client goes on trying afterwards.
-
-        Returns the reason of a loss that only the release has revealed.
-        """
-        runtime, ticket = self.runtime, Ticket()
-        if not runtime.is_current:
-            return None
-        runtime.submit(self, lambda core, ticket, now: core.claims.close(claim, ticket, now), ticket)
-        end = _system.now() + seconds
-        while not ticket.is_set and _system.now() < end:
-            try:
-                runtime.ensure_can_wait()
-            except LeaseholdError:
-                break
-            ticket.sleep(end - _system.now())
-        return None if ticket.value is None else str(ticket.value)
+_EXIT_SECONDS = 1.1
+#: The most commands of one turn. Renewals and losses have their turn in between.
+_COMMANDS_PER_TURN = 500
 
 
 class BlockReference(weakref.ref):  # type: ignore[type-arg]
-    """Refers to the context manager of a claim, and has what the runtime needs for its loss.
+    """Refers to the context manager of an activity.
 
-    An exception from a signal handler can prevent the call of `__exit__`. The claim then ends with the context manager.
+    An exception from a signal handler can prevent the call of `__exit__`. The activity then ends with that object.
     """
 
     session: Session
-    #: Set last, because an exception can interrupt the caller before.
-    claim: Claim | None = None
-    on_lost: Callable[[LeaseLostError], object] | None
-    #: The callers of `lease.lost.wait`.
-    sleepers: set[_system.Wakeup]
+    activity: Activity
 
 
 class Runtime:
@@ -147,7 +65,7 @@ class Runtime:
         self.exiting_owner: Any = None
         self._pid = os.getpid()
         #: An entry without a session announces the end of the process.
-        self._commands: collections.deque[tuple[Session | None, Any, Ticket | None]] = collections.deque()
+        self._commands: collections.deque[tuple[Session | None, Any, Any]] = collections.deque()
         #: The sessions that have something to do.
         self._sessions: dict[Session, None] = {}
         self._transport = Transport(self._wake)
@@ -156,7 +74,10 @@ class Runtime:
         self._running = _thread.allocate_lock()
         self._thread_id: int | None = None
         self._local = threading.local()
-        self._exit_ticket: Ticket | None = None
+        self._is_awake = False
+        #: What this turn passes to each event loop. One message for each saves system calls.
+        self._loop_calls: dict[asyncio.AbstractEventLoop, list[Callable[[], None]]] = {}
+        self._has_warned_of_blocking = False
         try:
             self._wake_reader, self._wake_writer = socket.socketpair()
         except OSError:
@@ -189,12 +110,27 @@ class Runtime:
             raise LeaseholdError("deadlock", "a finalizer or handler has called the client on the client's own thread")
         if not self._running.locked() and not _system.start_thread(self._run):
             raise LeaseholdError(
-                "client_limit_reached", "the client cannot start its thread: the process has too many, or is ending")
+                "client_limit_reached", "the client cannot start its thread: the process has too many, or is ending"
+            )
 
-    def submit(self, session: Session | None, command: Any, ticket: Ticket | None) -> None:
+    def warn_if_loop_runs(self) -> None:
+        """Logs once that a blocking call stops an event loop. It is no error, because notebooks run in one."""
+        if not self._has_warned_of_blocking and asyncio._get_running_loop() is not None:
+            self._has_warned_of_blocking = True
+            self.log.add(logging.WARNING, "a call of Client blocks the event loop; use `async with` or AsyncClient")
+
+    def call_in_loop(self, loop: asyncio.AbstractEventLoop, function: Callable[[], None]) -> None:
+        """Lets an event loop call a function that raises nothing. Any thread can call this."""
+        if _thread.get_ident() == self._thread_id:
+            self._loop_calls.setdefault(loop, []).append(function)
+        elif self.is_current:
+            _send_to_loop(loop, [function])
+
+    def submit(self, session: Session | None, command: Any, ticket: Ticket | _system.Wakeup | None) -> None:
         """Queues a command. Each caller waits for its own, which limits the queue."""
         self._commands.append((session, command, ticket))
-        self._wake()
+        if not self._is_awake:
+            self._wake()
 
     def _wake(self) -> None:
         try:
@@ -210,7 +146,7 @@ class Runtime:
         Leases of daemon threads are not released: their work runs until the process has ended.
         """
         self.exiting_owner = self.owner()
-        ticket, end = Ticket(), _system.now() + _EXIT_SECONDS
+        ticket, end = _system.Wakeup(), _system.now() + _EXIT_SECONDS
         if self._running.locked():
             self.submit(None, None, ticket)
             while not ticket.is_set and _system.now() < end:
@@ -231,7 +167,8 @@ class Runtime:
         thread = self._spare_thread or _system.SpareThread()
         if not thread.has_started:
             raise LeaseholdError(
-                "client_limit_reached", "on_lost needs a thread, but the process has too many, or is ending")
+                "client_limit_reached", "on_lost needs a thread, but the process has too many, or is ending"
+            )
         self._spare_thread = thread
 
     def _run(self) -> None:
@@ -243,13 +180,16 @@ class Runtime:
             # Under gevent, this thread is a greenlet and survives a fork.
             while self.is_current:
                 try:
+                    self._is_awake = True
                     self._turn(ready)
+                    # A command that was queued before this line ends the sleep through its time.
+                    self._is_awake = False
                     ready = self._transport.wait(self._wake_reader, self._sleep_time())
                 except Exception as error:
                     ready = set()
                     self._fail_closed(error)
         finally:
-            self._thread_id = None
+            self._thread_id, self._is_awake = None, False
             self._running.release()
 
     def _sleep_time(self) -> float | None:
@@ -270,16 +210,13 @@ class Runtime:
         self._transport.handle_events(ready)
         while self.outcomes:
             session, attempt, outcome = self.outcomes.popleft()
-            if isinstance(outcome, Response):
-                session.core.requests.handle_response(attempt, outcome, _system.now())
-            else:
-                session.core.requests.handle_failure(attempt, outcome, _system.now())
+            session.core.handle_outcome(attempt, outcome, _system.now())
         # A block is dropped after its commands were queued, and they must run first.
-        dropped_count = len(self.dropped_blocks)
-        for _ in range(len(self._commands)):
+        dropped_count, command_count = len(self.dropped_blocks), len(self._commands)
+        for _ in range(min(command_count, _COMMANDS_PER_TURN)):
             self._run_command(*self._commands.popleft())
-        for _ in range(dropped_count):
-            self._end_dropped_claim(self.dropped_blocks.popleft())
+        for _ in range(dropped_count if command_count <= _COMMANDS_PER_TURN else 0):
+            self._end_dropped_activity(self.dropped_blocks.popleft())
         effects = []
         for session in self._sessions:
             session.core.handle_timers(_system.now())
@@ -288,20 +225,22 @@ class Runtime:
         if self._exit_timers:
             times = [(math.inf, math.inf), *(session.core.claims.exit_times for session in self._sessions)]
             self._exit_timers.set(min(exit_at for exit_at, _ in times), min(kill_at for _, kill_at in times))
-        for session, effect in sorted(effects, key=lambda pair: not isinstance(pair[1], Lost)):
+        for session, effect in effects:
+            if isinstance(effect, Lost):
+                self._report_loss(effect.context, effect.error)
+        self._flush_loop_calls()
+        for session, effect in effects:
             self._perform(session, effect)
+        self._flush_loop_calls()
         self._sessions = {session: None for session in self._sessions if not session.core.is_idle}
-        if self._exit_ticket and not any(session.core.claims.cleanup_count for session in self._sessions):
-            self._exit_ticket.wake()
-            self._exit_ticket = None
 
-    def _run_command(self, session: Session | None, command: Any, ticket: Ticket | None) -> None:
+    def _flush_loop_calls(self) -> None:
+        while self._loop_calls:
+            _send_to_loop(*self._loop_calls.popitem())
+
+    def _run_command(self, session: Session | None, command: Any, ticket: Any) -> None:
         if session is None:
-            self._exit_ticket = ticket
-            for session in self._sessions:
-                # This ends a thread without a traceback.
-                session.core.end_waits(SystemExit(), _system.now())
-            return
+            return self._prepare_exit(ticket)
         self._sessions[session] = None
         if ticket is not None:
             session.tickets.add(ticket)
@@ -310,13 +249,26 @@ class Runtime:
         except LeaseholdError as error:
             self._perform(session, Completed(ticket, error=error))
 
-    def _end_dropped_claim(self, block: BlockReference) -> None:
-        # The reference and the claim refer to each other.
-        claim, block.claim = block.claim, None
-        if claim is not None and claim.phase is not Phase.CLOSED:
+    def _prepare_exit(self, wakeup: _system.Wakeup) -> None:
+        remaining = len(self._sessions) + 1
+
+        def count_down(*_: Any) -> None:
+            nonlocal remaining
+            remaining -= 1
+            if remaining == 0:
+                wakeup.wake()
+
+        for session in self._sessions:
+            session.core.handle_exit(count_down, _system.now())
+        count_down()
+
+    def _end_dropped_activity(self, block: BlockReference) -> None:
+        core, now = block.session.core, _system.now()
+        if not block.activity.has_ended:
             self._sessions[block.session] = None
-            block.session.core.claims.lose(claim, "dropped", _system.now())
-            block.session.core.claims.close(claim, None, _system.now())
+            for claim in block.activity.claims:
+                core.claims.lose(claim, "dropped", now)
+            core.end(block.activity, 0.0, None, now)
 
     def _perform(self, session: Session, effect: Effect) -> None:
         if isinstance(effect, Attempt):
@@ -327,17 +279,16 @@ class Runtime:
             self._transport.abort(effect.attempt)
         elif isinstance(effect, Completed):
             session.complete(effect)
-        elif isinstance(effect, Lost):
-            self._report_loss(effect.context, effect.error)
+        elif isinstance(effect, Changed):
+            wake_listeners(effect.activity)
         elif isinstance(effect, Notice):
             self.log.add(logging.WARNING, effect.text)
 
-    def _report_loss(self, block: BlockReference, error: Any) -> None:
-        on_lost = block.on_lost
+    def _report_loss(self, activity: Activity, error: LeaseLostError) -> None:
+        on_lost = activity.on_lost
         if on_lost is _exit.exit_process:
             _exit.exit_process(error)
-        for sleeper in list(block.sleepers):
-            sleeper.wake()
+        wake_listeners(activity)
 
         def call_handler() -> None:
             try:
@@ -364,14 +315,35 @@ class Runtime:
         for session in sessions:
             session.instance.unanswered.clear()
             core, session.core = session.core, session.create_core()
-            for claim in core.claims.abandon("internal", _system.now()):
-                if claim.tenure:
-                    self._report_loss(claim.context, LeaseLostError(claim.tenure.name, "internal"))
+            code, message = "internal", "the client has failed; its log has the cause"
+            lost, changes = core.abandon(LeaseholdError(code, message), _system.now())
+            for claim in lost:
+                self._report_loss(claim.context, LeaseLostError(claim.options.name, code))
+            for change in changes:
+                self._perform(session, change)
             for ticket in list(session.tickets):
-                failure = LeaseholdError("internal", "the client has failed; its log has the cause")
-                self._perform(session, Completed(ticket, error=failure))
+                session.complete(Completed(ticket, error=LeaseholdError(code, message)))
+        self._flush_loop_calls()
         # A lasting cause must not keep a processor busy.
         _system.Wakeup().sleep(0.05)
+
+
+def wake_listeners(activity: Activity) -> None:
+    """Lets the callers of an activity look at its state again. Any thread can call this."""
+    for listener in list(activity.listeners):
+        listener.wake()
+
+
+def _send_to_loop(loop: asyncio.AbstractEventLoop, functions: list[Callable[[], None]]) -> None:
+    def call_all() -> None:
+        for function in functions:
+            function()
+
+    try:
+        loop.call_soon_threadsafe(call_all)
+    except RuntimeError:
+        # The loop is closed, so nothing waits there.
+        pass
 
 
 #: The runtime of this process, and those of its ancestors. They are kept, because their descriptors may have been
@@ -402,10 +374,13 @@ def _stop_waiters() -> None:
 
 def _stop_waiters_after_threads() -> None:
     """Does what `_stop_waiters` does, as soon as only daemon threads are left."""
+
     def others() -> list[threading.Thread]:
         return [
-            thread for thread in threading.enumerate()
-            if not thread.daemon and thread.is_alive() and thread is not threading.current_thread()]
+            thread
+            for thread in threading.enumerate()
+            if not thread.daemon and thread.is_alive() and thread is not threading.current_thread()
+        ]
 
     def stop() -> None:
         while threads := others():

@@ -3,6 +3,7 @@
 Functions of `_thread`, `time`, `select`, `socket` and `ssl` are looked up at each use throughout the client, because
 gevent replaces them, possibly after the import.
 """
+
 from __future__ import annotations
 
 import _thread

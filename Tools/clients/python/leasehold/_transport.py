@@ -1,4 +1,5 @@
 """Sends attempts over non-blocking connections. Only the thread of the runtime calls it."""
+
 from __future__ import annotations
 
 import collections
@@ -16,14 +17,22 @@ from . import _system
 from ._core.errors import LeaseholdError
 from ._core.http import Endpoint, ResponseParser
 from ._core.messages import Attempt, Response
+from ._core.requests import LANE_WIDTH
 
-#: The most idle connections to one address.
-_MAX_IDLE_CONNECTIONS = 16
+#: The most idle connections to one address. Enough for both lanes of a client.
+_MAX_IDLE_CONNECTIONS = 2 * LANE_WIDTH
 #: For how many seconds a connection gets new requests. The next one reads the certificates and the DNS record again.
 _CONNECTION_LIFETIME = 30.0
 #: The most reads from one connection before the others and the timers have their turn.
 _READS_PER_TURN = 16
 
+#: How OpenSSL reports a server without TLS. A node answers the handshake with the alert "insufficient security".
+_PLAINTEXT_REASONS = (
+    "TLSV1_ALERT_INSUFFICIENT_SECURITY",
+    "WRONG_VERSION_NUMBER",
+    "UNKNOWN_PROTOCOL",
+    "RECORD_LAYER_FAILURE",
+)
 _SOCKET_FAILURES = {
     errno.ECONNREFUSED: "refuses connections; check that the node runs with --listen-http",
     errno.EHOSTUNREACH: "cannot be reached through the network",
@@ -46,14 +55,17 @@ class _Exchange:
     """An attempt on its way."""
 
     def __init__(
-        self, attempt: Attempt, endpoint: Endpoint, credentials: Credentials,
-        on_end: Callable[[Attempt, Response | LeaseholdError], None]
+        self,
+        attempt: Attempt,
+        endpoint: Endpoint,
+        credentials: Credentials,
+        on_end: Callable[[Attempt, Response | LeaseholdError], None],
     ) -> None:
         self.attempt, self.endpoint, self.credentials, self.on_end = attempt, endpoint, credentials, on_end
         #: Exchanges with the same key can use the same connections.
         self.key = (endpoint.host, endpoint.port, endpoint.is_encrypted, credentials.tls_folder)
         self.output = b""
-        self.parser = ResponseParser()
+        self.parser = ResponseParser(accepts_stream=attempt.receiver is not None)
         self.addresses: list[Any] = []
         self.context: ssl.SSLContext | None = None
         self.connection: _Connection | None = None
@@ -91,10 +103,13 @@ class Transport:
         return min((connection.expires_at for idle in self._idle.values() for connection in idle), default=math.inf)
 
     def send(
-        self, attempt: Attempt, endpoint: Endpoint, credentials: Credentials,
-        on_end: Callable[[Attempt, Response | LeaseholdError], None]
+        self,
+        attempt: Attempt,
+        endpoint: Endpoint,
+        credentials: Credentials,
+        on_end: Callable[[Attempt, Response | LeaseholdError], None],
     ) -> None:
-        """Begins an attempt. Calls `on_end` once, unless the attempt is aborted."""
+        """Begins an attempt. Calls `on_end` once unless it is aborted, and before that with each part of a stream."""
         exchange = self._exchanges[attempt] = _Exchange(attempt, endpoint, credentials, on_end)
         path = credentials.bearer_token_file
         if path is None:
@@ -102,8 +117,13 @@ class Transport:
         elif endpoint.is_private:
             self._look_up(("token", path), functools.partial(_read_bearer_token, path), exchange, self._find_connection)
         else:
-            self._end(exchange, LeaseholdError(
-                "tls_required", f"the bearer token was not sent to {endpoint}, where others could read it: use https"))
+            self._end(
+                exchange,
+                LeaseholdError(
+                    "tls_required",
+                    f"the bearer token was not sent to {endpoint}, where others could read it: use https",
+                ),
+            )
 
     def abort(self, attempt: Attempt) -> None:
         """Ends an attempt without a result."""
@@ -123,7 +143,11 @@ class Transport:
 
     def wait(self, wake_stream: socket.socket, seconds: float | None) -> set[int]:
         """Waits until a connection or the stream is ready. Returns the ready descriptors."""
-        wanted = {connection.stream.fileno(): connection.wants_write for connection in self._connections}
+        wanted = {
+            connection.stream.fileno(): connection.wants_write
+            for connection in self._connections
+            if not (connection.exchange and connection.exchange.attempt.is_paused)
+        }
         wanted[wake_stream.fileno()] = False
         if not hasattr(select, "poll"):
             writers = [number for number, wants_write in wanted.items() if wants_write]
@@ -257,6 +281,8 @@ class Transport:
                 except ValueError:
                     what = "does not answer with HTTP; check the port" if data else "closed the connection"
                     return self._end(exchange, LeaseholdError("unreachable", f"{exchange.endpoint} {what}"))
+                if response is not None and response.is_partial:
+                    return exchange.on_end(exchange.attempt, response)
                 if response is not None:
                     return self._end(exchange, response)
         except ssl.SSLWantReadError:
@@ -277,7 +303,8 @@ class Transport:
             connection.is_connected = True
             if exchange.context:
                 connection.stream = exchange.context.wrap_socket(
-                    connection.stream, server_hostname=exchange.endpoint.host, do_handshake_on_connect=False)
+                    connection.stream, server_hostname=exchange.endpoint.host, do_handshake_on_connect=False
+                )
         if exchange.context:
             connection.stream.do_handshake()  # type: ignore[attr-defined]
         connection.is_established = True
@@ -288,7 +315,7 @@ class Transport:
         exchange.attempt.is_sent = connection.wants_write = True
         # A program may have restored the default action of SIGPIPE. TLS sockets take no flags.
         flags = 0 if exchange.endpoint.is_encrypted else getattr(socket, "MSG_NOSIGNAL", 0)
-        exchange.output = exchange.output[connection.stream.send(exchange.output, flags):]
+        exchange.output = exchange.output[connection.stream.send(exchange.output, flags) :]
         connection.wants_write = bool(exchange.output)
 
     def _handle_failure(self, exchange: _Exchange, failure: OSError) -> None:
@@ -305,12 +332,20 @@ class Transport:
         del self._exchanges[exchange.attempt]
         connection = exchange.connection
         # A new connection may reach a better node behind a load balancer, or have a newer certificate.
-        is_healthy = isinstance(outcome, Response) and outcome.status < 500 and outcome.status != 401 and (
-            exchange.attempt.fields.get("Leasehold-Cluster") in (None, outcome.fields.get("leasehold-cluster")))
+        is_healthy = (
+            isinstance(outcome, Response)
+            and outcome.status < 500
+            and outcome.status != 401
+            and (exchange.attempt.fields.get("Leasehold-Cluster") in (None, outcome.fields.get("leasehold-cluster")))
+        )
         if connection:
             idle = self._idle.setdefault(connection.key, [])
-            if is_healthy and exchange.parser.is_reusable and len(idle) < _MAX_IDLE_CONNECTIONS and (
-                    _system.now() < connection.expires_at):
+            if (
+                is_healthy
+                and exchange.parser.is_reusable
+                and len(idle) < _MAX_IDLE_CONNECTIONS
+                and (_system.now() < connection.expires_at)
+            ):
                 connection.exchange, connection.wants_write = None, False
                 idle.append(connection)
             else:
@@ -335,10 +370,11 @@ def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> Lease
     """Converts an error of the system or of OpenSSL."""
     if isinstance(failure, ssl.SSLCertVerificationError):
         return LeaseholdError(
-            "untrusted_node", f"the certificate of {endpoint} is not trusted: {failure.verify_message}; check `tls`")
+            "untrusted_node", f"the certificate of {endpoint} is not trusted: {failure.verify_message}; check `tls`"
+        )
     if isinstance(failure, ssl.SSLError):
         reason = str(getattr(failure, "reason", ""))
-        if reason in ("WRONG_VERSION_NUMBER", "UNKNOWN_PROTOCOL", "RECORD_LAYER_FAILURE"):
+        if reason in _PLAINTEXT_REASONS:
             return LeaseholdError("tls_not_spoken", f"{endpoint} does not use TLS; use http://, or enable TLS there")
         if "ALERT" in reason and ("CERTIFICATE" in reason or "UNKNOWN_CA" in reason):
             return LeaseholdError("unauthenticated", f"{endpoint} refuses the certificate of this client; check `tls`")

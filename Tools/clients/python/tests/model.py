@@ -1,22 +1,20 @@
 """A cluster in memory, and a network with virtual time for cores."""
+
 import functools
 import heapq
 import itertools
 import json
 import math
-import pathlib
-import sys
 import types
 import unittest
 import urllib.parse
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-
-from leasehold._core.claim import Claim, Options  # noqa: E402
-from leasehold._core.core import Core  # noqa: E402
-from leasehold._core.errors import LeaseholdError  # noqa: E402
-from leasehold._core.messages import Attempt, Completed, Lost, Response  # noqa: E402
-from leasehold._core.requests import Instance  # noqa: E402
+from leasehold._core import calls
+from leasehold._core.claim import Claim, Options
+from leasehold._core.core import Core
+from leasehold._core.errors import LeaseholdError
+from leasehold._core.messages import Attempt, Completed, Lost, Response
+from leasehold._core.requests import Instance
 
 RETENTION = 600
 
@@ -27,6 +25,10 @@ def error(status, code, **details):
 
 def seconds(text):
     return math.inf if text == "forever" else int(text.removesuffix("ms")) / 1000
+
+
+def options_for(name, **options):
+    return Options(name, "me", **{"ttl": 15.0, "wait": 0.0, "timeout": 10.0, **options})
 
 
 class Cluster:
@@ -62,7 +64,9 @@ class Cluster:
         """Whether a waiter, or a new claim, is first in the queue, and it and all holders allow one more holder."""
         claims = self.live(name)
         capacities = [capacity] + [claim.capacity for claim in claims if claim.token]
-        return next((claim for claim in claims if not claim.token), None) is waiter and len(capacities) <= min(capacities)
+        return next((claim for claim in claims if not claim.token), None) is waiter and len(capacities) <= min(
+            capacities
+        )
 
     def response(self, status, answer):
         fields = {"leasehold-api": "1", "leasehold-cluster": self.id, "leasehold-log-time": str(int(self.now))}
@@ -111,15 +115,41 @@ class Cluster:
         return 200, {"cluster": self.id, "log_time": str(int(self.now))}
 
     def leases(self, name):
-        return 200, {"name": name, "holders": [{"claim": claim.id} for claim in self.live(name) if claim.token]}
+        holders = [
+            {"claim": claim.id, "token": claim.token, "holder": claim.holder, "value": claim.value, "remaining_ms": 1}
+            for claim in self.live(name)
+            if claim.token
+        ]
+        status = {"name": name, "holders": holders, "waiter_count": len(self.live(name)) - len(holders)}
+        return 200, {**status, "record_version": None, "index": 1, "next": None}
 
-    def acquire(self, name, ttl="15000ms", wait="0ms", capacity=1, holder="", **_):
+    def assignments(self, name, worker, **_):
+        """Deals the partitions to the members in turn. It holds no response."""
+        members = self.live(f"{name}/members")
+        count = members[0].count if members else 0
+        assigned = [number for number in range(count) if members[number % len(members)].worker == worker]
+        version = "".join(member.id for member in members) or "0"
+        return 200, {"assigned": assigned, "members_version": version, "version": version, "index": 10**6}
+
+    def acquire(self, name, ttl="15000ms", wait="0ms", capacity=1, holder="", value=None, **others):
+        capacity = math.inf if capacity == "unlimited" else capacity
         if not seconds(wait) and not self.has_slot(name, capacity):
             return error(409, "held", holder=self.live(name)[0].holder)
         claim = types.SimpleNamespace(
-            id=str(next(self._numbers)), name=name, holder=holder, ttl=seconds(ttl), capacity=capacity, token=None,
-            deadline=self.now + seconds(ttl), wait_until=self.now + (seconds(wait) or math.inf),
-            reason=None, details={})
+            id=str(next(self._numbers)),
+            name=name,
+            holder=holder,
+            ttl=seconds(ttl),
+            capacity=capacity,
+            token=None,
+            deadline=self.now + seconds(ttl),
+            wait_until=self.now + (seconds(wait) or math.inf),
+            reason=None,
+            details={},
+            value=value,
+            worker=others.get("worker"),
+            count=others.get("partition_count"),
+        )
         self.claims[claim.id] = claim
         return claim
 
@@ -150,6 +180,7 @@ class Cluster:
 
     def update(self, name, claim, value):
         found = self.claims[claim]
+        found.value = value
         return self.status_of(found, has_record=False) if found.reason else (200, {})
 
     def write(self, fields, content, name):
@@ -214,10 +245,9 @@ class World:
 
     def _perform(self, core, effect):
         if isinstance(effect, Attempt) and not effect.is_aborted:
+
             def end(outcome):
-                is_response = isinstance(outcome, Response)
-                handle = core.requests.handle_response if is_response else core.requests.handle_failure
-                self.later(self.latency, lambda: handle(effect, outcome, self.now))
+                self.later(self.latency, lambda: core.handle_outcome(effect, outcome, self.now))
 
             self.attempts.append(effect)
             node = self.nodes[effect.endpoint]
@@ -288,8 +318,7 @@ class WorldTest(unittest.TestCase):
     def start(self, name="a", core=None, owner=None, **options):
         """Begins an acquire. The ticket also has the claim."""
         ticket = Ticket()
-        options = Options(name, "me", **{"ttl": 15.0, "wait": 0.0, "timeout": 10.0, **options})
-        ticket.claim, ticket.core = Claim(options, owner or object()), core or self.world.core
+        ticket.claim, ticket.core = Claim(options_for(name, **options), owner or object()), core or self.world.core
         ticket.core.claims.acquire(ticket.claim, ticket, self.world.now)
         return ticket
 
@@ -309,7 +338,19 @@ class WorldTest(unittest.TestCase):
 
     def call(self, method, path, body=None, timeout=10.0):
         ticket = Ticket()
-        self.world.core.call(method, path, body and json.dumps(body).encode(), timeout, ticket, self.world.now)
+        call = calls.any_request(method, path, body and json.dumps(body).encode())
+        self.world.core.calls.start(call, timeout, ticket, self.world.now)
+        return self.finish(ticket)
+
+    def begin(self, activity, core=None):
+        """Starts an activity. Returns its ticket."""
+        ticket = Ticket()
+        (core or self.world.core).start(activity, ticket, self.world.now)
+        return ticket
+
+    def end(self, activity, seconds=1.0):
+        ticket = Ticket()
+        activity.core.end(activity, seconds, ticket, self.world.now)
         return self.finish(ticket)
 
     def sent(self, path):

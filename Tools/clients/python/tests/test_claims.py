@@ -1,7 +1,9 @@
 """Holding, waiting and records, in virtual time."""
+
 import json
 import math
 import random
+from unittest import mock
 
 from model import Ticket, World, WorldTest, error
 
@@ -92,7 +94,7 @@ class HolderTests(WorldTest):
         self.world.set_all(deny)
         self.world.run(60)
         self.assert_held(held)
-        self.assertEqual(self.world.losses, [("secret", "expired_locally")])
+        self.assertEqual(self.world.losses, [("secret", "unauthorized")])
 
     def test_exit_times_lie_between_the_report_of_the_loss_and_the_end_of_the_validity(self):
         claims = self.world.core.claims
@@ -132,6 +134,28 @@ class WaiterTests(WorldTest):
         self.assertGreater(self.finish(waiter, 0.1).value.time_left(self.world.now), 14.5)
         self.assertEqual(self.world.cluster.executed, ["acquire", "acquire", "release"])
 
+    @mock.patch("leasehold._core.claims.MAX_POLLING_WAITERS", 4)
+    def test_crowd_of_waiters_shares_requests_and_is_served_in_order_without_delay(self):
+        self.world.latency = 0.0005
+        waiters = [self.start(wait=math.inf) for _ in range(12)]
+        self.world.run(20)
+        polled = {json.loads(attempt.body).get("claim") for attempt in self.sent("renew")}
+        self.assertEqual((len(polled - {None}), len(self.world.cluster.live())), (4, 13))
+        self.close(self.holder)
+        for waiter in waiters:
+            self.close(self.finish(waiter, 0.1))
+        self.assertTrue(self.world.core.is_idle)
+
+    @mock.patch("leasehold._core.claims.MAX_POLLING_WAITERS", 4)
+    def test_waiter_beyond_the_crowd_gets_a_free_lease_within_a_second(self):
+        other = self.hold("b")
+        for _ in range(4):
+            self.start(wait=math.inf)
+        waiter = self.start("b", wait=math.inf)
+        self.world.run(4)
+        self.close(other)
+        self.assertIsNone(self.finish(waiter, 1.1).error)
+
     def test_waiter_at_a_silent_node_takes_over_within_four_seconds(self):
         for ttl in (5, 15, 600):
             with self.subTest(ttl):
@@ -144,8 +168,13 @@ class WaiterTests(WorldTest):
                 self.assertEqual(self.world.cluster.executed, ["acquire", "acquire"])
 
     def test_node_that_holds_no_response_causes_no_busy_loop(self):
-        self.world.set_all(lambda attempt, end: end(self.world.cluster.response(
-            *self.world.cluster.handle(attempt.method, attempt.path, attempt.fields, attempt.body))))
+        self.world.set_all(
+            lambda attempt, end: end(
+                self.world.cluster.response(
+                    *self.world.cluster.handle(attempt.method, attempt.path, attempt.fields, attempt.body)
+                )
+            )
+        )
         self.start(wait=math.inf)
         self.world.run(9)
         self.assertLessEqual(len(self.sent("renew")), 31)
@@ -258,7 +287,8 @@ class RecordTests(WorldTest):
         self.world.cluster.includes_records = False
         self.world.cluster.records["a"] = (b"12345", "1")
         for change in (
-            lambda fields: fields.update({"content-encoding": "gzip"}), lambda fields: fields.pop("content-length")
+            lambda fields: fields.update({"content-encoding": "gzip"}),
+            lambda fields: fields.pop("content-length"),
         ):
             self.world.set_all(proxy(change))
             self.assertEqual(getattr(self.finish(self.start()).error, "code", None), "unreachable")
@@ -325,8 +355,17 @@ class RandomFaultTests(WorldTest):
                     self.assertIsNone(world.cluster.claims[use.value.claim_id].reason)
 
         kinds = [
-            world.healthy, world.healthy, world.silent, world.deaf, world.refusing, delayed, delayed_response,
-            world.proxy(502, b""), world.failing(503, "unreachable"), world.failing(504, "outcome_unknown")]
+            world.healthy,
+            world.healthy,
+            world.silent,
+            world.deaf,
+            world.refusing,
+            delayed,
+            delayed_response,
+            world.proxy(502, b""),
+            world.failing(503, "unreachable"),
+            world.failing(504, "outcome_unknown"),
+        ]
         closes = []
         for _ in range(120):
             world.nodes[choices.randrange(3)] = choices.choice(kinds)

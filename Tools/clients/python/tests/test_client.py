@@ -1,7 +1,8 @@
-"""The public API with its threads and sockets: `python3 -m unittest discover Tools/clients/python/tests`.
+"""The public API with its threads and sockets.
 
 The client's clock stands still unless a test moves it. Real timeouts only end a test that would hang.
 """
+
 import asyncio
 import collections.abc
 import concurrent.futures
@@ -24,10 +25,10 @@ import threading
 import unittest
 from unittest import mock
 
-from model import Cluster
-
 import leasehold
-from leasehold import Client, HeldError, LeaseholdError, LeaseLostError, _runtime, _system
+from leasehold import Client, HeldError, LeaseholdError, LeaseLostError, _arguments, _runtime, _session, _system
+
+from model import Cluster
 
 HANG = 30
 Seen = collections.namedtuple("Seen", "client_address headers")
@@ -100,7 +101,9 @@ class BlockTests(ClientTest):
             lease.check()
             lease.save("é")
             lease.update("here")
-            self.assertEqual(self.client.get("a//b")["holders"], [{"claim": lease.claim}])
+            self.assertEqual(
+                [(one.claim, one.value) for one in self.client.get("a//b").holders], [(lease.claim, b"here")]
+            )
             self.assertEqual((lease.reload(), lease.lost.wait(0), lease.time_left > 14), ("é".encode(), False, True))
         self.assertEqual((lease.reason, lease.time_left, lease.lost.wait()), ("released", 0, True))
         self.assertEqual(self.cluster.live(), [])
@@ -142,7 +145,7 @@ class BlockTests(ClientTest):
         self.client.get("a")
         sleep = _system.Wakeup.sleep
         sleeps = iter([interrupt])
-        self.patch(_runtime.Ticket, "sleep", lambda *arguments: next(sleeps, sleep)(*arguments))
+        self.patch(_session.ThreadTicket, "sleep", lambda *arguments: next(sleeps, sleep)(*arguments))
         with self.assertRaises(KeyboardInterrupt):
             self.client.lead("a", self.fail)
         self.assertEqual(len(self.cluster.live()), 1)
@@ -162,7 +165,7 @@ class BlockTests(ClientTest):
         self.cluster.acquire("a")
         response, sleep, sleeps = self.cluster.response, _system.Wakeup.sleep, iter([interrupt])
         self.cluster.response = respond
-        self.patch(_runtime.Ticket, "sleep", lambda *arguments: next(sleeps, sleep)(*arguments))
+        self.patch(_session.ThreadTicket, "sleep", lambda *arguments: next(sleeps, sleep)(*arguments))
         self.assertRaises(KeyboardInterrupt, self.client.call, "POST", "acquire", {"name": "a", "wait": "forever"})
         self.wait_for_claims(1)
 
@@ -200,7 +203,7 @@ class BlockTests(ClientTest):
         self.assertEqual(lease.reason, "dropped")
 
     def test_failed_start_leaves_no_lease(self):
-        self.patch(leasehold._lease, "Lease", mock.Mock(side_effect=MemoryError))
+        self.patch(leasehold._blocks, "Lease", mock.Mock(side_effect=MemoryError))
         with self.assertRaises(MemoryError), self.client.lease("a"):
             self.fail("the block must not run")
         self.assertEqual((self.cluster.executed, self.cluster.live()), (["acquire", "release"], []))
@@ -214,7 +217,7 @@ class BlockTests(ClientTest):
 
     def test_fault_in_the_client_loses_its_leases_and_fails_its_callers(self):
         with self.assertRaisesRegex(LeaseLostError, "the client has failed"), self.client.lease("a"):
-            with mock.patch("leasehold._core.core.Core.call", side_effect=MemoryError):
+            with mock.patch("leasehold._core.calls.CallTable.start", side_effect=MemoryError):
                 self.assertRaisesRegex(LeaseholdError, "internal", self.client.get, "a")
         with self.client.lease("b") as lease:
             lease.check()
@@ -240,6 +243,46 @@ class BlockTests(ClientTest):
         with self.assertRaises(LeaseLostError):
             self.client.lead("a", mock.Mock(side_effect=[LeaseLostError("b", "revoked"), None]))
         self.assertEqual(self.cluster.live(), [])
+
+    def test_close_signals_the_work_which_can_still_save_and_refuses_new_calls(self):
+        def body(lease):
+            self.client.close()
+            self.assertEqual((lease.stopping.wait(), lease.lost.is_set()), (True, False))
+            lease.save("last")
+            return "result"
+
+        self.assertEqual(self.client.lead("a", body), "result")
+        self.assertEqual((self.cluster.records["a"][0], self.cluster.live()), (b"last", []))
+        self.assertIsNone(self.client.lead("a", self.fail))
+        self.assertRaisesRegex(LeaseholdError, "stopped", self.client.get, "a")
+
+    def test_close_ends_the_wait_of_another_thread(self):
+        self.cluster.acquire("a")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            waiter = pool.submit(self.client.lease("a", wait=None)(self.fail))
+            self.wait_for_claims(2)
+            self.client.close()
+            self.assertEqual((waiter.exception().code, len(self.cluster.live())), ("stopped", 1))
+
+    def test_loss_of_one_lease_stops_the_work_of_all(self):
+        with self.assertRaisesRegex(LeaseLostError, "lease a "), self.client.leases(["b", "a", "b"]) as (b, a, again):
+            self.assertEqual((a.name, b.name, again), ("a", "b", b))
+            self.cluster.live("a")[0].reason = "revoked"
+            self.advance(6)
+            self.assertEqual((b.stopping.wait(), b.is_valid), (True, True))
+        self.assertEqual(self.cluster.live(), [])
+
+    def test_error_of_one_partition_ends_the_worker_after_the_other_threads(self):
+        def body(partition):
+            barrier.wait(HANG)
+            if partition.number == 1:
+                raise ZeroDivisionError
+            partition.stopping.wait()
+            partition.save("last")
+
+        barrier = threading.Barrier(2)
+        self.assertRaises(ZeroDivisionError, self.client.run_partitions, "g", 2, body)
+        self.assertEqual((self.cluster.records["g/0"][0], self.cluster.live()), (b"last", []))
 
     def test_new_process_id_means_lost_leases_and_a_new_instance(self):
         with self.client.lease("a") as lease:
@@ -274,7 +317,8 @@ class DeferredWorkTests(ClientTest):
     def test_deferred_functions_are_refused_before_any_request(self):
         for function in self.deferred_functions():
             with self.subTest(function):
-                self.assertRaises(TypeError, self.client.lease("a"), function)
+                if not _arguments.is_coroutine_function(function):
+                    self.assertRaises(TypeError, self.client.lease("a"), function)
                 self.assertRaises(TypeError, self.client.lead, "a", function)
                 self.assertRaises(TypeError, self.client.lease, "a", on_lost=function)
         self.assertEqual(self.requests, [])
@@ -349,24 +393,29 @@ class ErrorTests(ClientTest):
             twin = pickle.loads(pickle.dumps(error))
             self.assertEqual((type(twin), str(twin), vars(twin)), (type(error), str(error), vars(error)))
         with self.client.lease("a") as lease:
-            self.assertEqual(len(pickle.loads(pickle.dumps(self.client)).get("a")["holders"]), 1)
+            self.assertEqual(len(pickle.loads(pickle.dumps(self.client)).get("a").holders), 1)
             self.assertRaisesRegex(TypeError, "lease.token", copy.copy, lease)
 
     def test_unsupported_uses_say_what_to_do_instead(self):
-        async def enter():
-            async with self.client.lease("a"):
-                self.fail("the block must not run")
-
-        self.assertRaisesRegex(TypeError, "no interface for asyncio", asyncio.run, enter())
         self.assertRaisesRegex(TypeError, "pass the client", pickle.dumps, self.client.lease("a"))
         with self.client.lease("a") as lease:
             self.assertRaisesRegex(TypeError, "lease.token", pickle.dumps, lease.lost)
-            self.assertEqual(repr(lease.lost), "<LostEvent 'a' unset>")
+            self.assertEqual(repr(lease.lost), "<StateEvent 'a' unset>")
 
     def test_wrong_arguments_are_named(self):
-        for options in ({"ttl": 0}, {"ttl": "15s"}, {"wait": -1}, {"wait": float("nan")}, {"wait": True},
-                        {"value": b"bytes"}, {"value": "\ud800"}, {"capacity": 1.5}, {"on_lost": "exit"},
-                        {"shared": "yes"}, {"shared": True, "capacity": 2}):
+        for options in (
+            {"ttl": 0},
+            {"ttl": "15s"},
+            {"wait": -1},
+            {"wait": float("nan")},
+            {"wait": True},
+            {"value": 1},
+            {"value": "\ud800"},
+            {"capacity": 1.5},
+            {"on_lost": "exit"},
+            {"shared": "yes"},
+            {"shared": True, "capacity": 2},
+        ):
             with self.assertRaisesRegex((TypeError, ValueError), f"^{next(iter(options))} ", msg=ascii(options)):
                 self.client.lease("a", **options)
 
@@ -407,4 +456,4 @@ class ErrorTests(ClientTest):
         self.patch(socket, "getaddrinfo", mock.Mock(side_effect=[found, socket.gaierror()]))
         self.patch(leasehold._transport, "_MAX_IDLE_CONNECTIONS", 0)
         client = Client(f"http://node.test:{port}")
-        self.assertEqual((client.get("a")["name"], client.get("b")["name"]), ("a", "b"))
+        self.assertEqual((client.get("a").name, client.get("b").name), ("a", "b"))

@@ -1,22 +1,34 @@
 """Endpoints and the bytes of HTTP."""
+
 import unittest
 
-from model import Attempt
-
 from leasehold._core.http import Endpoint, ResponseParser
+
+from model import Attempt
 
 
 class EndpointTests(unittest.TestCase):
     def test_request_goes_below_the_prefix(self):
         request = Endpoint("https://[::1]:8443/my locks/").encode(Attempt(0, "POST", "renew", {}, b"{}", 0), "secret")
-        self.assertEqual(request, (
-            b"POST /my%20locks/leasehold/v1/renew HTTP/1.1\r\nHost: [::1]:8443\r\nAccept-Encoding: identity\r\n"
-            b"Authorization: Bearer secret\r\n"
-            b"Content-Length: 2\r\n\r\n{}"))
+        self.assertEqual(
+            request,
+            (
+                b"POST /my%20locks/leasehold/v1/renew HTTP/1.1\r\nHost: [::1]:8443\r\nAccept-Encoding: identity\r\n"
+                b"Authorization: Bearer secret\r\n"
+                b"Content-Length: 2\r\n\r\n{}"
+            ),
+        )
 
     def test_wrong_endpoints_are_refused_without_their_password(self):
-        for text in ("10.0.0.1:7601", "ftp://a", "http://a?b", "http://a:port", "http://", "http://a b",
-                     "http://u:hush@a"):
+        for text in (
+            "10.0.0.1:7601",
+            "ftp://a",
+            "http://a?b",
+            "http://a:port",
+            "http://",
+            "http://a b",
+            "http://u:hush@a",
+        ):
             with self.subTest(text), self.assertRaisesRegex(ValueError, "^not an endpoint: (?!.*hush)"):
                 Endpoint(text)
 
@@ -35,9 +47,14 @@ class ParserTests(unittest.TestCase):
         ):
             for size in range(1, len(data) + 1):
                 parser = ResponseParser()
-                *early, last = [parser.feed(data[start:start + size]) for start in range(0, len(data), size)]
+                *early, last = [parser.feed(data[start : start + size]) for start in range(0, len(data), size)]
                 response = last or parser.feed(b"")
                 self.assertEqual((any(early), response.body, parser.is_reusable), (False, b"hello", is_reusable))
+
+    def test_stream_is_returned_in_parts(self):
+        parser = ResponseParser(accepts_stream=True)
+        pieces = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhe\r\n3\r\nl", b"lo\r\n0\r\n\r\n"
+        self.assertEqual([parser.feed(piece)[2:] for piece in pieces], [(b"he", True), (b"llo", False)])
 
     def test_connection_with_surplus_bytes_is_not_reused(self):
         parser = ResponseParser()

@@ -1,4 +1,5 @@
 """What the client shares with its process: threads, log streams, request IDs and the exit."""
+
 import contextlib
 import logging
 import os
@@ -11,9 +12,9 @@ import sys
 import threading
 from unittest import mock
 
-from test_client import HANG, ClientTest
-
 from leasehold import Client, LeaseholdError, LeaseLostError, _log, _runtime, _system, _transport
+
+from test_client import HANG, ClientTest
 
 #: Its child process waits on a daemon thread. At the end of the input, only a thread that is no daemon goes on.
 FORKING_PROGRAM = """
@@ -138,8 +139,10 @@ class ExitTests(ClientTest):
     def test_process_of_multiprocessing_stops_only_its_daemon_waiters(self):
         self.cluster.acquire("a")
         program = subprocess.Popen(
-            [sys.executable, "-B", "-c", FORKING_PROGRAM, self.endpoint], stdin=subprocess.PIPE,
-            cwd=pathlib.Path(__file__).parent.parent)
+            [sys.executable, "-B", "-c", FORKING_PROGRAM, self.endpoint],
+            stdin=subprocess.PIPE,
+            cwd=pathlib.Path(__file__).parent.parent,
+        )
         with program:
             self.wait_for_claims(2)
         self.assertEqual((program.returncode, len(self.cluster.live("a"))), (0, 1))

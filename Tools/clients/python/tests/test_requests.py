@@ -1,4 +1,5 @@
 """Request IDs, retries, unknown outcomes and other clusters, in virtual time."""
+
 import json
 import math
 
@@ -78,8 +79,11 @@ class OutcomeTests(WorldTest):
                     self.setUp()
                     world, refusal = self.world, self.world.failing(status, code)
                     node = {
-                        "deaf": world.deaf, "proxy": world.proxy(503, b'{"error": "unreachable", "message": ""}'),
-                        "timeout": world.failing(504, "outcome_unknown"), "internal": world.failing(500, "internal")}
+                        "deaf": world.deaf,
+                        "proxy": world.proxy(503, b'{"error": "unreachable", "message": ""}'),
+                        "timeout": world.failing(504, "outcome_unknown"),
+                        "internal": world.failing(500, "internal"),
+                    }
                     self.call("GET", "cluster")
                     world.nodes = [node[first], refusal, refusal]
                     self.assertEqual(self.call("POST", "acquire", {"name": "a"}).error.code, "outcome_unknown")
@@ -103,8 +107,14 @@ class OutcomeTests(WorldTest):
 
     def test_responses_of_a_proxy_are_never_believed(self):
         grant = b'{"name": "a", "claim": "9", "token": "9", "valid_ms_from_request": 99000, "record": null}'
-        for status, body in ((200, grant), (200, b"<html>"), (404, b'{"error": "claim_unknown", "message": ""}'),
-                             (401, b"[]"), (301, b""), (502, b"Bad Gateway")):
+        for status, body in (
+            (200, grant),
+            (200, b"<html>"),
+            (404, b'{"error": "claim_unknown", "message": ""}'),
+            (401, b"[]"),
+            (301, b""),
+            (502, b"Bad Gateway"),
+        ):
             with self.subTest(status=status, body=body):
                 self.setUp()
                 proxy = self.world.proxy(status, body)
@@ -120,8 +130,11 @@ class OutcomeTests(WorldTest):
         for body in (b"", b"[]", b"{}", b'{"name": "b", "claim": "1", "position": 1}', b'{"name": "a", "claim": "1"}'):
             with self.subTest(body):
                 self.setUp()
-                self.assertIsNone(self.acquire_at(
-                    lambda attempt, end: end(Response(200, {"leasehold-api": "1"}, body)), *[self.world.healthy] * 2))
+                self.assertIsNone(
+                    self.acquire_at(
+                        lambda attempt, end: end(Response(200, {"leasehold-api": "1"}, body)), *[self.world.healthy] * 2
+                    )
+                )
                 self.assertEqual(len(self.sent("acquire")), 2)
 
     def test_errors_do_not_repeat_the_advice_for_scripts(self):
@@ -146,6 +159,16 @@ class RetryTests(WorldTest):
         self.world.later(0.5, lambda: self.world.set_all(self.world.healthy))
         self.assertLess(self.call("GET", "cluster").time, 1001.1)
         self.assertEqual([attempt.needs_new_connection for attempt in self.world.attempts], [False, True])
+
+    def test_flood_of_requests_takes_turns_and_delays_neither_a_renewal_nor_a_release(self):
+        kept, released = self.hold("kept", ttl=3), self.hold("released")
+        self.world.set_all(lambda attempt, end: attempt.path == "acquire" or self.world.healthy(attempt, end))
+        tickets = [self.start(f"flood/{number}") for number in range(200)]
+        self.close(released)
+        self.assertEqual(len(self.sent("acquire")), 2 + 64)
+        self.world.run(10)
+        self.assert_held(kept)
+        self.assertEqual([ticket.error.code for ticket in tickets], ["outcome_unknown"] * 64 + ["unreachable"] * 136)
 
     def test_retries_are_paced(self):
         self.world.set_all(self.world.failing(429, "overloaded"))

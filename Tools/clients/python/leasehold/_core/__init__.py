@@ -1,5 +1,5 @@
 """All rules of the client, without I/O, clocks or threads.
 
 A driver calls `Core` from one thread, passes the time with each call, and performs the effects that it takes from it.
-Only `Tenure` is also used by other threads.
+Other threads use only `Tenure`, and the attributes of an `Activity` that say so.
 """

@@ -1,7 +1,7 @@
 """The state of one use of a lease, and the answers of the cluster about it."""
+
 from __future__ import annotations
 
-import base64
 import collections
 import enum
 import math
@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple
 
 from .errors import LeaseholdError, error_from_json
+from .messages import decode_bytes
 from .requests import MAX_SILENCE, Request
 from .tenure import Tenure
 
@@ -25,8 +26,8 @@ class Options(NamedTuple):
     #: Infinite for no limit.
     wait: float
     timeout: float
-    value: str | None = None
-    capacity: int = 1
+    value: bytes | None = None
+    capacity: int | str = 1
     lock_delay: float = 0.0
     #: Whether the caller also waits through errors that can pass, as a standby does.
     is_standby: bool = False
@@ -36,6 +37,8 @@ class Options(NamedTuple):
     once_per: float = 0.0
     #: Whether the work runs regardless of its period.
     is_forced: bool = False
+    #: The ID of a worker, and the number of partitions in its group.
+    worker: tuple[int, int] | None = None
 
 
 class Phase(enum.Enum):
@@ -60,8 +63,12 @@ class Claim:
     options: Options
     #: Identifies the calling thread or task.
     owner: Any = None
-    #: The driver's own object.
+    #: What the report of a loss refers to.
     context: Any = None
+    #: Identifies the thread, if the owner is a task. A blocking wait on that thread stops the task.
+    thread: Any = None
+    #: Until the work begins, a loss completes this ticket, and is not reported.
+    early_loss_ticket: Any = None
 
     phase: Phase = Phase.NEW
     #: The caller that waits for the grant.
@@ -93,6 +100,11 @@ class Claim:
     has_succeeded: bool = False
 
     @property
+    def owner_keys(self) -> list[tuple[Any, str]]:
+        """The callers that must not wait for this claim, each with the name of the lease."""
+        return [(owner, self.options.name) for owner in (self.owner, self.thread) if owner is not None]
+
+    @property
     def silence(self) -> float:
         """After how many seconds without a response the next node is tried. Leaves time for six attempts to renew."""
         return min(MAX_SILENCE, self.options.ttl / 10)
@@ -108,7 +120,7 @@ class Claim:
         return min(0.2, self.options.ttl / 20) if self.options.exits_process else 0.0
 
 
-class Record(NamedTuple):
+class RecordState(NamedTuple):
     """The record of a lease. Both parts are None if there is none."""
 
     content: bytes | None = None
@@ -123,7 +135,7 @@ class Status(NamedTuple):
     #: In seconds, from the start of the attempt.
     valid_for: float = 0.0
     #: None if the response does not include it.
-    record: Record | None = None
+    record: RecordState | None = None
     error: LeaseholdError | None = None
 
 
@@ -139,11 +151,10 @@ def parse_status(answer: dict[str, Any], name: str, claim_id: str | None = None)
     return Status(str(answer["claim"]), int(answer["token"]), int(answer["valid_ms_from_request"]) / 1000, record)
 
 
-def _parse_record(record: dict[str, Any] | None) -> Record:
+def _parse_record(record: dict[str, Any] | None) -> RecordState:
     if record is None:
-        return Record()
-    text = record["content"]
-    return Record(base64.b64decode(record["content_base64"]) if text is None else text.encode(), str(record["version"]))
+        return RecordState()
+    return RecordState(decode_bytes(record, "content"), str(record["version"]))
 
 
 def end_reason(error: LeaseholdError) -> str | None:

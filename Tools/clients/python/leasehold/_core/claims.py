@@ -1,48 +1,57 @@
 """Acquires, waits for, renews and releases leases."""
+
 from __future__ import annotations
 
+import collections
 import math
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
-from .claim import Claim, Phase, Record, Status, end_reason, grace_end, parse_status
+from .claim import Claim, Phase, RecordState, Status, end_reason, grace_end, parse_status
+from .cleanups import Cleanups
 from .errors import HeldError, LeaseholdError, LeaseLostError
-from .messages import Completed, Effect, Lost, Notice, Response, encode_json, format_duration
+from .messages import Completed, Effect, Lost, Notice, encode_json, encode_value, format_duration
 from .records import read_record
+from .renewals import RENEWAL_TIMEOUT, renew_together
 from .requests import MAX_SILENCE, TRANSIENT_CODES, Request, RequestTable, Result
 from .tenure import Tenure
+from .timers import Timers
 
-#: The limits of one renewal. The body of a request has at most 64 KiB.
-_RENEWAL_CLAIMS = 1000
-_RENEWAL_BYTES = 60_000
-#: The longest time in seconds for one renewal with its retries. The next one follows.
-_RENEWAL_TIMEOUT = 10.0
+#: The most waiters that have a held request, and so a connection, of their own. Later ones are renewed together.
+MAX_POLLING_WAITERS = 64
 #: The longest pause in seconds before a waiter queues again.
 _MAX_PAUSE = 2.0
 #: How often a waiter tries again when its credentials stop working.
 _CREDENTIAL_RETRIES = 5
-#: The range of seconds for which a release or cancel is retried. Its claim expires without it.
-_CLEANUP_SECONDS = (10.0, 60.0)
 #: Errors that do not end the wait of a standby, or of a caller that has been in the queue.
 _PASSING_CODES = TRANSIENT_CODES | {"wrong_cluster", "quarantined", "disk_low", "request_expired"}
 
 #: The claims of all clients of a process, by owner and lease name, oldest first.
-ClaimsByOwner = Dict[Tuple[Any, str], List[Claim]]
+ClaimsByOwner = dict[tuple[Any, str], dict[Claim, None]]
 
 
 class ClaimTable:
     """The claims of one client. Each is renewed from its acquire until it is lost or closed."""
 
     def __init__(self, requests: RequestTable, by_owner: ClaimsByOwner, effects: list[Effect]) -> None:
-        #: No claim needs `handle_timers` before this time.
-        self.next_timer = math.inf
-        #: The releases and cancels in flight.
-        self.cleanup_count = 0
+        self.cleanups = Cleanups(requests, effects)
         self._requests = requests
         self._by_owner = by_owner
         self._effects = effects
         self._claims: dict[Claim, None] = {}
+        self._timers: Timers[Claim] = Timers()
+        #: From when each claim can join the renewal of another.
+        self._joinable: Timers[Claim] = Timers()
+        self._polling: set[Claim] = set()
+        #: The waiters beyond `MAX_POLLING_WAITERS`, oldest first.
+        self._overflow: collections.OrderedDict[Claim, None] = collections.OrderedDict()
         #: The claims whose loss must end the process. A lost one stays, because the process has to end.
-        self._exit_claims: dict[Claim, float] = {}
+        self._exit_timers: Timers[Claim] = Timers()
+        self._kill_timers: Timers[Claim] = Timers()
+
+    @property
+    def next_timer(self) -> float:
+        """When `handle_timers` is due."""
+        return self._timers.earliest
 
     @property
     def is_empty(self) -> bool:
@@ -57,9 +66,7 @@ class ClaimTable:
     @property
     def exit_times(self) -> tuple[float, float]:
         """When the process must exit, and when it must be killed if it still runs. Infinite without such a lease."""
-        return (
-            min((end - claim.exit_margin / 2 for claim, end in self._exit_claims.items()), default=math.inf),
-            min(self._exit_claims.values(), default=math.inf))
+        return self._exit_timers.earliest, self._kill_timers.earliest
 
     def acquire(self, claim: Claim, ticket: Any, now: float) -> None:
         """Begins to acquire a lease. The ticket is completed with a `Tenure`."""
@@ -68,8 +75,14 @@ class ClaimTable:
         claim.wait_until = now + options.wait
         claim.give_up_at = now + (options.wait or options.timeout)
         self._claims[claim] = None
-        self._by_owner.setdefault((claim.owner, options.name), []).append(claim)
+        for key in claim.owner_keys:
+            self._by_owner.setdefault(key, {})[claim] = None
         self._send_acquire(claim, now + options.timeout, now)
+
+    def begin_work(self, claim: Claim) -> None:
+        """Reports a loss from now on, for a held claim with an `early_loss_ticket`."""
+        claim.early_loss_ticket = None
+        self._update_exit_time(claim)
 
     def close(self, claim: Claim, ticket: Any, now: float) -> None:
         """Ends a claim in any phase. The ticket is completed when the cluster has answered, or cannot be reached.
@@ -93,24 +106,21 @@ class ClaimTable:
             return
         ending = claim.tenure.lose(reason, now, grace_until)
         if claim.phase is Phase.READING:
-            self._release(claim, now)
+            self.cleanups.release(claim, now)
             self._queue_again(claim, LeaseholdError("unreachable", f"{claim.options.name} ended unused"), now)
         elif claim.phase is Phase.HELD and ending.is_loss:
             claim.phase = Phase.LOST
-            self._effects.append(Lost(claim.context, LeaseLostError(claim.options.name, ending.reason)))
-
-    def end_waits(self, error: BaseException, now: float) -> None:
-        """Fails all acquires that have not been granted."""
-        for claim in list(self._claims):
-            if claim.ticket is not None:
-                self._fail(claim, error, now)
+            self._joinable.discard(claim)
+            error, ticket = LeaseLostError(claim.options.name, ending.reason), claim.early_loss_ticket
+            self._effects.append(Lost(claim.context, error) if ticket is None else Completed(ticket, error=error))
 
     def abandon(self, reason: str, now: float) -> list[Claim]:
         """Closes all claims without a request or an effect, to discard the core. Returns the lost ones."""
         lost = []
         for claim in self._claims:
             if claim.tenure and claim.tenure.lose(reason, now).is_loss and claim.phase in (Phase.HELD, Phase.LOST):
-                lost.append(claim)
+                if claim.early_loss_ticket is None:
+                    lost.append(claim)
             claim.phase, claim.cleanup = Phase.CLOSED, None
         return lost
 
@@ -123,15 +133,13 @@ class ClaimTable:
     # Timers
 
     def handle_timers(self, now: float) -> None:
-        """Notices losses, ends waits, and sends what is due. O(claims) if anything is due."""
-        if now < self.next_timer:
-            return
-        held = []
-        for claim in list(self._claims):
+        """Notices losses, ends waits, and sends what is due."""
+        needs_renewal = False
+        for claim in self._timers.take_due(now):
             if claim.phase in (Phase.HELD, Phase.READING) and claim.tenure:
                 ending = claim.tenure.ending(now)
                 if ending is None:
-                    held.append(claim)
+                    needs_renewal = True
                 elif ending.is_loss:
                     self.lose(claim, ending.reason, now)
                 else:
@@ -139,15 +147,16 @@ class ClaimTable:
                     self._remove(claim, now)
             elif self._can_time_out(claim) and now >= claim.give_up_at:
                 self._fail(claim, self._timeout_error(claim), now)
+            elif claim in self._overflow:
+                needs_renewal = True
             elif claim.phase is Phase.WAITING and now >= claim.due_at:
                 self._send_poll(claim, now)
             elif claim.phase is Phase.ACQUIRING and now >= claim.due_at:
                 seconds = min(claim.options.timeout, max(claim.give_up_at - now, MAX_SILENCE))
                 self._send_acquire(claim, now + seconds, now)
-        if any(now >= claim.due_at for claim in held):
-            # Leases that are due soon join in, so that many leases share few requests.
-            self._renew([claim for claim in held if now >= claim.due_at - claim.options.ttl / 25], now)
-        self.next_timer = min((self._timer_of(claim, now) for claim in self._claims), default=math.inf)
+            self._timers.set(claim, self._timer_of(claim, now))
+        if needs_renewal:
+            self._renew(self._joinable.take_due(now), now)
 
     @staticmethod
     def _can_time_out(claim: Claim) -> bool:
@@ -161,18 +170,27 @@ class ClaimTable:
 
     def _schedule(self, claim: Claim, at: float, now: float) -> None:
         claim.due_at = at
-        self.next_timer = min(self.next_timer, self._timer_of(claim, now))
+        self._timers.set(claim, self._timer_of(claim, now))
+        # Claims that are due soon join in, so that many claims share few requests.
+        can_join = claim.phase in (Phase.HELD, Phase.READING) or claim in self._overflow
+        self._joinable.set(claim, at - claim.options.ttl / 25 if can_join else math.inf)
 
     # Acquiring and waiting
 
     def _send_acquire(self, claim: Claim, deadline: float, now: float) -> None:
         options = claim.options
-        body = {
-            "name": options.name, "ttl": format_duration(options.ttl), "holder": options.holder,
-            "capacity": options.capacity, "block": False,
-            "wait": "forever" if options.wait == math.inf else format_duration(claim.wait_until - now)}
+        body: dict[str, Any] = {
+            "name": options.name,
+            "ttl": format_duration(options.ttl),
+            "holder": options.holder,
+            "capacity": options.capacity,
+            "block": False,
+            "wait": "forever" if options.wait == math.inf else format_duration(claim.wait_until - now),
+        }
         if options.value is not None:
-            body["value"] = options.value
+            body.update(encode_value(options.value))
+        if options.worker is not None:
+            body.update(worker=str(options.worker[0]), partition_count=options.worker[1])
         if options.lock_delay:
             body["lock_delay"] = format_duration(options.lock_delay)
         if options.once_per:
@@ -184,14 +202,23 @@ class ClaimTable:
                 claim.id, claim.was_accepted = result.value.claim_id, True
             elif result.error.code == "outcome_unknown" or (end_reason(result.error) and grace_end(result.error, now)):
                 # The second case is a grant that an administrator is ending. It blocks the lease until it is given up.
-                self.cancel(request, options.name, options.ttl, now, claim)
+                self.cleanups.cancel(request, options.name, options.ttl, now, claim)
             self._handle_status(claim, result.value or Status(error=result.error), result.started_at, now)
 
         claim.due_at = math.inf
-        claim.request = request = self._requests.submit(Request(
-            "POST", "acquire", encode_json(body), deadline, handle_result,
-            lambda response: parse_status(response.json(), options.name),
-            is_change=True, is_cancellable=True, silence=min(claim.silence, options.timeout / 4)))
+        claim.request = request = self._requests.submit(
+            Request(
+                "POST",
+                "acquire",
+                encode_json(body),
+                deadline,
+                handle_result,
+                lambda response: parse_status(response.json(), options.name),
+                is_change=True,
+                is_cancellable=True,
+                silence=min(claim.silence, options.timeout / 4),
+            )
+        )
 
     def _send_poll(self, claim: Claim, now: float) -> None:
         """Keeps a waiting claim alive, and lets the node hold the response until the grant."""
@@ -204,12 +231,23 @@ class ClaimTable:
         def body(wait: float) -> bytes:
             return encode_json({"name": name, "claim": claim_id, "wait": format_duration(wait)})
 
-        claim.due_at = math.inf
+        self._schedule(claim, math.inf, now)
         # A retry is not held, so that a second silent node is noticed quickly. With any wait, a grant has its record.
-        claim.request = self._requests.submit(Request(
-            "POST", "renew", body(claim.hold), now + claim.hold + _RENEWAL_TIMEOUT, handle_result,
-            lambda response: parse_status(response.json(), name, claim_id),
-            cluster=claim.cluster, silence=claim.silence, hold=claim.hold, retry_body=body(0.001)))
+        claim.request = self._requests.submit(
+            Request(
+                "POST",
+                "renew",
+                body(claim.hold),
+                now + claim.hold + RENEWAL_TIMEOUT,
+                handle_result,
+                lambda response: parse_status(response.json(), name, claim_id),
+                cluster=claim.cluster,
+                silence=claim.silence,
+                hold=claim.hold,
+                retry_body=body(0.001),
+                lane=None,
+            )
+        )
 
     def _handle_status(self, claim: Claim, status: Status, started_at: float, now: float) -> None:
         options = claim.options
@@ -219,7 +257,7 @@ class ClaimTable:
         claim.phase, claim.last_error = Phase.WAITING, None
         valid_until = started_at + status.valid_for - claim.exit_margin
         if status.token is None and self._waits_for_itself(claim):
-            message = f"this thread already holds {options.name}, and would wait for itself; pass the lease on instead"
+            message = f"this caller already holds {options.name}, and would wait for itself; pass the lease on instead"
             return self._fail(claim, LeaseholdError("deadlock", message, {"name": options.name}), now)
         if status.token is not None and valid_until - now >= options.ttl / 3:
             tenure = Tenure(options.name, str(claim.id), status.token, valid_until)
@@ -230,16 +268,33 @@ class ClaimTable:
             claim.give_up_at = claim.wait_until + options.timeout
         if not is_new:
             claim.failures = 0
-        # A node may answer before the wait has passed.
-        self._schedule(claim, now if is_new else started_at + claim.hold / 10, now)
+        if is_new and len(self._polling) < MAX_POLLING_WAITERS:
+            self._polling.add(claim)
+        elif is_new:
+            self._overflow[claim] = None
+        if claim in self._overflow:
+            self._schedule(claim, now if status.token is not None else now + claim.hold / 3, now)
+        else:
+            # A node may answer before the wait has passed.
+            self._schedule(claim, now if is_new else started_at + claim.hold / 10, now)
+
+    def _stop_polling(self, claim: Claim, now: float) -> None:
+        self._overflow.pop(claim, None)
+        self._polling.discard(claim)
+        if self._overflow and len(self._polling) < MAX_POLLING_WAITERS:
+            successor, _ = self._overflow.popitem(last=False)
+            self._polling.add(successor)
+            self._schedule(successor, now, now)
 
     def _waits_for_itself(self, claim: Claim) -> bool:
-        claims = self._by_owner[claim.owner, claim.options.name]
         # Capacities do not matter: even a reader can wait for its own read, behind a writer.
         # An earlier claim that still waits counts too: a signal handler has interrupted its caller.
-        return any(
-            other.id is not None and other.cluster == claim.cluster and other.phase is not Phase.LOST
-            for other in claims[:claims.index(claim)])
+        for other in self._by_owner.get((claim.owner, claim.options.name), ()):
+            if other is claim:
+                break
+            if other.id is not None and other.cluster == claim.cluster and other.phase is not Phase.LOST:
+                return True
+        return False
 
     def _handle_wait_error(self, claim: Claim, error: LeaseholdError, now: float) -> None:
         options, reason = claim.options, end_reason(error)
@@ -254,7 +309,7 @@ class ClaimTable:
             # The log time came from a node that has been cut off for long. The cluster has now reported a fresh one.
             self._queue_again(claim, error, now)
         elif reason is not None and options.is_standby:
-            self._release(claim, now)
+            self.cleanups.release(claim, now)
             self._queue_again(claim, error, now)
         elif not self._can_pass(claim, error):
             self._fail(claim, error, now)
@@ -287,17 +342,20 @@ class ClaimTable:
         name = claim.options.name
         error = (claim.request and claim.request.last_error) or claim.last_error
         return error or HeldError(
-            "held", f"{name} was not granted within {claim.options.wait:g} s; try again later, or wait longer",
-            {"name": name, "holder": None, "token": None, "remaining_ms": None})
+            "held",
+            f"{name} was not granted within {claim.options.wait:g} s; try again later, or wait longer",
+            {"name": name, "holder": None, "token": None, "remaining_ms": None},
+        )
 
-    def _handle_grant(self, claim: Claim, tenure: Tenure, record: Record | None, now: float) -> None:
+    def _handle_grant(self, claim: Claim, tenure: Tenure, record: RecordState | None, now: float) -> None:
         claim.phase, claim.tenure = Phase.READING, tenure
+        self._stop_polling(claim, now)
         self._schedule_renewal(claim, tenure, now)
 
         def handle_record(result: Result, now: float) -> None:
             claim.request = None
             if result.error is not None and result.error.code in _PASSING_CODES and now < claim.give_up_at:
-                self._release(claim, now)
+                self.cleanups.release(claim, now)
                 self._queue_again(claim, result.error, now)
             elif result.error is not None:
                 self._fail(claim, result.error, now)
@@ -306,7 +364,7 @@ class ClaimTable:
             else:
                 tenure.record, tenure.record_version = result.value
                 ticket, claim.ticket, claim.phase = claim.ticket, None, Phase.HELD
-                self._update_exit_time(claim, tenure)
+                self._update_exit_time(claim)
                 self._effects.append(Completed(ticket, tenure))
 
         if record is None:
@@ -321,62 +379,40 @@ class ClaimTable:
         # Never renew again at once, whatever validity the node reports.
         self._schedule(claim, max(tenure.valid_until + claim.exit_margin - ttl * 2 / 3, now + ttl / 20), now)
 
-    def _update_exit_time(self, claim: Claim, tenure: Tenure) -> None:
-        if claim.options.exits_process and claim.phase is Phase.HELD:
-            self._exit_claims[claim] = tenure.valid_until + claim.exit_margin
+    def _update_exit_time(self, claim: Claim) -> None:
+        if claim.exit_margin and claim.tenure and claim.phase is Phase.HELD and claim.early_loss_ticket is None:
+            self._exit_timers.set(claim, claim.tenure.valid_until + claim.exit_margin / 2)
+            self._kill_timers.set(claim, claim.tenure.valid_until + claim.exit_margin)
 
     def _renew(self, claims: list[Claim], now: float) -> None:
-        batch: list[Claim] = []
-        size = 0
         for claim in claims:
-            claim.due_at = math.inf
-            if claim.renews_alone:
-                self._send_renewal([claim], now)
-                continue
-            entry_size = len(encode_json({"name": claim.options.name, "claim": claim.id})) + 1
-            if len(batch) == _RENEWAL_CLAIMS or size + entry_size > _RENEWAL_BYTES:
-                self._send_renewal(batch, now)
-                batch, size = [], 0
-            batch.append(claim)
-            size += entry_size
-        if batch:
-            self._send_renewal(batch, now)
+            self._schedule(claim, math.inf, now)
+        # The limit of a waiter's request must not depend on the validity of a holder, nor the reverse.
+        renew_together(self._requests, [claim for claim in claims if claim.tenure], self._handle_held_batch, now)
+        renew_together(self._requests, [claim for claim in claims if not claim.tenure], self._handle_waiting_batch, now)
 
-    def _send_renewal(self, claims: list[Claim], now: float) -> None:
-        tenures = [claim.tenure for claim in claims if claim.tenure]
+    def _handle_held_batch(self, answers: list[tuple[Claim, Status | None]], result: Result, now: float) -> None:
+        answers = [answer for answer in answers if answer[0].phase in (Phase.HELD, Phase.READING)]
+        if result.error is not None and answers:
+            others = f" and {len(answers) - 1} more leases" if len(answers) > 1 else ""
+            self._effects.append(Notice(f"cannot renew {answers[0][0].options.name}{others}: {result.error}"))
+        for claim, status in answers:
+            if claim.tenure:
+                self._handle_renewal(claim, claim.tenure, status or Status(), result.started_at, now)
 
-        def parse(response: Response) -> list[Status]:
-            answers = response.json()["claims"]
-            if len(answers) != len(tenures):
-                raise ValueError("other claims")
-            return [parse_status(answer, tenure.name, tenure.claim_id) for answer, tenure in zip(answers, tenures)]
-
-        def handle_result(result: Result, now: float) -> None:
-            current = [
-                index for index, claim in enumerate(claims)
-                if claim.tenure is tenures[index] and claim.phase in (Phase.HELD, Phase.READING)]
-            if result.error is not None and current:
-                others = f" and {len(current) - 1} more leases" if len(current) > 1 else ""
-                self._effects.append(Notice(f"cannot renew {tenures[current[0]].name}{others}: {result.error}"))
-            for index in current:
-                claim = claims[index]
-                if result.error is None:
-                    self._handle_renewal(claim, tenures[index], result.value[index], result.started_at, now)
-                else:
-                    claim.renews_alone = claim.renews_alone or result.error.code == "denied"
-                    self._schedule(claim, now + claim.silence / 2, now)
-
-        body = {"claims": [{"name": tenure.name, "claim": tenure.claim_id} for tenure in tenures]}
-        deadline = min(now + _RENEWAL_TIMEOUT, max(tenure.valid_until for tenure in tenures))
-        self._requests.submit(Request(
-            "POST", "renew", encode_json(body), deadline, handle_result, parse,
-            cluster=claims[0].cluster, silence=min(claim.silence for claim in claims)))
+    def _handle_waiting_batch(self, answers: list[tuple[Claim, Status | None]], result: Result, now: float) -> None:
+        for claim, status in answers:
+            if claim in self._overflow and status is not None:
+                self._handle_status(claim, status, result.started_at, now)
+            elif claim in self._overflow:
+                claim.last_error = result.error
+                self._schedule(claim, now + claim.hold / 3, now)
 
     def _handle_renewal(self, claim: Claim, tenure: Tenure, status: Status, started_at: float, now: float) -> None:
         reason = status.error and end_reason(status.error)
         if status.token is not None:
             tenure.extend(started_at + status.valid_for - claim.exit_margin, now)
-            self._update_exit_time(claim, tenure)
+            self._update_exit_time(claim)
             self._schedule_renewal(claim, tenure, now)
         elif status.error and reason:
             self.lose(claim, reason, now, grace_end(status.error, started_at))
@@ -395,74 +431,23 @@ class ClaimTable:
     def _remove(self, claim: Claim, now: float) -> None:
         if claim in self._claims:
             del self._claims[claim]
-            key = (claim.owner, claim.options.name)
-            self._by_owner[key].remove(claim)
-            if not self._by_owner[key]:
-                del self._by_owner[key]
-        if claim.phase is not Phase.LOST:
-            self._exit_claims.pop(claim, None)
-        if not self._claims:
-            self.next_timer = math.inf
+            for key in claim.owner_keys:
+                del self._by_owner[key][claim]
+                if not self._by_owner[key]:
+                    del self._by_owner[key]
+        if claim.exit_margin and claim.phase is not Phase.LOST:
+            self._exit_timers.discard(claim)
+            self._kill_timers.discard(claim)
+        self._timers.discard(claim)
+        self._joinable.discard(claim)
         self._withdraw(claim, now)
-        self._release(claim, now)
-        claim.phase, claim.ticket = Phase.CLOSED, None
+        self.cleanups.release(claim, now)
+        claim.phase, claim.ticket, claim.early_loss_ticket = Phase.CLOSED, None, None
 
     def _withdraw(self, claim: Claim, now: float) -> None:
+        self._stop_polling(claim, now)
         request, claim.request = claim.request, None
         if request is not None:
             self._requests.withdraw(request)
             if request.may_take_effect:
-                self.cancel(request, claim.options.name, claim.options.ttl, now, claim)
-
-    def cancel(self, acquire: Request, name: str, ttl: float, now: float, claim: Claim | None = None) -> None:
-        """Ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later."""
-        body = {"name": name, "request": self._requests.request_id(acquire)}
-        self._send_cleanup("cancel", body, acquire.cluster, ttl, claim, acquire, now)
-
-    def _release(self, claim: Claim, now: float) -> None:
-        if claim.id is not None:
-            body: dict[str, Any] = {"name": claim.options.name, "claim": claim.id}
-            if claim.has_succeeded:
-                body["succeeded"] = True
-            self._send_cleanup("release", body, claim.cluster, claim.options.ttl, claim, None, now)
-
-    def _send_cleanup(
-        self, path: str, body: dict[str, Any], cluster: str | None, ttl: float, claim: Claim | None,
-        acquire: Request | None, now: float
-    ) -> None:
-        def handle_result(result: Result, now: float) -> None:
-            self.cleanup_count -= 1
-            if acquire is not None:
-                # With an earlier release of the number, the cluster could forget the acquire before the cancel.
-                self._requests.release_number(acquire)
-            if result.error is not None and end_reason(result.error) is None:
-                self._effects.append(Notice(
-                    f"the claim on {body['name']} may stay until its TTL has passed: {result.error}"))
-            if claim is not None and claim.cleanup is request:
-                if claim.phase is Phase.CLOSED:
-                    claim.revealed_loss = self._revealed_loss(claim, request, result, now)
-                self._effects.extend(Completed(ticket, claim.revealed_loss) for ticket in claim.close_tickets)
-                claim.cleanup, claim.close_tickets = None, []
-
-        shortest, longest = _CLEANUP_SECONDS
-        request = self._requests.submit(Request(
-            "POST", path, encode_json(body), now + min(longest, max(shortest, 2 * ttl)), handle_result,
-            is_change=True, is_repeatable=True, cluster=cluster, silence=min(MAX_SILENCE, ttl / 10)))
-        self.cleanup_count += 1
-        if claim is not None:
-            claim.cleanup = request
-
-    @staticmethod
-    def _revealed_loss(claim: Claim, release: Request, result: Result, now: float) -> str | None:
-        if claim.tenure is None:
-            return None
-        if result.error is not None:
-            reason = end_reason(result.error)
-        else:
-            reason = None if result.value.get("released") else result.value.get("reason")
-        if reason == "released" and release.has_unresolved_attempt:
-            return None
-        # The block has ended in time. That the lease expired during a slow release takes nothing from its work.
-        if reason in ("expired", "claim_unknown") and now >= claim.tenure.valid_until:
-            return None
-        return reason
+                self.cleanups.cancel(request, claim.options.name, claim.options.ttl, now, claim)

@@ -1,4 +1,5 @@
 """Which cluster a client belongs to."""
+
 from __future__ import annotations
 
 import math

@@ -1,20 +1,20 @@
 """The entry points of the core."""
+
 from __future__ import annotations
 
-import json
 import math
 from typing import Any, Callable, Sequence
 
+from . import cleanups
+from .activity import Activity
+from .calls import CallTable
+from .claim import Claim
 from .claims import ClaimsByOwner, ClaimTable
 from .errors import LeaseholdError
-from .messages import Completed, Effect, Notice, Response, encode_json
-from .records import HolderOperations, path_with_name
-from .requests import MAX_SILENCE, Instance, Request, RequestTable, Result
-
-#: Routes with POST that are safe to repeat, and need no request ID.
-_REPEATABLE_ROUTES = ("renew", "check")
-#: The TTL in seconds that the cancel of an acquire from `call` assumes.
-_DEFAULT_TTL = 15.0
+from .messages import Attempt, Changed, Completed, Effect, Notice, Response
+from .records import HolderOperations
+from .requests import Instance, RequestTable
+from .timers import Timers
 
 
 class Core:
@@ -25,104 +25,140 @@ class Core:
     """
 
     def __init__(self, endpoints: Sequence[str], instance: Instance, claims_by_owner: ClaimsByOwner) -> None:
-        self._effects: list[Effect] = []
-        self.requests = RequestTable(endpoints, instance, self._effects)
-        self.claims = ClaimTable(self.requests, claims_by_owner, self._effects)
-        self.holder = HolderOperations(self.requests, self.claims.lose, self._effects)
-        #: The acquires from `call` that are in flight, with their lease names, by ticket.
-        self._acquire_calls: dict[Any, tuple[Request, str]] = {}
+        self.effects: list[Effect] = []
+        self.requests = RequestTable(endpoints, instance, self.effects)
+        self.claims = ClaimTable(self.requests, claims_by_owner, self.effects)
+        self.holder = HolderOperations(self.requests, self.claims.lose, self.effects)
+        self.calls = CallTable(self.requests, self.claims.cleanups, self.effects)
+        #: The functions that activities need called, with the time as their argument.
+        self.timers: Timers[Callable[[float], None]] = Timers()
+        self._activities: dict[Activity, None] = {}
+        #: The tickets that wait for cleanups, and until when.
+        self._cleanup_waits: Timers[Any] = Timers()
+        #: Those of them that wait for all cleanups.
+        self._flushes: list[Any] = []
 
     @property
     def next_timer(self) -> float:
         """When `handle_timers` is due."""
-        return min(self.requests.next_timer, self.claims.next_timer)
+        return min(self.requests.next_timer, self.claims.next_timer, self.timers.earliest, self._cleanup_waits.earliest)
 
     @property
     def is_idle(self) -> bool:
-        """Whether the core has no claim and no request."""
-        return self.claims.is_empty and self.requests.next_timer == math.inf
+        """Whether the core has no activity, no claim and no request."""
+        return not self._activities and self.claims.is_empty and self.next_timer == math.inf
 
     def take_effects(self) -> list[Effect]:
         """Returns what the driver must do, in order."""
-        effects = self._effects[:]
-        self._effects.clear()
+        effects = self.effects[:]
+        self.effects.clear()
         return effects
+
+    def handle_outcome(self, attempt: Attempt, outcome: Response | LeaseholdError, now: float) -> None:
+        """Handles the response to an attempt, a part of it, or its failure."""
+        if attempt.receiver is not None:
+            attempt.receiver(attempt, outcome, now)
+        elif isinstance(outcome, Response):
+            self.requests.handle_response(attempt, outcome, now)
+        else:
+            self.requests.handle_failure(attempt, outcome, now)
 
     def handle_timers(self, now: float) -> None:
         """Does what is due."""
-        self.claims.handle_timers(now)
+        self._continue_activities(now)
+        while True:
+            self.claims.handle_timers(now)
+            self._follow_replacement(now)
+            for function in self.timers.take_due(now):
+                function(now)
+            self.requests.handle_timers(now)
+            self.effects.extend(map(Completed, self._cleanup_waits.take_due(now)))
+            while self._flushes and not self.claims.cleanups.count:
+                self._end_cleanup_wait(self._flushes.pop())
+            if not self._continue_activities(now):
+                return
+
+    def _continue_activities(self, now: float) -> bool:
+        """Calls the tickets that are functions. They run only here, so they never find a table in mid-change."""
+        own = [effect for effect in self.effects if isinstance(effect, Completed) and callable(effect.ticket)]
+        if own:
+            taken = set(map(id, own))
+            self.effects[:] = [effect for effect in self.effects if id(effect) not in taken]
+        for ticket, value, error in own:
+            ticket(value, error, now)
+        return bool(own)
+
+    def _follow_replacement(self, now: float) -> None:
         cluster = self.requests.cluster
         if cluster.is_replaced(now) and not self.claims.holds_lease:
             old = cluster.id
             cluster.move()
             message = f"the cluster {cluster.id} has replaced {old}"
-            self._effects.append(Notice(message))
+            self.effects.append(Notice(message))
             self.claims.leave_cluster(now)
             self.requests.fail_all(LeaseholdError("wrong_cluster", f"{message}; try again"), now)
-        self.requests.handle_timers(now)
 
-    def call(self, method: str, path: str, body: bytes | None, timeout: float, ticket: Any, now: float) -> None:
-        """Sends any request of the JSON API. The ticket is completed with the response."""
-        route = path.partition("?")[0]
-        arguments = json.loads(body) if body and method == "POST" else {}
-        name = arguments.get("name")
-        deadline, silence = now + timeout, min(MAX_SILENCE, timeout / 4)
+    # Activities
 
-        def send(body: bytes | None, cluster: str | None) -> None:
-            def handle_result(result: Result, now: float) -> None:
-                self._acquire_calls.pop(ticket, None)
-                if request.is_cancellable and result.error and result.error.code == "outcome_unknown":
-                    self.claims.cancel(request, str(name), _DEFAULT_TTL, now)
-                if result.error is None and result.value is None:
-                    result = result._replace(error=LeaseholdError("usage", f"the response to {path} is no JSON object"))
-                self._effects.append(Completed(ticket, result.value, result.error))
-
-            request = self.requests.submit(Request(
-                method, path, body, deadline, handle_result, _json_or_none if method == "GET" else Response.json,
-                is_change=method != "GET" and route not in _REPEATABLE_ROUTES,
-                is_cancellable=route == "acquire" and isinstance(name, str), cluster=cluster, silence=silence))
-            if request.is_cancellable:
-                self._acquire_calls[ticket] = request, str(name)
-
-        if route in ("break", "revoke") and isinstance(name, str) and "claim" not in arguments:
-            # Without the claim, a retry could end the next holder.
-            self._find_only_holder(name, deadline, silence, ticket, lambda claim_id: send(
-                encode_json({**arguments, "claim": claim_id}), self.requests.cluster.id))
+    def start(self, activity: Activity, ticket: Any, now: float) -> None:
+        """Begins an activity, or adopts one that another has begun. The ticket is completed when the caller goes on."""
+        if activity.has_ended:
+            self.effects.append(Completed(ticket, error=LeaseholdError("stopped", "the work is no longer needed")))
+        elif activity in self._activities:
+            self.effects.append(Completed(ticket))
         else:
-            send(body, None)
+            activity.core, self._activities[activity] = self, None
+            activity.start(ticket, now)
 
-    def abandon_call(self, ticket: Any, error: BaseException, now: float) -> None:
-        """Fails and cancels an acquire from `call` whose caller no longer waits. Other requests go on."""
-        if ticket in self._acquire_calls:
-            request, name = self._acquire_calls.pop(ticket)
-            self.requests.withdraw(request)
-            if request.may_take_effect:
-                self.claims.cancel(request, name, _DEFAULT_TTL, now)
-            self._effects.append(Completed(ticket, error=error))
+    def end(self, activity: Activity, seconds: float, ticket: Any, now: float) -> None:
+        """Ends an activity. The ticket is completed when its claims are cleaned up, or after that many seconds."""
+        is_running = activity in self._activities
+        activity.has_ended, activity.reference = True, None
+        if is_running:
+            del self._activities[activity]
+            activity.end(now)
+        remaining = len(activity.claims) if is_running else 0
 
-    def end_waits(self, error: BaseException, now: float) -> None:
-        """Fails all acquires that have not been granted."""
-        self.claims.end_waits(error, now)
-        for ticket in list(self._acquire_calls):
-            self.abandon_call(ticket, error, now)
+        def handle_closed(*_: Any) -> None:
+            nonlocal remaining
+            remaining -= 1
+            if remaining == 0:
+                self._end_cleanup_wait(ticket)
 
-    def _find_only_holder(
-        self, name: str, deadline: float, silence: float, ticket: Any, then: Callable[[str], None]
-    ) -> None:
-        def handle_result(result: Result, now: float) -> None:
-            error = result.error
-            if error is None and len(result.value) == 1:
-                return then(result.value[0])
-            if error is None and result.value:
-                error = LeaseholdError("usage", f"several claims hold {name}: choose one with 'claim'")
-            elif error is None:
-                error = LeaseholdError("claim_unknown", f"nobody holds {name}, so there is nothing to end")
-            self._effects.append(Completed(ticket, error=error))
+        if ticket is not None:
+            self._cleanup_waits.set(ticket, now + seconds if remaining else now)
+        for claim in activity.claims[:remaining]:
+            self.claims.close(claim, handle_closed, now)
 
-        self.requests.submit(Request(
-            "GET", path_with_name("leases", name), None, deadline, handle_result,
-            lambda response: [holder["claim"] for holder in response.json()["holders"]], silence=silence))
+    def flush(self, ticket: Any, now: float) -> None:
+        """Completes the ticket when all cleanups have ended or have had their time."""
+        self._cleanup_waits.set(ticket, max(now, self.claims.cleanups.awaited_until))
+        self._flushes = [*(waiting for waiting in self._flushes if waiting in self._cleanup_waits), ticket]
 
+    def close(self, ticket: Any, now: float) -> None:
+        """Ends all calls and waits, and asks all work to stop. Held leases stay until their activities end."""
+        error = LeaseholdError("stopped", "the client was closed")
+        for activity in list(self._activities):
+            activity.interrupt(error, now)
+        self.calls.fail_all(error, now)
+        for waiting, until in self._cleanup_waits:
+            self._cleanup_waits.set(waiting, min(until, now + cleanups.PATIENCE))
+        self.flush(ticket, now)
 
-def _json_or_none(response: Response) -> dict[str, Any] | None:
-    return response.json() if response.fields.get("content-type", "").startswith("application/json") else None
+    def handle_exit(self, ticket: Any, now: float) -> None:
+        """Leaves all queues and services, because the process ends. The ticket is completed as by `flush`."""
+        for activity in list(self._activities):
+            activity.handle_exit(now)
+        self.calls.handle_exit(now)
+        self.flush(ticket, now)
+
+    def abandon(self, error: LeaseholdError, now: float) -> tuple[list[Claim], list[Changed]]:
+        """Ends everything without a request, to discard the core. Returns the lost claims, and whom to wake."""
+        for activity in self._activities:
+            activity.interruption, activity.has_ended = LeaseholdError(error.code, error.message), True
+        return self.claims.abandon(error.code, now), [Changed(activity) for activity in self._activities]
+
+    def _end_cleanup_wait(self, ticket: Any) -> None:
+        if ticket in self._cleanup_waits:
+            self._cleanup_waits.discard(ticket)
+            self.effects.append(Completed(ticket))

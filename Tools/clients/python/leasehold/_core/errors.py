@@ -1,7 +1,36 @@
 """The errors of the client. All can be pickled, so that they pass from a process pool to its caller."""
+
 from __future__ import annotations
 
 from typing import Any
+
+#: Errors in the content of a request. No retry changes them.
+INVALID_CODES = frozenset(
+    {
+        "usage",
+        "malformed",
+        "name_invalid",
+        "name_reserved",
+        "holder_invalid",
+        "value_too_long",
+        "ttl_out_of_range",
+        "capacity_mismatch",
+        "partition_count_mismatch",
+    }
+)
+#: Errors in the identity or the settings of the client. An administrator can repair them while the client runs.
+SETTING_CODES = frozenset(
+    {
+        "denied",
+        "unauthenticated",
+        "certificate_invalid",
+        "untrusted_node",
+        "tls_required",
+        "tls_not_spoken",
+        "host_unknown",
+        "not_supported",
+    }
+)
 
 _LOSS_REASONS = {
     "expired_locally": "no renewal was confirmed before the TTL had passed",

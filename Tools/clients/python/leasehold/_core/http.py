@@ -1,6 +1,8 @@
 """Endpoints, and the bytes of HTTP/1.1."""
+
 from __future__ import annotations
 
+import functools
 import ipaddress
 import re
 import urllib.parse
@@ -64,10 +66,11 @@ class Endpoint:
 class ResponseParser:
     """Reads one response. Raises `ValueError` if the bytes are not HTTP, are too many, or end too early."""
 
-    def __init__(self) -> None:
+    def __init__(self, accepts_stream: bool = False) -> None:
         #: Whether the connection can carry another request after the response.
         self.is_reusable = False
         self._buffer = bytearray()
+        self._accepts_stream = accepts_stream
         self._received = 0
         self._status = 0
         self._fields: dict[str, str] = {}
@@ -75,18 +78,33 @@ class ResponseParser:
         self._chunks = bytearray()
 
     def feed(self, data: bytes) -> Response | None:
-        """Takes the next bytes, or none at the end of the connection. Returns the response when it is complete."""
+        """Takes the next bytes, or none at the end of the connection. Returns the response when it is complete.
+
+        For an event stream, it returns each part of the body.
+        """
         self._buffer += data
         self._received += len(data)
         if self._received > _MAX_RESPONSE_BYTES:
             raise ValueError("too long")
-        body = self._read_body(is_closed=not data) if self._read_head() else None
+        has_head = self._read_head()
+        if has_head and data and self._accepts_stream and self._status == 200:
+            return self._read_part()
+        body = self._read_body(is_closed=not data) if has_head else None
         if body is None:
             if not data:
                 raise ValueError("incomplete")
             return None
         self.is_reusable = self._keeps_alive and bool(data) and not self._buffer
         return Response(self._status, self._fields, body)
+
+    def _read_part(self) -> Response:
+        if "chunked" in self._fields.get("transfer-encoding", "").lower():
+            is_partial = self._read_chunks() is None
+            part, self._chunks = bytes(self._chunks), bytearray()
+        else:
+            is_partial, part = True, self._take(len(self._buffer))
+        self._received = len(self._buffer)
+        return Response(self._status, self._fields, part, is_partial)
 
     def _read_head(self) -> bool:
         # A status below 200 is an interim response.
@@ -103,7 +121,7 @@ class ResponseParser:
             if not match:
                 raise ValueError("not HTTP")
             self._status = int(match[2])
-            self._fields = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
+            self._fields = dict(map(_parse_field, lines))
             self._keeps_alive = match[1] == "1" and "close" not in self._fields.get("connection", "").lower()
         return True
 
@@ -128,13 +146,20 @@ class ResponseParser:
                 return bytes(self._chunks)
             if len(self._buffer) < line_end + size + 4:
                 return None
-            self._chunks += self._take(line_end + size + 4)[line_end + 2:-2]
+            self._chunks += self._take(line_end + size + 4)[line_end + 2 : -2]
         return None
 
     def _take(self, count: int) -> bytes:
         taken = bytes(self._buffer[:count])
         del self._buffer[:count]
         return taken
+
+
+# Most fields are the same in every response.
+@functools.lru_cache(maxsize=64)
+def _parse_field(line: str) -> tuple[str, str]:
+    name, _, value = line.partition(":")
+    return name.lower(), value.strip()
 
 
 def _size(text: str, base: int) -> int:

@@ -1,11 +1,18 @@
 """What passes between the core and its driver."""
+
 from __future__ import annotations
 
+import base64
 import json
+import urllib.parse
 from dataclasses import dataclass
-from typing import Any, NamedTuple, Union
+from typing import Any, Callable, NamedTuple, Union
 
-from .errors import LeaseholdError
+from .errors import LeaseholdError, LeaseLostError
+
+#: What the parser of a response raises if a key is missing or has the wrong type.
+PARSE_ERRORS = (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError)
+_ENCODER = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"))
 
 
 @dataclass(eq=False)
@@ -27,6 +34,10 @@ class Attempt:
     is_sent: bool = False
     #: The core sets this when it gives up. The driver must not begin to send afterwards.
     is_aborted: bool = False
+    #: Receives the parts of an event stream, or the failure. None for the attempt of a request.
+    receiver: Callable[[Attempt, Response | LeaseholdError, float], None] | None = None
+    #: The core sets this while the consumer of a stream is behind. The driver then reads nothing.
+    is_paused: bool = False
 
 
 class Abort(NamedTuple):
@@ -36,7 +47,10 @@ class Abort(NamedTuple):
 
 
 class Completed(NamedTuple):
-    """Effect: wake a caller. The ticket is the driver's own object."""
+    """Effect: wake a caller. The ticket is the driver's own object.
+
+    A part of the core passes a function as its ticket. The core calls it with the value, the error and the time.
+    """
 
     ticket: Any
     value: Any = None
@@ -44,10 +58,16 @@ class Completed(NamedTuple):
 
 
 class Lost(NamedTuple):
-    """Effect: report the loss of a lease, once. The context is the driver's own object from the claim."""
+    """Effect: report the loss of a lease, once. The context is that of the claim."""
 
     context: Any
-    error: LeaseholdError
+    error: LeaseLostError
+
+
+class Changed(NamedTuple):
+    """Effect: wake the listeners of an activity."""
+
+    activity: Any
 
 
 class Notice(NamedTuple):
@@ -56,7 +76,7 @@ class Notice(NamedTuple):
     text: str
 
 
-Effect = Union[Attempt, Abort, Completed, Lost, Notice]
+Effect = Union[Attempt, Abort, Completed, Lost, Changed, Notice]
 
 
 class Response(NamedTuple):
@@ -65,6 +85,8 @@ class Response(NamedTuple):
     status: int
     fields: dict[str, str]
     body: bytes
+    #: Whether this is a part of an event stream that continues.
+    is_partial: bool = False
 
     def json(self) -> dict[str, Any]:
         """Returns the body. Raises `ValueError` unless it is a JSON object."""
@@ -76,7 +98,27 @@ class Response(NamedTuple):
 
 def encode_json(body: Any) -> bytes:
     """Encodes the body of a request."""
-    return json.dumps(body, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+    return _ENCODER.encode(body).encode()
+
+
+def encode_value(value: bytes) -> dict[str, str]:
+    """Returns the key for the value of a lease."""
+    try:
+        return {"value": value.decode()}
+    except UnicodeDecodeError:
+        return {"value_base64": base64.b64encode(value).decode()}
+
+
+def decode_bytes(answer: dict[str, Any], key: str) -> bytes:
+    """Reads a value or a record, which is text or Base64. A missing one is empty."""
+    text = answer.get(key)
+    return base64.b64decode(answer.get(f"{key}_base64") or "") if text is None else str.encode(text)
+
+
+def path_with_query(route: str, **parameters: object) -> str:
+    """Puts parameters into the query, unless they are None. In a path, proxies merge slashes and resolve dots."""
+    given = {key: value for key, value in parameters.items() if value is not None}
+    return f"{route}?{urllib.parse.urlencode(given, quote_via=urllib.parse.quote)}"
 
 
 def format_duration(seconds: float) -> str:

@@ -1,13 +1,13 @@
 """Reads and writes the record of a lease."""
+
 from __future__ import annotations
 
 import functools
-import urllib.parse
 from typing import Any, Callable
 
-from .claim import Claim, Record, end_reason, grace_end
+from .claim import Claim, RecordState, end_reason, grace_end
 from .errors import LeaseholdError, LeaseLostError
-from .messages import Completed, Effect, Response, encode_json
+from .messages import Completed, Effect, Response, encode_json, encode_value, path_with_query
 from .requests import Request, RequestTable, Result
 from .tenure import Tenure
 
@@ -15,29 +15,46 @@ from .tenure import Tenure
 _SAVE_ATTEMPTS = 3
 
 
-def path_with_name(route: str, name: str) -> str:
-    """Puts a name into the query. In a path, proxies merge slashes and resolve dots."""
-    return f"{route}?name={urllib.parse.quote(name, safe='')}"
+def parse_record(response: Response) -> tuple[bytes, int]:
+    """Returns the content and the version of a record."""
+    # Unlike JSON, a record does not show that a broken connection has cut it off.
+    if "content-length" not in response.fields and "chunked" not in response.fields["transfer-encoding"].lower():
+        raise ValueError("no length")
+    # A proxy that compresses responses marks their tags as weak.
+    return response.body, int(response.fields["etag"].removeprefix("W/").strip('"'))
+
+
+def write_fields(version: int | str | None) -> dict[str, str]:
+    """Returns the fields of a write that replaces this version, or creates the record."""
+    condition = {"If-Match": f'"{version}"'} if version else {"If-None-Match": "*"}
+    return {**condition, "Content-Type": "application/octet-stream"}
 
 
 def read_record(
     requests: RequestTable, claim: Claim, now: float, on_result: Callable[[Result, float], None]
 ) -> Request:
-    """Reads the record of a claim's lease. The value of the result is a `Record`."""
-    def parse(response: Response) -> Record:
-        # Unlike JSON, a record does not show that a broken connection has cut it off.
-        if "content-length" not in response.fields and "chunked" not in response.fields["transfer-encoding"].lower():
-            raise ValueError("no length")
-        # A proxy that compresses responses marks their tags as weak.
-        return Record(response.body, str(int(response.fields["etag"].removeprefix("W/").strip('"'))))
+    """Reads the record of a claim's lease. The value of the result is a `RecordState`."""
+
+    def parse(response: Response) -> RecordState:
+        content, version = parse_record(response)
+        return RecordState(content, str(version))
 
     def handle_result(result: Result, now: float) -> None:
         is_missing = result.error is not None and result.error.code == "not_found"
-        on_result(Result(Record(), None, result.started_at) if is_missing else result, now)
+        on_result(Result(RecordState(), None, result.started_at) if is_missing else result, now)
 
-    return requests.submit(Request(
-        "GET", path_with_name("records", claim.options.name), None, now + claim.options.timeout, handle_result, parse,
-        cluster=claim.cluster, silence=claim.silence))
+    return requests.submit(
+        Request(
+            "GET",
+            path_with_query("records", name=claim.options.name),
+            None,
+            now + claim.options.timeout,
+            handle_result,
+            parse,
+            cluster=claim.cluster,
+            silence=claim.silence,
+        )
+    )
 
 
 class HolderOperations:
@@ -50,15 +67,25 @@ class HolderOperations:
         self._lose = lose
         self._effects = effects
 
-    def update(self, claim: Claim, tenure: Tenure, value: str, ticket: Any, now: float) -> None:
+    def update(self, claim: Claim, tenure: Tenure, value: bytes, ticket: Any, now: float) -> None:
         """Changes the value of the lease."""
+
         def handle_result(result: Result, now: float) -> None:
             self._effects.append(Completed(ticket, error=self._error(claim, tenure, result, now)))
 
-        body = encode_json({"name": tenure.name, "claim": tenure.claim_id, "value": value})
-        self._requests.submit(Request(
-            "POST", "update", body, now + claim.options.timeout, handle_result,
-            is_change=True, cluster=claim.cluster, silence=claim.silence))
+        body = encode_json({"name": tenure.name, "claim": tenure.claim_id, **encode_value(value)})
+        self._requests.submit(
+            Request(
+                "POST",
+                "update",
+                body,
+                now + claim.options.timeout,
+                handle_result,
+                is_change=True,
+                cluster=claim.cluster,
+                silence=claim.silence,
+            )
+        )
 
     def save(self, claim: Claim, tenure: Tenure, content: bytes, ticket: Any, now: float) -> None:
         """Writes the record."""
@@ -66,8 +93,13 @@ class HolderOperations:
 
     def reload(self, claim: Claim, tenure: Tenure, ticket: Any, now: float) -> None:
         """Reads the record. The ticket is completed with its content."""
-        self._enqueue(claim, lambda now: self._read(
-            claim, tenure, ticket, lambda now: self._finish(claim, Completed(ticket, tenure.record), now), now), now)
+        self._enqueue(
+            claim,
+            lambda now: self._read(
+                claim, tenure, ticket, lambda now: self._finish(claim, Completed(ticket, tenure.record), now), now
+            ),
+            now,
+        )
 
     @staticmethod
     def _enqueue(claim: Claim, operation: Callable[[float], None], now: float) -> None:
@@ -107,15 +139,23 @@ class HolderOperations:
             self._finish(claim, Completed(ticket, error=self._error(claim, tenure, result, now)), now)
 
         # The version keeps a delayed attempt from overwriting a later write.
-        version = tenure.record_version
-        fields = {"If-Match": f'"{version}"'} if version else {"If-None-Match": "*"}
-        fields.update({"Leasehold-Claim": tenure.claim_id, "Content-Type": "application/octet-stream"})
+        fields = {**write_fields(tenure.record_version), "Leasehold-Claim": tenure.claim_id}
         # A save whose turn comes after the end of the tenure is never sent.
         deadline = now if tenure.ending(now) else now + claim.options.timeout
-        self._requests.submit(Request(
-            "PUT", path_with_name("records", tenure.name), content, deadline, handle_result,
-            lambda response: str(int(response.json()["version"])), fields,
-            is_change=True, cluster=claim.cluster, silence=claim.silence))
+        self._requests.submit(
+            Request(
+                "PUT",
+                path_with_query("records", name=tenure.name),
+                content,
+                deadline,
+                handle_result,
+                lambda response: str(int(response.json()["version"])),
+                fields,
+                is_change=True,
+                cluster=claim.cluster,
+                silence=claim.silence,
+            )
+        )
 
     def _error(self, claim: Claim, tenure: Tenure, result: Result, now: float) -> LeaseholdError | None:
         reason = result.error and end_reason(result.error)

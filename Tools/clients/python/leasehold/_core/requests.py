@@ -1,6 +1,8 @@
 """Requests: their IDs, their attempts at several nodes, and what is known about their outcome."""
+
 from __future__ import annotations
 
+import collections
 import math
 import random
 from dataclasses import dataclass, field
@@ -8,29 +10,48 @@ from typing import Any, Callable, NamedTuple, Sequence
 
 from .cluster import CHANGE_DELAY, ClusterView
 from .errors import LeaseholdError, error_from_json
-from .messages import Abort, Attempt, Effect, Notice, Response
+from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response
+from .timers import Timers
 
 #: The most attempts of one request that are in flight together.
 MAX_ATTEMPTS_IN_FLIGHT = 3
+#: The most requests of one lane that have attempts. This limits the connections.
+LANE_WIDTH = 64
 #: The range of seconds for which a node can be silent before the next attempt starts.
 MIN_SILENCE, MAX_SILENCE = 0.05, 1.0
 
 #: Errors that pass. Another node may succeed, or the same one a moment later.
-TRANSIENT_CODES = frozenset({
-    "unreachable", "not_ready", "overloaded", "too_many_connections", "request_timeout", "outcome_unknown"})
+TRANSIENT_CODES = frozenset(
+    {"unreachable", "not_ready", "overloaded", "too_many_connections", "request_timeout", "outcome_unknown"}
+)
 #: Errors of one endpoint that do not pass, apart from those with a status of 500 or more.
-_ENDPOINT_CODES = frozenset({
-    "host_unknown", "tls_required", "tls_not_spoken", "untrusted_node", "certificate_invalid", "wrong_cluster"})
+_ENDPOINT_CODES = frozenset(
+    {"host_unknown", "tls_required", "tls_not_spoken", "untrusted_node", "certificate_invalid", "wrong_cluster"}
+)
 #: Errors with a status of 500 or more that every node reports.
 _CLUSTER_CODES = frozenset({"disk_low", "quarantined"})
 #: Errors that hold for all attempts of a request: the cluster stores them under its ID, or its content is invalid.
 #: Any other error says nothing about an earlier attempt.
-_CONCLUSIVE_CODES = frozenset({
-    "held", "ended", "claim_unknown", "version_mismatch", "capacity_mismatch", "budget_exceeded", "not_waiting",
-    "usage", "name_invalid", "holder_invalid", "value_too_long", "record_too_long", "version_required",
-    "name_reserved", "transfer_blocked", "already_done"})
-#: What the parser of a response raises if a key is missing or has the wrong type.
-_PARSE_ERRORS = (ValueError, LookupError, TypeError, AttributeError, OverflowError, RecursionError)
+_CONCLUSIVE_CODES = frozenset(
+    {
+        "held",
+        "ended",
+        "claim_unknown",
+        "version_mismatch",
+        "capacity_mismatch",
+        "budget_exceeded",
+        "not_waiting",
+        "usage",
+        "name_invalid",
+        "holder_invalid",
+        "value_too_long",
+        "record_too_long",
+        "version_required",
+        "name_reserved",
+        "transfer_blocked",
+        "already_done",
+    }
+)
 
 
 class Result(NamedTuple):
@@ -68,6 +89,10 @@ class Request:
     hold: float = 0.0
     #: The body of later attempts, if it differs.
     retry_body: bytes | None = None
+    #: The path of later attempts, if it differs.
+    retry_path: str | None = None
+    #: Requests of one lane take turns. Renewals and held requests have none, so that nothing delays them.
+    lane: str | None = "calls"
 
     sequence: int | None = None
     log_time: int = 0
@@ -91,7 +116,8 @@ class Request:
     def may_take_effect(self) -> bool:
         """Whether an attempt may have changed something without the client's knowledge."""
         return self.sequence is not None and (
-            self.has_unresolved_attempt or any(attempt.is_sent for attempt in self.attempts))
+            self.has_unresolved_attempt or any(attempt.is_sent for attempt in self.attempts)
+        )
 
 
 @dataclass(eq=False)
@@ -105,6 +131,13 @@ class Instance:
     unanswered: dict[int, None] = field(default_factory=dict)
 
 
+class _Lane:
+    def __init__(self) -> None:
+        self.active: set[Request] = set()
+        #: Each has a caller or a claim, and a deadline, which limits the queue.
+        self.queue: collections.OrderedDict[Request, None] = collections.OrderedDict()
+
+
 class RequestTable:
     """Sends each request until it is answered or its deadline has passed.
 
@@ -114,32 +147,57 @@ class RequestTable:
     def __init__(self, endpoints: Sequence[str], instance: Instance, effects: list[Effect]) -> None:
         self.cluster = ClusterView(len(endpoints))
         self.random = random.Random(instance.id + instance.last_sequence)
-        self._endpoints = endpoints
+        #: The index of the endpoint that gets the next first attempt.
+        self.preferred_endpoint = 0
+        self.endpoints = endpoints
         self._instance = instance
         self._effects = effects
         self._requests: dict[Request, None] = {}
         self._request_by_attempt: dict[Attempt, Request] = {}
-        self._preferred_endpoint = 0
+        self._timers: Timers[Request] = Timers()
+        self._lanes: dict[str, _Lane] = collections.defaultdict(_Lane)
         self._search: Request | None = None
 
     @property
     def next_timer(self) -> float:
         """When `handle_timers` is due."""
-        return min((min(request.deadline, request.next_attempt_at) for request in self._requests), default=math.inf)
+        return self._timers.earliest
 
     def request_id(self, request: Request) -> str:
         """The ID of a request that has a sequence number."""
         return f"{self._instance.id:016x}-{request.sequence}"
 
     def submit(self, request: Request) -> Request:
-        """Adds a request. The next `handle_timers` starts its first attempt."""
+        """Adds a request. The next `handle_timers` starts its first attempt, unless its lane is full."""
         self._requests[request] = None
+        if request.lane is not None:
+            lane = self._lanes[request.lane]
+            if len(lane.active) < LANE_WIDTH:
+                lane.active.add(request)
+            else:
+                lane.queue[request], request.next_attempt_at = None, math.inf
+        self._schedule(request, request.next_attempt_at)
         return request
+
+    def _schedule(self, request: Request, next_attempt_at: float) -> None:
+        request.next_attempt_at = next_attempt_at
+        self._timers.set(request, min(request.deadline, next_attempt_at))
+
+    def _leave_lane(self, request: Request, lane: _Lane) -> None:
+        lane.queue.pop(request, None)
+        lane.active.discard(request)
+        if lane.queue and len(lane.active) < LANE_WIDTH:
+            successor, _ = lane.queue.popitem(last=False)
+            lane.active.add(successor)
+            self._schedule(successor, -math.inf)
 
     def withdraw(self, request: Request) -> None:
         """Ends a request without a result. Afterwards, `may_take_effect` is final."""
         self._abort_attempts(request)
         self._requests.pop(request, None)
+        self._timers.discard(request)
+        if request.lane is not None:
+            self._leave_lane(request, self._lanes[request.lane])
         if not (request.is_cancellable and request.may_take_effect):
             self.release_number(request)
 
@@ -151,31 +209,39 @@ class RequestTable:
     def fail_all(self, error: LeaseholdError, now: float) -> None:
         """Ends all requests."""
         for request in list(self._requests):
-            if request in self._requests:
-                self._give_up(request, LeaseholdError(error.code, error.message), now)
+            self.fail(request, error, now)
+
+    def fail(self, request: Request, error: LeaseholdError, now: float) -> None:
+        """Ends a request with a copy of the error, or with an unknown outcome."""
+        if request in self._requests:
+            self._give_up(request, LeaseholdError(error.code, error.message), now)
 
     # Attempts
 
     def handle_timers(self, now: float) -> None:
         """Starts the attempts that are due, and ends the requests whose time has passed."""
-        for request in list(self._requests):
-            if request not in self._requests:
-                continue
-            if request.cluster not in (None, self.cluster.id):
-                self._give_up(request, LeaseholdError("wrong_cluster", "the cluster of the lease was replaced"), now)
-            elif now >= request.deadline:
-                self._give_up(request, request.last_error or self._silence_error(request), now)
-            elif now >= request.next_attempt_at:
-                self._start_attempt(request, now)
+        # The end of one request can start the next in its lane.
+        while due := self._timers.take_due(now):
+            for request in due:
+                if request in self._requests:
+                    self._handle_timer(request, now)
+
+    def _handle_timer(self, request: Request, now: float) -> None:
+        if request.cluster not in (None, self.cluster.id):
+            self._give_up(request, LeaseholdError("wrong_cluster", "the cluster of the lease was replaced"), now)
+        elif now >= request.deadline:
+            self._give_up(request, request.last_error or self._silence_error(request), now)
+        else:
+            self._start_attempt(request, now)
 
     def _silence_error(self, request: Request) -> LeaseholdError:
-        index = self._preferred_endpoint if request.last_endpoint is None else request.last_endpoint
-        return LeaseholdError("unreachable", f"{self._endpoints[index]} did not answer in time")
+        index = self.preferred_endpoint if request.last_endpoint is None else request.last_endpoint
+        return LeaseholdError("unreachable", f"{self.endpoints[index]} did not answer in time")
 
     def _start_attempt(self, request: Request, now: float) -> None:
         if request.attempts and request.attempts[-1].endpoint == request.last_endpoint:
             request.last_error = self._silence_error(request)
-            self._avoid(request.attempts[-1].endpoint)
+            self.avoid(request.attempts[-1].endpoint)
         if len(request.attempts) == MAX_ATTEMPTS_IN_FLIGHT:
             # The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
             self._abort(request, request.attempts[1])
@@ -183,9 +249,9 @@ class RequestTable:
             self._assign_number(request)
         is_first = request.last_endpoint is None
         # An endpoint with a silent attempt gets its turn too: only that connection may be dead.
-        endpoint = self._preferred_endpoint
+        endpoint = self.preferred_endpoint
         if request.last_endpoint is not None:
-            endpoint = (request.last_endpoint + 1) % len(self._endpoints)
+            endpoint = (request.last_endpoint + 1) % len(self.endpoints)
         request.last_endpoint = endpoint
         fields = {"Leasehold-Cluster": self.cluster.id} if self.cluster.id else {}
         if request.is_probing:
@@ -199,10 +265,11 @@ class RequestTable:
                 fields["Leasehold-Lowest-Unanswered"] = str(next(iter(self._instance.unanswered)))
                 fields["Leasehold-Log-Time"] = str(request.log_time)
             body = request.body if is_first else request.retry_body or request.body
-            attempt = Attempt(endpoint, request.method, request.path, fields, body, now)
+            path = request.path if is_first else request.retry_path or request.path
+            attempt = Attempt(endpoint, request.method, path, fields, body, now)
         attempt.needs_new_connection = bool(request.attempts)
         request.attempts.append(attempt)
-        request.next_attempt_at = now + max(MIN_SILENCE, request.silence) + (request.hold if is_first else 0.0)
+        self._schedule(request, now + max(MIN_SILENCE, request.silence) + (request.hold if is_first else 0.0))
         self._request_by_attempt[attempt] = request
         self._effects.append(attempt)
 
@@ -213,10 +280,11 @@ class RequestTable:
         request.sequence, request.last_endpoint = self._instance.last_sequence, None
         request.cluster, request.log_time = self.cluster.id, self.cluster.log_time
 
-    def _avoid(self, endpoint: int) -> None:
+    def avoid(self, endpoint: int) -> None:
+        """Sends later requests to another endpoint first."""
         self.cluster.record_failure(endpoint)
-        if self._preferred_endpoint == endpoint:
-            self._preferred_endpoint = (endpoint + 1) % len(self._endpoints)
+        if self.preferred_endpoint == endpoint:
+            self.preferred_endpoint = (endpoint + 1) % len(self.endpoints)
 
     def _abort_attempts(self, request: Request) -> None:
         for attempt in list(request.attempts):
@@ -248,7 +316,7 @@ class RequestTable:
         request = self._request_by_attempt.get(attempt)
         if request is None:
             return
-        endpoint = self._endpoints[attempt.endpoint]
+        endpoint = self.endpoints[attempt.endpoint]
         if response.fields.get("leasehold-api") != "1":
             message = f"a proxy or another program answers at {endpoint} (status {response.status}), not a node"
             return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
@@ -263,10 +331,11 @@ class RequestTable:
             elif request.is_probing:
                 answer = response.json()
                 is_own_cluster = self.cluster.record_response(
-                    attempt.endpoint, answer["cluster"], int(answer["log_time"]), now)
+                    attempt.endpoint, answer["cluster"], int(answer["log_time"]), now
+                )
             else:
                 value = request.parse(response)
-        except _PARSE_ERRORS:
+        except PARSE_ERRORS:
             message = f"the response of {endpoint} (status {response.status}) is damaged, or of an unknown version"
             return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
         is_resolved = error is not None and error.code not in ("outcome_unknown", "internal")
@@ -278,42 +347,47 @@ class RequestTable:
         self._end_attempt(request, attempt, is_resolved or error is None)
         if error is not None:
             return self._handle_error(request, attempt, error, response.status, now)
-        self._preferred_endpoint = attempt.endpoint
+        self.preferred_endpoint = attempt.endpoint
         if request.is_probing:
             self._assign_number(request)
-            request.next_attempt_at = now
+            self._schedule(request, now)
         else:
             self._complete(request, Result(value, None, attempt.started_at), now)
 
     def _record_cluster(self, attempt: Attempt, response: Response, now: float) -> bool:
         cluster, log_time = response.fields.get("leasehold-cluster"), response.fields.get("leasehold-log-time")
         return not cluster or self.cluster.record_response(
-            attempt.endpoint, cluster, None if log_time is None else int(log_time), now)
+            attempt.endpoint, cluster, None if log_time is None else int(log_time), now
+        )
 
     def _handle_error(self, request: Request, attempt: Attempt, error: LeaseholdError, status: int, now: float) -> None:
         if error.code in ("unreachable", "outcome_unknown"):
             # The advice of the node is for callers that retry by hand.
-            error = LeaseholdError("unreachable", f"{self._endpoints[attempt.endpoint]} has no answer from a leader")
+            error = LeaseholdError("unreachable", f"{self.endpoints[attempt.endpoint]} has no answer from a leader")
         if error.code in _CONCLUSIVE_CODES:
-            self._preferred_endpoint = attempt.endpoint
+            self.preferred_endpoint = attempt.endpoint
             self._complete(request, Result(None, error, attempt.started_at), now)
-        elif error.code == "request_expired" and not request.is_renumbered and (
-                request.is_repeatable or not request.may_take_effect):
+        elif (
+            error.code == "request_expired"
+            and not request.is_renumbered
+            and (request.is_repeatable or not request.may_take_effect)
+        ):
             self._abort_attempts(request)
             self.release_number(request)
             self._assign_number(request)
-            request.is_renumbered, request.next_attempt_at = True, now
+            request.is_renumbered = True
+            self._schedule(request, now)
         elif error.code in TRANSIENT_CODES | _ENDPOINT_CODES or (status >= 500 and error.code not in _CLUSTER_CODES):
             self._retry(request, attempt, error, now)
         else:
             if error.code == "request_expired":
                 error = LeaseholdError(error.code, "the cluster no longer remembers requests of that age")
             if error.code != "not_found":
-                self._avoid(attempt.endpoint)
+                self.avoid(attempt.endpoint)
             self._give_up(request, error, now)
 
     def _retry(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
-        self._avoid(attempt.endpoint)
+        self.avoid(attempt.endpoint)
         if error.code in TRANSIENT_CODES:
             request.unusable_endpoints.discard(attempt.endpoint)
             request.last_error = error
@@ -323,16 +397,16 @@ class RequestTable:
             if request.last_error is None or request.last_error.code not in TRANSIENT_CODES:
                 request.last_error = error
             if request is not self._search:
-                if len(request.unusable_endpoints) == len(self._endpoints):
+                if len(request.unusable_endpoints) == len(self.endpoints):
                     return self._give_up(request, error, now)
                 if is_news:
-                    self._effects.append(Notice(f"{self._endpoints[attempt.endpoint]} cannot be used: {error}"))
+                    self._effects.append(Notice(f"{self.endpoints[attempt.endpoint]} cannot be used: {error}"))
         request.failures += 1
         # The first round tries all endpoints at once. Later rounds give a new leader time.
-        rounds = request.failures // len(self._endpoints)
+        rounds = request.failures // len(self.endpoints)
         pause = self.random.uniform(0.5, 1.0) * min(request.silence, 0.05 * rounds)
         if attempt.endpoint == request.last_endpoint:
-            request.next_attempt_at = min(request.next_attempt_at, now + pause)
+            self._schedule(request, min(request.next_attempt_at, now + pause))
 
     def _give_up(self, request: Request, error: LeaseholdError, now: float) -> None:
         self.withdraw(request)
@@ -351,4 +425,6 @@ class RequestTable:
     def _start_search(self, now: float) -> None:
         """Asks all endpoints for their cluster until one reports the client's own, even if no caller needs them."""
         if self._search not in self._requests:
-            self._search = self.submit(Request("GET", "cluster", None, now + 2 * CHANGE_DELAY, lambda *_: None))
+            self._search = self.submit(
+                Request("GET", "cluster", None, now + 2 * CHANGE_DELAY, lambda *_: None, lane=None)
+            )

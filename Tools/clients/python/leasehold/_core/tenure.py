@@ -1,4 +1,5 @@
 """Whether a lease is held."""
+
 from __future__ import annotations
 
 from typing import NamedTuple

@@ -1,0 +1,279 @@
+"""What `Client` and `AsyncClient` share: their settings, and the calls that do not wait."""
+
+from __future__ import annotations
+
+import logging
+import math
+import os
+import socket
+from typing import Any, Callable, Optional, Sequence
+
+from ._arguments import check_bytes, check_callback, check_integer, check_seconds, check_text, check_value
+from ._blocks import LeaseBlock, LeasesBlock, RegistrationBlock
+from ._core import calls
+from ._core.claim import Options
+from ._core.core import Core
+from ._core.errors import LeaseholdError, LeaseLostError
+from ._core.group import Group
+from ._core.hold import Hold
+from ._core.http import quote_path
+from ._core.membership import Membership
+from ._core.messages import encode_json
+from ._core.subscription import Subscription
+from ._exit import exit_process
+from ._partitions import GroupRun
+from ._runtime import Runtime, current_runtime
+from ._session import Session, random_id
+from ._settings import find_credentials, find_endpoints
+from ._watch import Watch
+
+LossHandler = Optional[Callable[[LeaseLostError], object]]
+
+#: The capacity of a reader.
+_SHARED = 2**32 - 2
+_MAX_NAMES = 100
+_MAX_PARTITIONS = 4096
+
+
+class BaseClient:
+    """Threads, tasks, signal handlers and forked processes can all use the same client."""
+
+    _allows_blocking: bool
+
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None = None,
+        *,
+        tls: str | os.PathLike[str] | None = None,
+        bearer_token_file: str | os.PathLike[str] | None = None,
+        holder: str | None = None,
+        timeout: float = 10.0,
+    ) -> None:
+        """Creates a client. It connects at the first request.
+
+        endpoints: HTTP addresses such as `https://10.0.0.1:7601` or `https://example.com/locks`, as a list or
+            separated by commas. The default is `LEASE_HTTP_ENDPOINTS`, then `LEASE_ENDPOINTS`, then `leasehold dev`.
+        tls: A folder with `ca.crt`, and `tls.crt` and `tls.key` if this client has a certificate. The default is
+            `LEASE_TLS`.
+        bearer_token_file: A file with the secret from `leasehold token create`. The default is
+            `LEASE_BEARER_TOKEN_FILE`.
+        holder: The label that others see as the holder. The default is the name of the machine and the process ID.
+        timeout: Seconds for each request with all its retries, without the time in the queue.
+        """
+        self._credentials = find_credentials(tls, bearer_token_file, os.environ)
+        self._endpoints = find_endpoints(endpoints, self._credentials.tls_folder is not None, os.environ)
+        #: Seconds for each request with all its retries.
+        self.timeout = check_seconds(timeout, "timeout")
+        self._holder = holder and check_text(holder, "holder")
+        self._sessions: dict[Runtime, Session] = {}
+
+    def __getstate__(self) -> dict[str, Any]:
+        return {**self.__dict__, "_sessions": {}}
+
+    @property
+    def holder(self) -> str:
+        """The label that others see as the holder."""
+        return self._holder or f"{socket.gethostname()}:{os.getpid()}"
+
+    @holder.setter
+    def holder(self, label: str) -> None:
+        self._holder = check_text(label, "holder")
+
+    def lease(
+        self,
+        name: str,
+        *,
+        ttl: float = 15.0,
+        wait: float | None = 0.0,
+        value: str | bytes | None = None,
+        capacity: int = 1,
+        shared: bool = False,
+        lock_delay: float = 0.0,
+        on_lost: LossHandler = None,
+    ) -> LeaseBlock:
+        """Holds a lease during a `with` or `async with` block, or during each call of a decorated function.
+
+        ttl: How long others wait if this process dies, in seconds.
+        wait: How long to wait in the queue, in seconds. None waits as long as it takes.
+        value: Data that others can read, such as an address. At most 4 KiB.
+        capacity: How many holders this one allows at once, including itself: the size of a semaphore.
+        shared: Holds the lease as a reader: beside other readers, but never beside a holder with capacity 1.
+        lock_delay: How long the lease stays unavailable after a loss, in seconds.
+        on_lost: Called on another thread when the lease is lost, for example `exit_process`.
+
+        Raises `HeldError` if another client holds the lease, and `LeaseLostError` at the end of the block if the lease
+        was lost before. In `async with`, a loss also cancels the task. Raises an error with the code `deadlock` if the
+        thread or task would wait for a lease that it holds.
+        """
+        options = _options(name, ttl, wait, value, on_lost, _capacity(capacity, shared), lock_delay)
+        return LeaseBlock(self._hold([name], options, on_lost), self._allows_blocking)
+
+    def leases(
+        self,
+        names: Sequence[str],
+        *,
+        ttl: float = 15.0,
+        wait: float | None = 0.0,
+        value: str | bytes | None = None,
+        capacity: int = 1,
+        shared: bool = False,
+        lock_delay: float = 0.0,
+        on_lost: LossHandler = None,
+    ) -> LeasesBlock:
+        """Holds up to 100 leases during a block, which gets them as a tuple in the order of `names`.
+
+        They are acquired in the byte order of their names, so that such calls cannot deadlock each other. `wait`
+        covers all of them, and the loss of one ends the work. Otherwise it is like `lease`.
+        """
+        if isinstance(names, (str, bytes)):
+            raise TypeError("names must be a list of names, not one name")
+        listed = [check_text(name, "name") for name in names]
+        if not listed:
+            raise ValueError("names must not be empty")
+        if len(set(listed)) > _MAX_NAMES:
+            raise LeaseholdError("too_many_names", f"one call holds at most {_MAX_NAMES} leases")
+        options = _options(listed[0], ttl, wait, value, on_lost, _capacity(capacity, shared), lock_delay)
+        return LeasesBlock(self._hold(listed, options, on_lost), self._allows_blocking, listed)
+
+    def register(
+        self, service: str, value: str | bytes = b"", *, ttl: float = 15.0, replacement_timeout: float = 600.0
+    ) -> RegistrationBlock:
+        """Registers a member of a service during a `with` or `async with` block. Others find it with `members`.
+
+        The block starts at once. The client registers in the background, and again after each loss. If the cluster
+        refuses the first registration for good, the work is asked to end, and the block raises the refusal.
+
+        value: Data that others can read, such as an address. At most 4 KiB.
+        ttl: How long a member that has died can still be found, in seconds.
+        replacement_timeout: For how many seconds a disruption budget counts a lost member as unavailable.
+        """
+        delay = check_seconds(replacement_timeout, "replacement_timeout", may_be_zero=True)
+        options = _options(service, ttl, 0.0, value, None, "unlimited", delay)
+        return RegistrationBlock(lambda: (self._session(), Membership(self._complete(options))), self._allows_blocking)
+
+    def watch(self, prefix: str = "", *, name: str | None = None, after: str | None = None) -> Watch:
+        """Follows the events of the leases with a prefix, or of one `name`, with `for` or `async for`.
+
+        after: The `position` of a `Change` or a `LeaseStatus`. The default is the present.
+
+        The start takes at most the timeout. Afterwards, the watch continues through every outage. It raises only if
+        the cluster refuses the client.
+        """
+        if check_text(prefix, "prefix") and name is not None:
+            raise ValueError("prefix cannot be combined with a name")
+        start = prefix if name is None else None
+        name = None if name is None else check_text(name, "name")
+        position = None if after is None else check_text(after, "after")
+        return Watch(
+            lambda: (self._session(), Subscription(start, name, position, self._timeout())), self._allows_blocking
+        )
+
+    # The parts of the calls that wait
+
+    def _session(self) -> Session:
+        runtime = current_runtime()
+        return self._sessions.get(runtime) or self._sessions.setdefault(
+            runtime, Session(runtime, self._endpoints, self._credentials)
+        )
+
+    def _timeout(self, seconds: float | None = None) -> float:
+        return check_seconds(seconds or self.timeout, "timeout")
+
+    def _complete(self, options: Options) -> Options:
+        return options._replace(holder=self.holder, timeout=self._timeout())
+
+    def _hold(self, names: list[str], options: Options, on_lost: LossHandler) -> Callable[[], tuple[Session, Hold]]:
+        def prepare() -> tuple[Session, Hold]:
+            hold = Hold(names, self._complete(options))
+            hold.on_lost = on_lost
+            return self._session(), hold
+
+        return prepare
+
+    def _lead_block(self, name: str, ttl: float, value: str | bytes | None, on_lost: LossHandler) -> LeaseBlock:
+        options = _options(name, ttl, None, value, on_lost)._replace(is_standby=True)
+        return LeaseBlock(self._hold([name], options, on_lost), self._allows_blocking)
+
+    def _campaigns_again(self, name: str, block: LeaseBlock, error: Exception) -> bool:
+        """Returns whether `lead` goes on after an error, or ends because the client was closed. Raises other errors."""
+        is_closed = self._session().is_closed
+        if is_closed and isinstance(error, LeaseholdError) and error.code == "stopped":
+            return False
+        # Only the parent process waits for the lease again.
+        if block.loss is None or block.loss.reason == "forked":
+            raise error
+        if not isinstance(error, LeaseLostError):
+            current_runtime().log.add(logging.WARNING, f"the leader of {name} failed after the loss: {error!r}")
+        return not is_closed
+
+    def _job_block(
+        self, name: str, period: float, force: bool, ttl: float, wait: float | None, on_lost: LossHandler
+    ) -> LeaseBlock:
+        period = check_seconds(period, "period")
+        options = _options(name, ttl, period if wait is None else wait, None, on_lost)
+        options = options._replace(once_per=period, is_forced=bool(force))
+        return LeaseBlock(self._hold([name], options, on_lost), self._allows_blocking)
+
+    def _group_run(self, name: str, count: int, ttl: float, on_lost: LossHandler) -> GroupRun:
+        options = _options(name, ttl, None, None, on_lost)._replace(is_standby=True)
+        group = Group(self._complete(options), check_integer(count, "count", _MAX_PARTITIONS), random_id())
+        group.on_lost = on_lost
+        return GroupRun(lambda: (self._session(), group), self._allows_blocking)
+
+    def _begin_close(self) -> tuple[Session, Callable[[Core, Any, float], None]]:
+        session = self._session()
+        session.is_closed = True
+        return session, Core.close
+
+
+def put_record_call(name: str, content: str | bytes, version: int | None, ttl: float | None) -> calls.Call[int]:
+    """Checks the arguments of `put_record`."""
+    return calls.put_record(
+        check_text(name, "name"),
+        check_bytes(content, "content"),
+        None if version is None else check_integer(version, "version"),
+        None if ttl is None else check_seconds(ttl, "ttl", may_be_zero=True),
+    )
+
+
+def any_call(method: str, path: str, body: dict[str, Any] | None) -> calls.Call[dict[str, Any]]:
+    """Checks the arguments of `call`."""
+    method = check_text(method, "method").upper()
+    if method not in ("GET", "POST", "PUT", "DELETE"):
+        raise ValueError(f"method must be GET, POST, PUT or DELETE, not {method!r}")
+    if body is not None and not isinstance(body, dict):
+        raise TypeError(f"body must be a dict, not {type(body).__name__}")
+    return calls.any_request(method, quote_path(check_text(path, "path")), None if body is None else encode_json(body))
+
+
+def _capacity(capacity: int, shared: bool) -> int:
+    if not isinstance(shared, bool):
+        raise TypeError(f"shared must be bool, not {type(shared).__name__}")
+    if shared and capacity != 1:
+        raise ValueError("shared cannot be combined with a capacity")
+    return _SHARED if shared else check_integer(capacity, "capacity", _SHARED)
+
+
+def _options(
+    name: str,
+    ttl: float,
+    wait: float | None,
+    value: str | bytes | None,
+    on_lost: LossHandler,
+    capacity: int | str = 1,
+    lock_delay: float = 0.0,
+) -> Options:
+    """Checks the arguments of an acquire. The holder and the timeout are added at each use."""
+    if on_lost is not None:
+        check_callback(on_lost, "on_lost", "the error")
+    return Options(
+        name=check_text(name, "name"),
+        holder="",
+        ttl=check_seconds(ttl, "ttl"),
+        timeout=0.0,
+        wait=math.inf if wait is None or wait == math.inf else check_seconds(wait, "wait", may_be_zero=True),
+        value=None if value is None else check_value(value),
+        capacity=capacity,
+        lock_delay=check_seconds(lock_delay, "lock_delay", may_be_zero=True),
+        exits_process=on_lost is exit_process,
+    )

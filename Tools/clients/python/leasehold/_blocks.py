@@ -1,0 +1,223 @@
+"""The context managers for leases and registrations. Each works with `with` and with `async with`."""
+
+from __future__ import annotations
+
+import asyncio
+import functools
+from typing import Any, Callable, Generic, Sequence, TypeVar, cast
+
+from . import _system
+from ._arguments import check_plain_function, is_coroutine_function, refuse_unfinished_result
+from ._core import cleanups
+from ._core.activity import Activity
+from ._core.errors import LeaseholdError, LeaseLostError
+from ._core.group import PartitionHold
+from ._core.hold import Hold
+from ._core.membership import Membership
+from ._lease import FORKED, AsyncLease, AsyncPartition, AsyncRegistration, Lease, Partition, Registration
+from ._runtime import wake_listeners
+from ._scope import Scope, Subject, TaskCanceller, current_task
+from ._session import Command, Session
+
+Function = TypeVar("Function", bound=Callable[..., Any])
+Held = TypeVar("Held", bound=Hold)
+ForThread = TypeVar("ForThread")
+ForTask = TypeVar("ForTask")
+
+#: For how many seconds the end of a block waits for the release at least.
+_MIN_RELEASE_SECONDS = 0.5
+
+
+class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
+    """Runs work that can be interrupted. A thread watches an event, and a task is cancelled."""
+
+    #: Whether the work has begun.
+    has_begun = False
+    #: The loss of a lease, after the block has ended.
+    loss: LeaseLostError | None = None
+    #: Whether something else than this block has cancelled its task, after the block has ended.
+    was_cancelled = False
+
+    def _for_thread(self) -> ForThread:
+        raise NotImplementedError
+
+    def _for_task(self) -> ForTask:
+        raise NotImplementedError
+
+    def _finish_work(self, is_shutdown: bool) -> float:
+        """Records that the work has ended. Returns how many seconds to wait for the cluster."""
+        return cleanups.PATIENCE
+
+    def _record_loss(self) -> None:
+        """Sets `loss`, after the cleanup."""
+
+    @property
+    def was_interrupted(self) -> bool:
+        """Whether the work was asked to end, apart from a loss."""
+        return self._activity.interruption is not None
+
+    def __enter__(self) -> ForThread:
+        self._start()
+        try:
+            value = self._for_thread()
+            self.has_begun = True
+            return value
+        except BaseException as error:
+            self._session.clean_up(self._leave_command(error))
+            raise
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._session.clean_up(self._finish(error))
+        self._raise_outcome(error, is_own_cancellation=False)
+
+    async def __aenter__(self) -> ForTask:
+        await self._start_async()
+        activity = self._activity
+        self._canceller = TaskCanceller(self._session.runtime, current_task(), functools.partial(_urgency, activity))
+        activity.listeners.add(self._canceller)
+        if _urgency(activity):
+            self._canceller.wake()
+        self.has_begun = True
+        return self._for_task()
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._activity.listeners.discard(self._canceller)
+        has_cancelled, self.was_cancelled = self._canceller.finish()
+        await self._end_async(self._finish(error), error)
+        self._raise_outcome(
+            error, has_cancelled and not self.was_cancelled and isinstance(error, asyncio.CancelledError)
+        )
+
+    def _finish(self, error: BaseException | None) -> Command:
+        is_shutdown = self.was_cancelled or self.was_interrupted or not (error is None or isinstance(error, Exception))
+        return self._end_command(self._finish_work(is_shutdown))
+
+    def _raise_outcome(self, error: BaseException | None, is_own_cancellation: bool) -> None:
+        self._record_loss()
+        failure: LeaseholdError | None = self.loss or self._activity.interruption
+        if failure is None:
+            return
+        if is_own_cancellation:
+            raise failure from error
+        # Work that has followed a request to end has not failed.
+        if failure.code == "stopped":
+            return
+        if error is None:
+            raise failure
+        if not isinstance(error, LeaseLostError) and hasattr(error, "add_note"):
+            error.add_note(str(failure))
+
+
+def _urgency(activity: Activity) -> int:
+    now = _system.now()
+    if isinstance(activity, Hold) and any(tenure.ending(now) for tenure in activity.tenures):
+        return 2
+    return int(activity.interruption is not None)
+
+
+class HoldBlock(Block[Held, ForThread, ForTask]):
+    """Holds leases."""
+
+    def _verify_start(self) -> None:
+        # A signal handler or a busy event loop may have kept the caller from running since the grant.
+        self._record_ending(lambda tenure: tenure.ending(_system.now()))
+        if self.loss is not None:
+            raise self.loss
+        if self._activity.interruption is not None:
+            raise self._activity.interruption
+
+    def _finish_work(self, is_shutdown: bool) -> float:
+        hold, now = self._activity, _system.now()
+        self._record_ending(lambda tenure: tenure.finish(now))
+        wake_listeners(hold)
+        seconds = min(hold.options.timeout, min(tenure.valid_until for tenure in hold.tenures) - now)
+        return max(_MIN_RELEASE_SECONDS, min(seconds, cleanups.PATIENCE) if is_shutdown or self.loss else seconds)
+
+    def _record_ending(self, ending_of: Callable[[Any], Any]) -> None:
+        for tenure in self._activity.tenures:
+            ending = ending_of(tenure) if self._session.runtime.is_current else FORKED
+            if ending is not None and ending.is_loss and self.loss is None:
+                self.loss = LeaseLostError(tenure.name, ending.reason)
+
+    def _record_loss(self) -> None:
+        for claim in self._activity.claims:
+            if claim.revealed_loss is not None and self.loss is None:
+                self.loss = LeaseLostError(claim.options.name, claim.revealed_loss)
+
+
+class LeaseBlock(HoldBlock[Hold, Lease, AsyncLease]):
+    """What `lease` returns: a context manager for one use, or a decorator."""
+
+    __module__ = "leasehold"
+
+    def _for_thread(self) -> Lease:
+        return Lease(self._session, self._activity)
+
+    def _for_task(self) -> AsyncLease:
+        return AsyncLease(self._session, self._activity)
+
+    def __call__(self, function: Function) -> Function:
+        """Holds the lease during each call of a function, or of a coroutine function."""
+        what = f"the function {getattr(function, '__qualname__', function)} under client.lease()"
+        if isinstance(function, type):
+            raise TypeError("client.lease() would protect only the constructor of a class; decorate its methods")
+
+        async def await_with_lease(*arguments: Any, **keywords: Any) -> Any:
+            async with LeaseBlock(self._prepare, self._allows_blocking):
+                return refuse_unfinished_result(await function(*arguments, **keywords), what)
+
+        def call_with_lease(*arguments: Any, **keywords: Any) -> Any:
+            with LeaseBlock(self._prepare, self._allows_blocking):
+                return refuse_unfinished_result(function(*arguments, **keywords), what)
+
+        if is_coroutine_function(function):
+            return cast(Function, functools.wraps(function)(await_with_lease))
+        check_plain_function(function, what)
+        if not self._allows_blocking:
+            raise TypeError(f"{what} must be defined with `async def`; Client takes plain functions")
+        return cast(Function, functools.wraps(function)(call_with_lease))
+
+
+class LeasesBlock(HoldBlock[Hold, tuple[Lease, ...], tuple[AsyncLease, ...]]):
+    """What `leases` returns: a context manager for one use."""
+
+    __module__ = "leasehold"
+
+    def __init__(
+        self, prepare: Callable[[], tuple[Session, Hold]], allows_blocking: bool, names: Sequence[str]
+    ) -> None:
+        super().__init__(prepare, allows_blocking)
+        self._names = names
+
+    def _in_order(self, create: Callable[[Session, Hold, int], ForTask]) -> tuple[ForTask, ...]:
+        hold = self._activity
+        leases = {tenure.name: create(self._session, hold, index) for index, tenure in enumerate(hold.tenures)}
+        return tuple(leases[name] for name in self._names)
+
+    def _for_thread(self) -> tuple[Lease, ...]:
+        return self._in_order(Lease)
+
+    def _for_task(self) -> tuple[AsyncLease, ...]:
+        return self._in_order(AsyncLease)
+
+
+class PartitionBlock(HoldBlock[PartitionHold, Partition, AsyncPartition]):
+    """Adopts a partition that its group has acquired."""
+
+    def _for_thread(self) -> Partition:
+        return Partition(self._session, self._activity)
+
+    def _for_task(self) -> AsyncPartition:
+        return AsyncPartition(self._session, self._activity)
+
+
+class RegistrationBlock(Block[Membership, Registration, AsyncRegistration]):
+    """What `register` returns: a context manager for one use."""
+
+    __module__ = "leasehold"
+
+    def _for_thread(self) -> Registration:
+        return Registration(self._session, self._activity)
+
+    def _for_task(self) -> AsyncRegistration:
+        return AsyncRegistration(self._session, self._activity)

@@ -1,0 +1,38 @@
+"""The cluster and the credentials in the environment."""
+
+import pytest
+
+from leasehold._settings import find_credentials, find_endpoints
+
+
+@pytest.mark.parametrize(
+    "argument, has_tls, variables, expected",
+    [
+        (
+            None,
+            False,
+            {"LEASE_HTTP_ENDPOINTS": ""},
+            "http://127.0.0.1:7601 http://127.0.0.1:7602 http://127.0.0.1:7603",
+        ),
+        (None, True, {"LEASE_ENDPOINTS": "a:7401, 7402,[::1]:1"}, "https://a:7601 https://a:7602 https://[::1]:201"),
+        (
+            None,
+            True,
+            {"LEASE_ENDPOINTS": "a:1", "LEASE_HTTP_ENDPOINTS": "http://b/locks/,c:1"},
+            "http://b/locks https://c:1",
+        ),
+        (["d:1", "http://d:1/"], False, {"LEASE_HTTP_ENDPOINTS": "b:1"}, "http://d:1"),
+    ],
+)
+def test_endpoints(argument, has_tls, variables, expected):
+    assert " ".join(map(str, find_endpoints(argument, has_tls, variables))) == expected
+
+
+@pytest.mark.parametrize("addresses", ["node", "a:65400", "http://a:7401"])
+def test_wrong_addresses_are_refused(addresses):
+    with pytest.raises(ValueError):
+        find_endpoints(None, False, {"LEASE_ENDPOINTS": addresses})
+
+
+def test_argument_takes_precedence_and_an_empty_variable_is_missing():
+    assert find_credentials("/a", None, {"LEASE_TLS": "/b", "LEASE_BEARER_TOKEN_FILE": ""}) == ("/a", None)

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 
 from harness.paths import BUILD, TESTS
 
@@ -108,9 +109,31 @@ def _install_programs(name, packages, what):
     (BUILD / name / "ready").write_text(_description(packages))
 
 
+def _install_node_types():
+    """Copies `@types/node` from Debian's own package of Node.js to `.build/node-types`. It installs nothing else."""
+    folder = BUILD / "node-types"
+    if (folder / "node").exists():
+        return
+    if shutil.which("apt-get"):
+        if os.geteuid() == 0:
+            subprocess.run(["apt-get", "update", "-qq"], check=False)
+        # Packages of Node.js from other sources have no types.
+        versions = subprocess.run(["apt-cache", "madison", "nodejs"], capture_output=True, text=True, check=False).stdout
+        for version in [word for word in versions.split() if "+dfsg" in word]:
+            with tempfile.TemporaryDirectory(dir=BUILD) as work:
+                unpack = f"apt-get download -qq 'nodejs={version}' && dpkg-deb -x nodejs*.deb ."
+                subprocess.run(unpack, shell=True, cwd=work, capture_output=True, check=False)
+                if os.path.isdir(types := f"{work}/usr/share/nodejs/@types/node"):
+                    folder.mkdir(exist_ok=True)
+                    os.rename(types, folder / "node")
+                    return
+    print("Some tests will fail until you run `npm install` in Tools/clients/typescript", file=sys.stderr)
+
+
 if __name__ == "__main__":
     for entry in (REQUIRED | NIGHTLY if "--nightly" in sys.argv else REQUIRED).items():
         install(*entry)
     _install_programs("languages", LANGUAGES, "Go and TypeScript")
+    _install_node_types()
     if "--nightly" in sys.argv:
         _install_programs("kubernetes", KUBERNETES, "Kubernetes and Helm")

@@ -1,0 +1,165 @@
+import http from "node:http";
+import https from "node:https";
+import type { Socket } from "node:net";
+import tls from "node:tls";
+import { CertificateFolder, readBearerToken } from "./credentials.js";
+import { LeaseholdError } from "./errors.js";
+import { messageOf } from "./policy.js";
+import type { Settings } from "./settings.js";
+import { doNothing } from "./signals.js";
+import type { Response } from "./wire.js";
+
+const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
+const MAX_IDLE_CONNECTIONS = 128;
+
+export interface Message {
+  readonly method: string;
+  /** The part after `/leasehold/v1/`. */
+  readonly path: string;
+  readonly headers: Record<string, string>;
+  readonly body?: string | Uint8Array | undefined;
+  /** Whether a successful response is a stream without an end. */
+  readonly isStream?: boolean;
+}
+
+/** One message on its way to one endpoint. */
+export interface Attempt {
+  /** Whether any byte of the message may have left this process. */
+  readonly isSent: boolean;
+  /** Whether the connection has carried an earlier message. */
+  readonly isReused: boolean;
+  /** Rejects with a `LeaseholdError`, also if the response is not from a node. */
+  readonly response: Promise<Response & { stream?: AsyncIterable<Uint8Array> }>;
+  abort(): void;
+}
+
+/** The address of a node, a gateway or a proxy. Its connections do not keep the process alive. */
+export interface Endpoint {
+  readonly address: string;
+  send(message: Message): Attempt;
+  /** Makes the next message use a new connection. */
+  closeIdleConnections(): void;
+  close(): void;
+}
+
+export class HTTPEndpoint implements Endpoint {
+  readonly address: string;
+  readonly #url: URL;
+  readonly #isSecure: boolean;
+  readonly #bearerTokenFile: string | undefined;
+  readonly #agent: http.Agent;
+
+  constructor(url: URL, settings: Settings) {
+    this.address = url.href.slice(0, -1);
+    this.#url = url;
+    this.#isSecure = url.protocol === "https:";
+    this.#bearerTokenFile = settings.bearerTokenFile;
+    // The agent has no limit, because a renewal must not queue (rule 4). `Requests` limits the other messages.
+    const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
+    this.#agent = this.#isSecure ? secureAgent(options, settings.tls) : new http.Agent(options);
+  }
+
+  send(message: Message): Attempt {
+    let request: http.ClientRequest | undefined;
+    const state = { isSent: false, isReused: false };
+    const response: Attempt["response"] = new Promise((resolve, reject) => {
+      const sent = this.#request(message);
+      request = sent;
+      const fail = (error: unknown) => {
+        reject(this.#describe(error, sent.socket));
+        sent.destroy();
+      };
+      const markSent = () => {
+        state.isSent = true;
+      };
+      state.isSent = state.isReused = sent.reusedSocket;
+      sent.on("socket", (socket) => {
+        socket.unref();
+        if (sent.reusedSocket) return;
+        // The agent can also hand over a connection that another message has just finished with.
+        if (socket.connecting) socket.prependOnceListener(this.#isSecure ? "secureConnect" : "connect", markSent);
+        else markSent();
+      });
+      sent.on("error", fail);
+      sent.on("response", (incoming) => receive(incoming, message).then(resolve, fail));
+      sent.end(message.body);
+    });
+    return Object.assign(state, { response, abort: () => void request?.destroy() });
+  }
+
+  closeIdleConnections(): void {
+    for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
+  }
+
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  #request({ method, path, headers }: Message): http.ClientRequest {
+    const file = this.#bearerTokenFile;
+    return (this.#isSecure ? https : http).request({
+      agent: this.#agent,
+      host: this.#url.hostname.replace(/^\[|\]$/g, ""),
+      port: this.#url.port,
+      method,
+      path: `${this.#url.pathname}leasehold/v1/${path}`,
+      headers: file ? { ...headers, Authorization: `Bearer ${readBearerToken(file)}` } : headers,
+    });
+  }
+
+  #describe(error: unknown, socket: Socket | null): LeaseholdError {
+    if (error instanceof LeaseholdError) return error;
+    // After failed connections to all addresses of a name, the message is empty.
+    const text = messageOf(error).trim() || String((error as NodeJS.ErrnoException).code);
+    const failure = (code: string, problem: string) =>
+      new LeaseholdError(code, `${this.address} ${problem}`, { cause: error });
+    if (socket instanceof tls.TLSSocket && socket.authorizationError) {
+      return failure("untrusted_node", `is not trusted: ${text}; check the endpoints and the TLS folder`);
+    }
+    if (/alert insufficient security|wrong version number|packet length too long/.test(text)) {
+      return failure("tls_not_spoken", "does not use TLS; use http://, or start the node with --tls");
+    }
+    const alert = /alert ((\w+ )?certificate( \w+)?|unknown ca|access denied|decrypt error)/.exec(text);
+    if (alert) return failure("unauthenticated", `refuses the client's certificate: ${alert[1]}`);
+    return failure("unreachable", `cannot be reached: ${text}`);
+  }
+}
+
+/** Returns an agent that reads the certificates for each connection. */
+function secureAgent(options: http.AgentOptions, folder: string | undefined): https.Agent {
+  const certificates = folder === undefined ? undefined : new CertificateFolder(folder);
+  return Object.assign(new https.Agent(options), {
+    createConnection(target: tls.ConnectionOptions, fail: (error: unknown) => void): tls.TLSSocket | undefined {
+      try {
+        return tls.connect({ ...target, secureContext: certificates?.load(), rejectUnauthorized: true }).setNoDelay();
+      } catch (error) {
+        fail(error);
+        return undefined;
+      }
+    },
+  });
+}
+
+function receive(incoming: http.IncomingMessage, message: Message): Attempt["response"] {
+  return new Promise((resolve, reject) => {
+    const { statusCode: status = 0, headers } = incoming;
+    incoming.on("error", message.isStream && status === 200 ? doNothing : reject);
+    if (headers["leasehold-api"] !== "1") {
+      throw new Error(`a proxy or another program answers with status ${status}, not a node`);
+    }
+    if ((headers["content-encoding"] ?? "identity") !== "identity") throw new Error("a proxy compresses the responses");
+    if (message.isStream && status === 200)
+      return resolve({ status, headers, body: new Uint8Array(), stream: incoming });
+    const chunks: Uint8Array[] = [];
+    let size = 0;
+    incoming.on("data", (chunk: Uint8Array) => {
+      size += chunk.length;
+      if (size > MAX_RESPONSE_BYTES) reject(new Error(`the response has more than ${MAX_RESPONSE_BYTES} bytes`));
+      else chunks.push(chunk);
+    });
+    incoming.on("end", () => {
+      const body = Buffer.concat(chunks);
+      resolve({ status, headers, body: new Uint8Array(body.buffer, body.byteOffset, body.length) });
+    });
+  });
+}

@@ -1,0 +1,219 @@
+import type { Cancel, Clock } from "./clock.js";
+import type { ClusterView } from "./cluster.js";
+import type { Attempt, Endpoint, Message } from "./endpoint.js";
+import { LeaseholdError } from "./errors.js";
+import { backoff, classify, codeOf, messageOf } from "./policy.js";
+import { doNothing, onAbort } from "./signals.js";
+import { asBigInt, asString, optional, parseBody, parseError, type Response } from "./wire.js";
+
+const MAX_ATTEMPTS_IN_FLIGHT = 3;
+
+export interface Network {
+  readonly clock: Clock;
+  readonly cluster: ClusterView;
+  readonly endpoints: readonly Endpoint[];
+}
+
+export interface ExchangeOptions<T> {
+  /** Returns the message of an attempt. If it throws, the exchange ends with that error. */
+  message(isFirst: boolean): Message;
+  /** Converts a successful response. If it throws, the attempt counts as failed. */
+  parse(response: Response): T;
+  readonly deadline: number;
+  /** After how long without a response the next attempt starts. */
+  readonly silenceMs: number;
+  /** For how much longer a node may hold the first attempt. */
+  readonly holdMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Whether the process may exit before the end. */
+  readonly isBackground?: boolean | undefined;
+}
+
+export interface Answer<T> {
+  readonly value: T;
+  /** When the answered attempt was started (rule 1). */
+  readonly sentAt: number;
+  /** The index of the endpoint that has answered. */
+  readonly endpoint: number;
+  /** The ID of the cluster that has answered. */
+  readonly cluster: string | undefined;
+}
+
+interface Flight {
+  readonly attempt: Attempt;
+  readonly endpoint: Endpoint;
+  readonly index: number;
+  readonly sentAt: number;
+}
+
+/**
+ * The attempts of one request, until an answer or the deadline.
+ *
+ * A silent node does not end an attempt. The next one starts beside it, and the first answer counts (rule 5).
+ */
+export class Exchange<T> {
+  /** Whether an attempt may have taken effect unnoticed, or may still do so. It is final once `result` has settled. */
+  mayTakeEffect = false;
+  readonly result: Promise<Answer<T>>;
+  readonly #network: Network;
+  readonly #options: ExchangeOptions<T>;
+  readonly #refusals = new Set<number>();
+  #flights: Flight[] = [];
+  #latest: Flight | undefined;
+  #failures = 0;
+  #lastError: LeaseholdError | undefined;
+  #cancelTimer: Cancel = doNothing;
+  #unsubscribe: Cancel = doNothing;
+  #resolve: (answer: Answer<T>) => void = doNothing;
+  #reject: (error: unknown) => void = doNothing;
+
+  constructor(network: Network, options: ExchangeOptions<T>) {
+    this.#network = network;
+    this.#options = options;
+    this.result = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+    const { signal } = options;
+    this.#unsubscribe = onAbort(signal, () => this.#fail(signal?.reason));
+    if (!signal?.aborted) this.#startAttempt();
+  }
+
+  #schedule(at: number): void {
+    const { deadline, isBackground } = this.#options;
+    this.#cancelTimer();
+    this.#cancelTimer = this.#network.clock.at(Math.min(at, deadline), () => this.#startAttempt(), isBackground);
+  }
+
+  #startAttempt(): void {
+    const { clock, cluster, endpoints } = this.#network;
+    const previous = this.#latest;
+    if (previous && this.#flights.includes(previous)) {
+      this.#avoid(previous);
+      this.#lastError = new LeaseholdError("unreachable", `${previous.endpoint.address} did not answer in time`);
+    }
+    const sentAt = clock.now();
+    const index = previous ? (previous.index + 1) % endpoints.length : cluster.preferred;
+    const endpoint = endpoints[index];
+    if (!endpoint || sentAt >= this.#options.deadline) {
+      this.#fail(this.#lastError ?? new LeaseholdError("unreachable", "the timeout ended before the first attempt"));
+      return;
+    }
+    // The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
+    if (this.#flights.length === MAX_ATTEMPTS_IN_FLIGHT) this.#abort(this.#flights.splice(1, 1));
+    try {
+      const flight = { attempt: endpoint.send(this.#options.message(!previous)), endpoint, index, sentAt };
+      this.#latest = flight;
+      this.#flights.push(flight);
+      this.#schedule(sentAt + this.#options.silenceMs + (previous ? 0 : (this.#options.holdMs ?? 0)));
+      flight.attempt.response.then(
+        (response) => this.#land(flight) && this.#handleResponse(flight, response),
+        (error) => this.#land(flight) && this.#handleFailure(flight, error),
+      );
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Returns false if the attempt was aborted before. */
+  #land(flight: Flight): boolean {
+    const position = this.#flights.indexOf(flight);
+    if (position >= 0) this.#flights.splice(position, 1);
+    return position >= 0;
+  }
+
+  #handleFailure(flight: Flight, error: unknown): void {
+    // Even a connection that the server has closed while it was idle may have delivered the message.
+    this.mayTakeEffect ||= flight.attempt.isSent;
+    const known = error instanceof LeaseholdError ? error : new LeaseholdError("unreachable", messageOf(error));
+    this.#retry(flight, known);
+  }
+
+  #handleResponse(flight: Flight, response: Response): void {
+    const { clock, cluster } = this.#network;
+    const { address } = flight.endpoint;
+    let error: LeaseholdError;
+    try {
+      const id = optional(response.headers["leasehold-cluster"], asString);
+      const logTime = optional(response.headers["leasehold-log-time"], asBigInt);
+      const isOwn = !id || cluster.recordResponse(flight.index, id, logTime, clock.now());
+      const refusal = response.status < 300 ? undefined : parseError(parseBody(response));
+      this.mayTakeEffect ||= refusal ? ["outcome_unknown", "internal"].includes(refusal.code) : !isOwn;
+      if (!isOwn) {
+        error = new LeaseholdError("wrong_cluster", `${address} belongs to another cluster than ${cluster.id}`);
+      } else if (refusal) {
+        error = refusal;
+      } else {
+        const value = this.#options.parse(response);
+        this.#finish();
+        cluster.preferred = flight.index;
+        this.#resolve({ value, sentAt: flight.sentAt, endpoint: flight.index, cluster: cluster.id });
+        return;
+      }
+    } catch {
+      this.#handleFailure(flight, `the response of ${address} is damaged, or of an unknown version`);
+      return;
+    }
+    this.#handleError(flight, error, response.status);
+  }
+
+  #handleError(flight: Flight, error: LeaseholdError, status: number): void {
+    const kind = classify(error.code, status);
+    if (kind === "conclusive" || kind === "final") {
+      this.#fail(error);
+      if (kind === "conclusive") this.mayTakeEffect = false;
+      if (error.code === "request_expired") this.#avoid(flight);
+      else this.#network.cluster.preferred = flight.index;
+    } else if (error.code === "unreachable" || error.code === "outcome_unknown") {
+      // The node's advice is for callers that retry by hand.
+      this.#retry(flight, new LeaseholdError("unreachable", `${flight.endpoint.address} has no answer from a leader`));
+    } else {
+      this.#retry(flight, error);
+    }
+  }
+
+  #retry(flight: Flight, error: LeaseholdError): void {
+    const { clock, endpoints } = this.#network;
+    this.#avoid(flight);
+    const isRefusal = classify(error.code) === "endpoint";
+    // An old connection may have presented a certificate that has been replaced since.
+    const isStale = error.code === "unauthenticated" && flight.attempt.isReused;
+    if (isRefusal && !isStale) this.#refusals.add(flight.index);
+    else this.#refusals.delete(flight.index);
+    if (this.#refusals.size === endpoints.length) {
+      this.#fail(error);
+      return;
+    }
+    // An outage of some endpoints explains a timeout better than the refusal of another.
+    if (!isRefusal || codeOf(this.#lastError) !== "unreachable") this.#lastError = error;
+    if (flight !== this.#latest) return;
+    const rounds = ++this.#failures / endpoints.length;
+    if (Number.isInteger(rounds)) this.#schedule(clock.now() + backoff(rounds, 50, this.#options.silenceMs));
+    else this.#startAttempt();
+  }
+
+  #avoid(flight: Flight): void {
+    this.#network.cluster.recordFailure(flight.index);
+    // What has broken one connection has often broken the idle ones too.
+    flight.endpoint.closeIdleConnections();
+  }
+
+  #abort(flights: Flight[]): void {
+    for (const { attempt } of flights) {
+      this.mayTakeEffect ||= attempt.isSent;
+      attempt.abort();
+    }
+  }
+
+  #finish(): void {
+    this.#cancelTimer();
+    this.#unsubscribe();
+    this.#abort(this.#flights);
+    this.#flights = [];
+  }
+
+  #fail(error: unknown): void {
+    this.#finish();
+    this.#reject(error);
+  }
+}

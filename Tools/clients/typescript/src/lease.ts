@@ -1,0 +1,94 @@
+import { Lane } from "./lane.js";
+import { codeOf, endReason, silenceFor } from "./policy.js";
+import { readRecord, writeRecord } from "./records.js";
+import type { Requests } from "./requests.js";
+import type { Tenure } from "./tenure.js";
+import type { CallOptions, Data, Lease, LeaseRecord } from "./types.js";
+import { encodeContent, encodeValue, makeRecord, parseBody } from "./wire.js";
+
+/** How often the only holder of a lease writes its record if the version has changed. */
+const SAVE_ATTEMPTS = 3;
+
+/** What the work can do with its lease. The methods are bound, so that the work can destructure them. */
+export class HeldLease implements Lease {
+  readonly name: string;
+  readonly token: bigint;
+  readonly claimID: bigint;
+  readonly signal: AbortSignal;
+  record: LeaseRecord | undefined;
+  readonly #requests: Requests;
+  readonly #tenure: Tenure;
+  readonly #isExclusive: boolean;
+  /** Requests under the lease take turns, because each save names the version before it (rule 15). */
+  #turns: Lane | undefined;
+
+  constructor(requests: Requests, tenure: Tenure, signal: AbortSignal, isExclusive: boolean) {
+    this.name = tenure.claim.name;
+    this.token = tenure.token;
+    this.claimID = BigInt(tenure.claim.claim);
+    this.signal = signal;
+    this.#requests = requests;
+    this.#tenure = tenure;
+    this.#isExclusive = isExclusive;
+  }
+
+  get remainingMs(): number {
+    return this.#tenure.isHeld() ? Math.max(0, this.#tenure.validUntil - this.#requests.clock.now()) : 0;
+  }
+
+  readonly check = (): void => this.#tenure.check();
+
+  readonly save = async (data: Data, options?: CallOptions): Promise<void> => {
+    const content = encodeContent(data);
+    const { name, claim } = this.#tenure.claim;
+    await this.#inTurn(options, async (request) => {
+      for (let attempt = 1; ; attempt++) {
+        try {
+          const write = { name, claim, content, version: this.record?.version };
+          this.record = makeRecord(name, content, await writeRecord(this.#requests, write, request));
+          return;
+        } catch (error) {
+          if (codeOf(error) !== "version_mismatch" || !this.#isExclusive || attempt === SAVE_ATTEMPTS) throw error;
+          // The only holder conflicts with its own earlier save, whose outcome was unknown.
+          this.record = await readRecord(this.#requests, name, request);
+        }
+      }
+    });
+  };
+
+  readonly reload = (options?: CallOptions): Promise<LeaseRecord | undefined> =>
+    this.#inTurn(options, async (request) => {
+      this.record = await readRecord(this.#requests, this.name, request);
+      return this.record;
+    });
+
+  readonly update = async (value: Data, options?: CallOptions): Promise<void> => {
+    const { name, claim } = this.#tenure.claim;
+    const body = JSON.stringify({ name, claim, value_base64: encodeValue(value) });
+    await this.#inTurn(options, (request) =>
+      this.#requests.send({ ...request, method: "POST", path: "update", body, change: "once", parse: parseBody }),
+    );
+  };
+
+  async #inTurn<T>(options: CallOptions | undefined, send: (request: CallOptions) => Promise<T>): Promise<T> {
+    const { clock, timeoutMs } = this.#requests;
+    const { cluster, ttlMs } = this.#tenure.claim;
+    const [deadline, signal] = [clock.now() + timeoutMs, options?.signal];
+    const request = { deadline, signal, cluster, silenceMs: silenceFor(ttlMs), beforeAttempt: this.check };
+    this.check();
+    this.#turns ??= new Lane(clock, 1);
+    await this.#turns.enter(deadline, signal);
+    try {
+      return await send(request);
+    } catch (error) {
+      const reason = endReason(error);
+      if (reason) {
+        this.#tenure.lose(reason);
+        this.check();
+      }
+      throw error;
+    } finally {
+      this.#turns.leave();
+    }
+  }
+}

@@ -1,0 +1,84 @@
+// Reads leases, services and records. Each read follows `next` to the last page (rule 16).
+
+import type { Requests } from "./requests.js";
+import type { LeaseHolder, LeaseRecord, LeaseStatus } from "./types.js";
+import {
+  asArray,
+  asDigits,
+  asInteger,
+  asObject,
+  asString,
+  type JSONObject,
+  optional,
+  parseBody,
+  parseHolder,
+  parseRecord,
+  withQuery,
+} from "./wire.js";
+
+async function* pages<T>(
+  requests: Requests,
+  route: string,
+  query: Record<string, string>,
+  signal: AbortSignal,
+  parsePage: (body: JSONObject) => T,
+): AsyncGenerator<T> {
+  let after: string | undefined;
+  do {
+    const { value } = await requests.send({
+      method: "GET",
+      path: withQuery(route, { ...query, after }),
+      signal,
+      parse(response) {
+        const body = parseBody(response);
+        const next = optional(body.next, asString);
+        if (next !== undefined && next === after) throw new TypeError("the list does not advance");
+        return { page: parsePage(body), next };
+      },
+    });
+    yield value.page;
+    after = value.next;
+  } while (after !== undefined);
+}
+
+function parseLease(value: unknown): LeaseStatus {
+  const lease = asObject(value);
+  return {
+    name: asString(lease.name),
+    holders: asArray(lease.holders).map(parseHolder),
+    waiterCount: asInteger(lease.waiter_count),
+    position: asDigits(lease.index),
+  };
+}
+
+export async function getLease(requests: Requests, name: string, signal: AbortSignal): Promise<LeaseStatus> {
+  const parts: LeaseStatus[] = [];
+  for await (const page of pages(requests, "leases", { name }, signal, parseLease)) parts.push(page);
+  // The position is that of the first page, so that a watch misses no change of any page.
+  return { ...(parts[0] as LeaseStatus), holders: parts.flatMap((part) => part.holders) };
+}
+
+export async function getMembers(requests: Requests, name: string, signal: AbortSignal): Promise<LeaseHolder[]> {
+  const members: LeaseHolder[] = [];
+  const parse = (body: JSONObject) => asArray(body.members).map(parseHolder);
+  for await (const page of pages(requests, "services", { name }, signal, parse)) members.push(...page);
+  return members;
+}
+
+export async function* listLeases(
+  requests: Requests,
+  prefix: string,
+  signal: AbortSignal,
+): AsyncGenerator<LeaseStatus> {
+  const parse = (body: JSONObject) => asArray(body.leases).map(parseLease);
+  for await (const page of pages(requests, "leases", { prefix }, signal, parse)) yield* page;
+}
+
+export async function* listRecords(
+  requests: Requests,
+  prefix: string,
+  signal: AbortSignal,
+): AsyncGenerator<LeaseRecord> {
+  const parse = (body: JSONObject) => asArray(body.records).map(parseRecord);
+  for await (const page of pages(requests, "records", { prefix, content: "true" }, signal, parse)) yield* page;
+}

@@ -1,0 +1,129 @@
+import type { AcquireOptions } from "./acquire.js";
+import { backoff, codeOf, isInvalid, isRefusal, messageOf } from "./policy.js";
+import { holdOne, runWork } from "./scope.js";
+import type { Session } from "./session.js";
+import { Alarm, ChildController, isAbortOf, pause } from "./signals.js";
+import type { Data, Lease, Registration } from "./types.js";
+import { encodeValue } from "./wire.js";
+
+const MAX_PAUSE_MS = 2000;
+
+/**
+ * Keeps a member registered until the signal aborts. `whileRegistered` must return when its lease's signal aborts.
+ * It rejects if no retry can change the first registration, or with a later error for which `isFatal` holds.
+ */
+export async function stayRegistered(
+  session: Session,
+  name: string,
+  options: Pick<AcquireOptions, "ttlMs" | "value" | "worker">,
+  signal: AbortSignal,
+  whileRegistered: (lease: Lease) => Promise<void>,
+  isFatal: (code: string) => boolean = () => false,
+): Promise<void> {
+  let wasRegistered = false;
+  let failures = 0;
+  while (!signal.aborted) {
+    try {
+      await holdOne(session, name, { ...options, capacity: "unlimited", waitMs: 0 }, signal, (lease) => {
+        [wasRegistered, failures] = [true, 0];
+        return whileRegistered(lease);
+      });
+    } catch (error) {
+      if (signal.aborted) return;
+      const code = codeOf(error);
+      const isHopeless = isInvalid(code) || isRefusal(code) || code === "capacity_mismatch";
+      if (wasRegistered ? isFatal(code) : isHopeless) throw error;
+      if (code !== "lost") session.warn(`cannot register in ${name}: ${messageOf(error)}`);
+      await pause(session.clock, backoff(++failures, 100, MAX_PAUSE_MS), signal);
+    }
+  }
+}
+
+/** The latest value of a member, and its way into the cluster. */
+class MemberValue {
+  readonly #session: Session;
+  readonly #changed: Alarm;
+  /** In Base64. */
+  #latest: string;
+  /** The value that the cluster has. Undefined after an unknown outcome. */
+  #published: string | undefined;
+  #isRegistered = false;
+  /** The callers that wait for the next update to be sent. */
+  #callers: ((isConfirmed: boolean) => void)[] = [];
+
+  constructor(session: Session, value: string) {
+    this.#session = session;
+    this.#changed = new Alarm(session.clock);
+    this.#latest = value;
+  }
+
+  /** Returns the value for an acquire. */
+  takeLatest(): string {
+    this.#published = this.#latest;
+    return this.#latest;
+  }
+
+  async set(value: Data): Promise<boolean> {
+    this.#latest = encodeValue(value);
+    this.#changed.wake();
+    return this.#isRegistered && new Promise((resolve) => this.#callers.push(resolve));
+  }
+
+  /** Publishes each new value until the lease's signal aborts. */
+  async publish(lease: Lease): Promise<void> {
+    const { clock } = this.#session;
+    const { signal } = lease;
+    this.#isRegistered = true;
+    for (let failures = 0; !signal.aborted; ) {
+      const [value, callers] = [this.#latest, this.#callers.splice(0)];
+      try {
+        if (value !== this.#published) await lease.update(Uint8Array.from(Buffer.from(value, "base64")), { signal });
+        [this.#published, failures] = [value, 0];
+      } catch (error) {
+        [this.#published, failures] = [undefined, failures + 1];
+        if (!signal.aborted) this.#session.warn(`cannot update the value in ${lease.name}: ${messageOf(error)}`);
+      }
+      for (const resolve of callers) resolve(failures === 0);
+      if (failures > 0) await pause(clock, backoff(failures, 100, MAX_PAUSE_MS), signal);
+      else if (this.#callers.length === 0) await this.#changed.wait(Infinity, signal);
+    }
+    this.#isRegistered = false;
+    for (const resolve of this.#callers.splice(0)) resolve(false);
+  }
+}
+
+/** Runs the work of a service member at once, and keeps the member registered beside it (rule 17). */
+export async function register<T>(
+  session: Session,
+  name: string,
+  options: AcquireOptions,
+  signal: AbortSignal,
+  work: (registration: Registration) => T,
+): Promise<Awaited<T> | undefined> {
+  if (signal.aborted) return undefined;
+  const value = new MemberValue(session, options.value?.() ?? "");
+  const stopWork = new ChildController(signal);
+  // A member that drains its requests should get no new ones, so a cancellation deregisters at once.
+  const deregister = new ChildController(signal);
+  let refusal: unknown;
+  const member = { ttlMs: options.ttlMs, value: () => value.takeLatest() };
+  const registered = stayRegistered(session, name, member, deregister.signal, (lease) => value.publish(lease)).catch(
+    (error) => {
+      refusal = error;
+      stopWork.abort(error);
+    },
+  );
+  let result: Awaited<T> | undefined;
+  try {
+    result = await runWork(session, [], () => work({ signal: stopWork.signal, update: (data) => value.set(data) }));
+  } catch (error) {
+    if (!isAbortOf(stopWork.signal, error)) throw error;
+  } finally {
+    deregister.abort();
+    await registered;
+    deregister.detach();
+    stopWork.detach();
+  }
+  if (refusal) throw refusal;
+  return result;
+}

@@ -1,0 +1,167 @@
+import { randomBytes } from "node:crypto";
+import type { Clock } from "./clock.js";
+import { CHANGE_DELAY_MS, ClusterView } from "./cluster.js";
+import type { Endpoint, Message } from "./endpoint.js";
+import { LeaseholdError } from "./errors.js";
+import { type Answer, Exchange, type ExchangeOptions, type Network } from "./exchange.js";
+import { Lane } from "./lane.js";
+import { codeOf, messageOf } from "./policy.js";
+import { doNothing } from "./signals.js";
+import { asBigInt, asString, parseBody } from "./wire.js";
+
+/** The most requests of one lane that are in flight together. */
+const LANE_WIDTH = 64;
+
+export interface Request<T> extends Omit<ExchangeOptions<T>, "message" | "deadline" | "silenceMs"> {
+  readonly method: "GET" | "POST" | "PUT" | "DELETE";
+  readonly path: string;
+  readonly headers?: Record<string, string>;
+  readonly body?: string | Uint8Array | undefined;
+  /** What differs in the attempts after the first. Only for requests that change nothing. */
+  readonly retry?: { path?: string; body?: string };
+  /** Default: the client's timeout from now. */
+  readonly deadline?: number;
+  readonly silenceMs?: number;
+  /** `cleanup` does not queue behind other calls. `none` never queues. Default: `calls`. */
+  readonly lane?: "calls" | "cleanup" | "none";
+  /** The only cluster in which the request has a meaning. */
+  readonly cluster?: string | undefined;
+  /** Marks a change, which gets a request ID. A second execution of a `repeatable` one does no harm. */
+  readonly change?: "once" | "repeatable";
+  /** Cancels a change that may have taken effect. Its ID counts as unanswered until the promise resolves (rule 12). */
+  readonly undo?: (requestID: string, cluster: string | undefined) => Promise<unknown>;
+  /** Ends the retries by throwing. */
+  readonly beforeAttempt?: () => void;
+}
+
+/** Returns a random ID from 1 to 2^63 - 1. */
+export function randomID(): bigint {
+  return randomBytes(8).readBigUInt64BE() >> 1n || 1n;
+}
+
+/** Sends requests, so that each change takes effect at most once and an unknown outcome stays unknown (rule 10). */
+export class Requests implements Network {
+  readonly clock: Clock;
+  readonly cluster: ClusterView;
+  readonly endpoints: readonly Endpoint[];
+  readonly timeoutMs: number;
+  /** Whether the client may move to a cluster that has replaced its own. */
+  mayChangeCluster = () => true;
+  readonly #lanes: Record<string, Lane>;
+  readonly #instance = randomID().toString(16).padStart(16, "0");
+  /** In ascending order. */
+  readonly #unanswered = new Set<number>();
+  #lastNumber = 0;
+  #isSearching = false;
+  #isClosed = false;
+
+  constructor(clock: Clock, endpoints: readonly Endpoint[], timeoutMs: number) {
+    this.clock = clock;
+    this.cluster = new ClusterView(endpoints.length);
+    this.endpoints = endpoints;
+    this.timeoutMs = timeoutMs;
+    this.#lanes = { calls: new Lane(clock, LANE_WIDTH), cleanup: new Lane(clock, LANE_WIDTH) };
+  }
+
+  async send<T>(request: Request<T>): Promise<Answer<T>> {
+    const deadline = request.deadline ?? this.clock.now() + this.timeoutMs;
+    const lane = this.#lanes[request.lane ?? "calls"];
+    const turn = lane?.enter(deadline, request.signal, request.isBackground);
+    if (turn) await turn;
+    try {
+      if (this.mayChangeCluster()) this.cluster.adoptReplacement(this.clock.now());
+      return await (request.change ? this.#change(request, deadline) : this.#exchange(request, deadline).result);
+    } finally {
+      lane?.leave();
+      if (this.cluster.isInDoubt) void this.#search();
+    }
+  }
+
+  /** Finds an endpoint of the client's cluster that answers, and reads the log time. */
+  async probe(options: Pick<Request<unknown>, "deadline" | "signal" | "silenceMs" | "isBackground">) {
+    const answer = await this.send({
+      ...options,
+      method: "GET",
+      path: "cluster",
+      lane: "none",
+      parse(response) {
+        const body = parseBody(response);
+        return { id: asString(body.cluster), logTime: asBigInt(body.log_time) };
+      },
+    });
+    this.cluster.recordResponse(answer.endpoint, answer.value.id, answer.value.logTime, this.clock.now());
+    return answer;
+  }
+
+  /** Closes all connections. Requests in the background end at their next attempt. */
+  close(): void {
+    this.#isClosed = true;
+    for (const endpoint of this.endpoints) endpoint.close();
+  }
+
+  async #change<T>(request: Request<T>, deadline: number, isRenumbered = false): Promise<Answer<T>> {
+    const { signal, silenceMs, isBackground, undo } = request;
+    if (!this.cluster.hasFreshLogTime(this.clock.now()))
+      await this.probe({ deadline, signal, silenceMs, isBackground });
+    const number = ++this.#lastNumber;
+    const id = `${this.#instance}-${number}`;
+    const cluster = request.cluster ?? this.cluster.id;
+    const logTime = String(this.cluster.logTime);
+    this.#unanswered.add(number);
+    const exchange = this.#exchange({ ...request, cluster }, deadline, (headers) => {
+      headers["Leasehold-Request"] = id;
+      headers["Leasehold-Lowest-Unanswered"] = String(this.#unanswered.values().next().value);
+      headers["Leasehold-Log-Time"] = logTime;
+    });
+    try {
+      const answer = await exchange.result;
+      this.#unanswered.delete(number);
+      return answer;
+    } catch (error) {
+      const { mayTakeEffect } = exchange;
+      // A grant that an administrator is ending blocks the lease until it is given up.
+      const isEnding = error instanceof LeaseholdError && error.code === "ended" && "remaining_ms" in error.details;
+      if (undo && (mayTakeEffect || isEnding)) void undo(id, cluster).then(() => this.#unanswered.delete(number));
+      else this.#unanswered.delete(number);
+      if (codeOf(error) === "request_expired" && !isRenumbered && (!mayTakeEffect || request.change === "repeatable")) {
+        return this.#change(request, deadline, true);
+      }
+      if (!mayTakeEffect) throw error;
+      const advice = undo ? "the client cancels it" : "check before you repeat it";
+      const subject = `the request '${request.path.split("?")[0]}'`;
+      const message = `${subject} may have taken effect, or may still do so: ${messageOf(error)}; ${advice}`;
+      throw new LeaseholdError("outcome_unknown", message, { cause: error });
+    }
+  }
+
+  #exchange<T>(request: Request<T>, deadline: number, identify?: (headers: Record<string, string>) => void) {
+    const message = (isFirst: boolean): Message => {
+      if (this.#isClosed) throw new LeaseholdError("stopped", "the client was closed");
+      if (request.cluster && request.cluster !== this.cluster.id) {
+        throw new LeaseholdError("wrong_cluster", "the cluster of the lease was replaced");
+      }
+      request.beforeAttempt?.();
+      const headers: Record<string, string> = { ...request.headers };
+      if (request.method === "POST") headers["Content-Type"] = "application/json";
+      if (this.cluster.id) headers["Leasehold-Cluster"] = this.cluster.id;
+      identify?.(headers);
+      const retry = isFirst ? undefined : request.retry;
+      return { method: request.method, path: retry?.path ?? request.path, body: retry?.body ?? request.body, headers };
+    };
+    const { parse, holdMs, signal, isBackground } = request;
+    const silenceMs = Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4));
+    return new Exchange(this, { message, parse, deadline, silenceMs, holdMs, signal, isBackground });
+  }
+
+  /** Asks all endpoints for their cluster for a while, so that a client with few calls can find a replacement too. */
+  async #search(): Promise<void> {
+    if (this.#isSearching) return;
+    this.#isSearching = true;
+    const end = this.clock.now() + 2 * CHANGE_DELAY_MS;
+    while (this.cluster.isInDoubt && !this.#isClosed && this.clock.now() < end) {
+      await new Promise<void>((resolve) => this.clock.at(this.clock.now() + 1000, resolve, true));
+      await this.probe({ deadline: this.clock.now() + CHANGE_DELAY_MS / 2, isBackground: true }).catch(doNothing);
+    }
+    this.#isSearching = false;
+  }
+}

@@ -1,0 +1,103 @@
+import type { Clock } from "./clock.js";
+import type { Endpoint } from "./endpoint.js";
+import { codeOf, endReason, messageOf, silenceFor } from "./policy.js";
+import { Renewer } from "./renewer.js";
+import { Requests } from "./requests.js";
+import { doNothing, waitFor } from "./signals.js";
+import type { Claim } from "./tenure.js";
+import { Waiters } from "./waiters.js";
+import { asString, optional, parseBody } from "./wire.js";
+
+/** How long a shutdown waits for its cleanup. With the other steps, it stays below the second of rule 12. */
+export const CLEANUP_WAIT_MS = 800;
+/** Lets cleanup get past two silent nodes within that time. */
+const CLEANUP_SILENCE_MS = 250;
+const MAX_CLEANUP_MS = 60_000;
+const MAX_QUEUED_WARNINGS = 100;
+
+export interface SessionOptions {
+  readonly timeoutMs: number;
+  readonly holder: string;
+  readonly onWarning?: ((message: string) => void) | undefined;
+}
+
+/** What all calls of a client share: requests, renewals, cleanup and warnings. */
+export class Session {
+  readonly clock: Clock;
+  readonly holder: string;
+  readonly requests: Requests;
+  readonly renewer: Renewer;
+  readonly waiters: Waiters;
+  readonly #onWarning: SessionOptions["onWarning"];
+  readonly #cleanups = new Set<Promise<unknown>>();
+  #queuedWarnings = 0;
+
+  constructor(clock: Clock, endpoints: readonly Endpoint[], options: SessionOptions) {
+    this.clock = clock;
+    this.holder = options.holder;
+    this.requests = new Requests(clock, endpoints, options.timeoutMs);
+    this.renewer = new Renewer(this.requests, (message) => this.warn(message));
+    this.waiters = new Waiters(this.requests);
+    this.requests.mayChangeCluster = () => this.renewer.isEmpty;
+    this.#onWarning = options.onWarning;
+  }
+
+  /** Calls the handler later, so that it delays no safety action (rule 7). */
+  warn(message: string): void {
+    const handler = this.#onWarning;
+    if (!handler || this.#queuedWarnings === MAX_QUEUED_WARNINGS) return;
+    this.#queuedWarnings++;
+    setImmediate(() => {
+      this.#queuedWarnings--;
+      Promise.resolve(message).then(handler).catch(doNothing);
+    });
+  }
+
+  /** Releases a claim in the background. Resolves to the reason if it had ended before, and never rejects. */
+  release(claim: Claim): Promise<string | undefined> {
+    return this.#cleanUp("release", claim, { claim: claim.claim });
+  }
+
+  /** Ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later. */
+  cancel(acquire: Omit<Claim, "claim">, requestID: string): Promise<unknown> {
+    return this.#cleanUp("cancel", acquire, { request: requestID });
+  }
+
+  /** Waits for the remaining cleanup until a time, and closes the connections. */
+  async close(until: number): Promise<void> {
+    await waitFor(this.clock, Promise.all(this.#cleanups), until);
+    this.requests.close();
+  }
+
+  #cleanUp(path: string, { name, cluster, ttlMs }: Omit<Claim, "claim">, keys: object): Promise<string | undefined> {
+    const cleanup = this.requests
+      .send({
+        method: "POST",
+        path,
+        body: JSON.stringify({ name, ...keys }),
+        change: "repeatable",
+        lane: "cleanup",
+        isBackground: true,
+        cluster,
+        deadline: this.clock.now() + Math.max(this.requests.timeoutMs, Math.min(MAX_CLEANUP_MS, 2 * ttlMs)),
+        silenceMs: Math.min(CLEANUP_SILENCE_MS, silenceFor(ttlMs)),
+        parse(response) {
+          const body = parseBody(response);
+          return body.released === false ? optional(body.reason, asString) : undefined;
+        },
+      })
+      .then(
+        (answer) => answer.value,
+        (error) => {
+          const reason = endReason(error);
+          if (!reason && codeOf(error) !== "stopped") {
+            this.warn(`the claim on ${name} may stay until its TTL has passed: ${messageOf(error)}`);
+          }
+          return reason;
+        },
+      )
+      .finally(() => this.#cleanups.delete(cleanup));
+    this.#cleanups.add(cleanup);
+    return cleanup;
+  }
+}

@@ -1,0 +1,84 @@
+// Finds the cluster (rule 19), and checks arguments.
+
+import { LeaseholdError } from "./errors.js";
+import type { ClientOptions } from "./types.js";
+
+const MAX_ENDPOINTS = 32;
+const HTTP_PORT_OFFSET = 200;
+
+export interface Settings {
+  /** Each path ends with a slash. */
+  readonly endpoints: readonly URL[];
+  readonly tls: string | undefined;
+  readonly bearerTokenFile: string | undefined;
+}
+
+export function resolveSettings(options: ClientOptions, environment: Record<string, string | undefined>): Settings {
+  const tls = options.tls || environment.LEASE_TLS || undefined;
+  const bearerTokenFile = options.bearerTokenFile || environment.LEASE_BEARER_TOKEN_FILE || undefined;
+  const given = options.endpoints ?? (environment.LEASE_HTTP_ENDPOINTS || undefined);
+  const addresses =
+    given === undefined ? httpAddresses(environment.LEASE_ENDPOINTS || "127.0.0.1:7401,7402,7403") : split(given);
+  if (addresses.length < 1 || addresses.length > MAX_ENDPOINTS) {
+    throw new RangeError(`a client needs 1 to ${MAX_ENDPOINTS} endpoints, not ${addresses.length}`);
+  }
+  const endpoints = addresses.map((address) => parseEndpoint(address, tls ? "https" : "http"));
+  const exposed = endpoints.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
+  if (bearerTokenFile && exposed) {
+    throw new LeaseholdError("tls_required", `the bearer token would be sent to ${exposed} unencrypted; use https://`);
+  }
+  return { endpoints, tls, bearerTokenFile };
+}
+
+function split(list: string | readonly string[]): string[] {
+  return (typeof list === "string" ? list.split(",") : list).map((address) => address.trim()).filter(Boolean);
+}
+
+/** Converts the client addresses of the nodes to their HTTP addresses. */
+function httpAddresses(list: string): string[] {
+  let host: string | undefined;
+  return split(list).map((address) => {
+    const match = /^(?:(.+):)?(\d+)$/.exec(address);
+    host = match?.[1] ?? host;
+    if (!match || !host) throw new TypeError(`LEASE_ENDPOINTS takes addresses such as host:7401, not '${address}'`);
+    return `${host}:${Number(match[2]) + HTTP_PORT_OFFSET}`;
+  });
+}
+
+function parseEndpoint(address: string, scheme: string): URL {
+  const text = address.includes("://") ? address : `${scheme}://${address}`;
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url?.username || url?.password) throw new TypeError("an endpoint cannot contain a user or a password");
+  if (!url || !/^https?:$/.test(url.protocol) || url.search || url.hash) {
+    throw new TypeError(`an endpoint is a URL such as https://host:7601, not '${address}'`);
+  }
+  if (!url.pathname.endsWith("/")) url.pathname += "/";
+  return url;
+}
+
+function isLoopback(host: string): boolean {
+  return host === "localhost" || host === "[::1]" || /^127(\.\d+){3}$/.test(host);
+}
+
+export function checkNumber(name: string, value: number, min: number, max: number): number {
+  if (typeof value !== "number") throw new TypeError(`${name} must be a number`);
+  if (!(value >= min && value <= max)) throw new RangeError(`${name} must be from ${min} to ${max}, not ${value}`);
+  return value;
+}
+
+export function checkInteger(name: string, value: number, min: number, max: number): number {
+  if (!Number.isInteger(checkNumber(name, value, min, max))) throw new RangeError(`${name} must be a whole number`);
+  return value;
+}
+
+export function checkName(name: string): string {
+  if (typeof name !== "string") throw new TypeError("a lease name must be a string");
+  if (name === "" || Buffer.byteLength(name) > 255 || /[\p{Cc}\p{Cs}]/u.test(name)) {
+    throw new LeaseholdError("name_invalid", "a lease name needs 1 to 255 bytes of UTF-8 without control characters");
+  }
+  return name;
+}
+
+export function checkPrefix(prefix: string): string {
+  return prefix === "" ? prefix : checkName(prefix);
+}

@@ -1,0 +1,68 @@
+import type { Cancel, Clock } from "./clock.js";
+import { LeaseLostError } from "./errors.js";
+
+/** A claim that the cluster has accepted. */
+export interface Claim {
+  readonly name: string;
+  /** The claim ID in decimal digits. */
+  readonly claim: string;
+  readonly cluster: string | undefined;
+  readonly ttlMs: number;
+}
+
+/** One holding of a lease. Once it has ended, nothing revives it (rule 3). */
+export class Tenure {
+  readonly claim: Claim;
+  readonly token: bigint;
+  validUntil: number;
+  /** Set if the lease was lost before its work had ended. */
+  loss: LeaseLostError | undefined;
+  readonly #clock: Clock;
+  readonly #onLoss: (loss: LeaseLostError) => void;
+  #isFinished = false;
+  #cancelTimer: Cancel;
+
+  constructor(clock: Clock, claim: Claim, token: bigint, validUntil: number, onLoss: (loss: LeaseLostError) => void) {
+    this.claim = claim;
+    this.token = token;
+    this.validUntil = validUntil;
+    this.#clock = clock;
+    this.#onLoss = onLoss;
+    this.#cancelTimer = this.#startTimer();
+  }
+
+  /** Reads the clock, because a blocked event loop has run no timers (rule 2). */
+  isHeld(): boolean {
+    if (this.#clock.now() >= this.validUntil) this.lose("expired_locally");
+    return !this.loss && !this.#isFinished;
+  }
+
+  check(): void {
+    if (!this.isHeld()) throw this.loss ?? new LeaseLostError(this.claim.name, "released");
+  }
+
+  extend(validUntil: number): void {
+    if (!this.isHeld() || validUntil <= this.validUntil) return;
+    this.validUntil = validUntil;
+    this.#cancelTimer();
+    this.#cancelTimer = this.#startTimer();
+  }
+
+  lose(reason: string): void {
+    if (this.loss || this.#isFinished) return;
+    this.loss = new LeaseLostError(this.claim.name, reason);
+    this.#cancelTimer();
+    this.#onLoss(this.loss);
+  }
+
+  /** Records that the work has ended. If the validity has passed by then, that is a loss. */
+  finish(): void {
+    this.isHeld();
+    this.#isFinished = true;
+    this.#cancelTimer();
+  }
+
+  #startTimer(): Cancel {
+    return this.#clock.at(this.validUntil, () => this.lose("expired_locally"));
+  }
+}

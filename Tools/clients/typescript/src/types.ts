@@ -1,0 +1,204 @@
+// The options and results of the public interface. They need no types of Node.js.
+
+/** A value or the content of a record. A string is stored as UTF-8. */
+export type Data = string | Uint8Array;
+
+/** The last arguments of a call that runs work: the work, with or without options before it. */
+export type WorkArguments<Options, Work> = [work: Work] | [options: Options, work: Work];
+
+/** How a client connects. An option takes precedence over its environment variable. */
+export interface ClientOptions {
+  /**
+   * The HTTP addresses of up to 32 nodes, gateways or proxies. A string separates them by commas. Default:
+   * `LEASE_HTTP_ENDPOINTS`, or `LEASE_ENDPOINTS` with 200 added to each port, or the cluster of `leasehold dev`.
+   */
+  endpoints?: string | readonly string[] | undefined;
+  /** A folder with `ca.crt`, and optionally `tls.crt` and `tls.key`, read for each connection. Default: `LEASE_TLS`. */
+  tls?: string | undefined;
+  /** A file with a bearer token, read for each request. Default: `LEASE_BEARER_TOKEN_FILE`. */
+  bearerTokenFile?: string | undefined;
+  /** The time for one request with all its retries. Default: 10,000. */
+  timeoutMs?: number | undefined;
+  /** The label that others see as the holder, 1 to 255 bytes. Default: `HOST:PID`. */
+  holder?: string | undefined;
+  /** Receives losses, and failures that the client retries. Its errors are ignored. Default: no logging. */
+  onWarning?: ((message: string) => void) | undefined;
+}
+
+/** The options of every call. */
+export interface CallOptions {
+  /** Cancels the call. */
+  signal?: AbortSignal | undefined;
+}
+
+/** The options of `partitions`, and of every other call that holds leases. */
+export interface HolderOptions extends CallOptions {
+  /** How long a lease outlives a dead holder: from 500 ms to 24 hours. Default: 15,000. */
+  ttlMs?: number | undefined;
+}
+
+/** The options of `lead` and `register`. */
+export interface ValueOptions extends HolderOptions {
+  /** Data that others can read, such as an address: at most 4 KiB. */
+  value?: Data | undefined;
+}
+
+/** The options of `withLease` and `withLeases`. */
+export interface LeaseOptions extends ValueOptions {
+  /** The longest time in the queue, or `Infinity`. Default: 0. */
+  waitMs?: number | undefined;
+  /** The size of a semaphore, or `"shared"` for a reader. Default: 1, an exclusive lease. */
+  capacity?: number | "shared" | undefined;
+  /** How long the lease stays blocked after it has expired: at most 24 hours. Default: 0. */
+  lockDelayMs?: number | undefined;
+}
+
+/** The options of `partitions`. */
+export interface PartitionOptions extends HolderOptions {
+  /** The number of partitions, from 1 to 4,096. All workers must use the same. */
+  count: number;
+}
+
+/** The options of `putRecord`. */
+export interface PutRecordOptions extends CallOptions {
+  /** The version that the write replaces. Without it, the record must not exist. */
+  version?: bigint | undefined;
+  /** Deletes the record after this long without a holder or a write: from 1 s to 366 days, or 0 for never. */
+  ttlMs?: number | undefined;
+}
+
+/** The options of `deleteRecord`. */
+export interface DeleteRecordOptions extends CallOptions {
+  /** The version that the record must have. */
+  version: bigint;
+}
+
+/** The options of `watch`. */
+export interface WatchOptions extends CallOptions {
+  /** The `position` of an event or a read. Default: the time at which the iteration begins. */
+  after?: string | undefined;
+}
+
+/** A lease that this process holds. Use it only until the work has returned. */
+export interface Lease {
+  /** The name of the lease. */
+  readonly name: string;
+  /** The fencing token. Send it with every write, and let the resource refuse lower ones. */
+  readonly token: bigint;
+  /** Identifies this hold on the lease, as in `leasehold get`. */
+  readonly claimID: bigint;
+  /** Aborts when the work must stop. After a loss, its reason is a `LeaseLostError`. */
+  readonly signal: AbortSignal;
+  /** The record as of the grant, or of the last `save` or `reload`. */
+  readonly record: LeaseRecord | undefined;
+  /** How much longer the lease is valid without a renewal. It is 0 after a loss. */
+  readonly remainingMs: number;
+  /**
+   * Throws `LeaseLostError` if the lease is lost. It reads the clock, so it also works in code that never yields.
+   * A cancellation is no loss: only `signal` reports it.
+   */
+  check(): void;
+  /**
+   * Writes the record, at most 16 KiB. Saves take turns, and still work after `signal` has reported a cancellation.
+   * @throws `LeaseLostError`; `version_mismatch` if another holder of a shared lease has saved first.
+   */
+  save(content: Data, options?: CallOptions): Promise<void>;
+  /** Reads the record again, for example after `version_mismatch`. */
+  reload(options?: CallOptions): Promise<LeaseRecord | undefined>;
+  /**
+   * Changes the value that others can read, at most 4 KiB.
+   * @throws `LeaseLostError`
+   */
+  update(value: Data, options?: CallOptions): Promise<void>;
+}
+
+/** This process as a member of a service. */
+export interface Registration {
+  /** Aborts when the call is cancelled, or if the cluster refuses the first registration. */
+  readonly signal: AbortSignal;
+  /**
+   * Changes the member's value, at most 4 KiB. Resolves to whether the cluster has confirmed it. If not, the client
+   * publishes the latest value as soon as it can.
+   */
+  update(value: Data): Promise<boolean>;
+}
+
+/** Data that belongs to a lease name, and outlives its holders. */
+export interface LeaseRecord {
+  /** The name of the lease. */
+  readonly name: string;
+  /** The stored bytes. */
+  readonly content: Uint8Array;
+  /** The content, decoded as UTF-8. */
+  readonly text: string;
+  /** Each write gives the record a higher version. */
+  readonly version: bigint;
+}
+
+/** A holder of a lease, or a member of a service. */
+export interface LeaseHolder {
+  /** The holder's label, by default `HOST:PID`. */
+  readonly label: string;
+  /** The fencing token. */
+  readonly token: bigint;
+  /** Identifies this hold on the lease. */
+  readonly claimID: bigint;
+  /** The holder's value. It is empty if there is none. */
+  readonly value: Uint8Array;
+  /** The value, decoded as UTF-8. */
+  readonly valueText: string;
+  /** The time until the claim expires without a renewal. */
+  readonly remainingMs: number;
+}
+
+/** The state of a lease at one moment. */
+export interface LeaseStatus {
+  /** The name of the lease. */
+  readonly name: string;
+  /** Empty if the lease is free. */
+  readonly holders: readonly LeaseHolder[];
+  /** The length of the queue. */
+  readonly waiterCount: number;
+  /** Pass it to `watch` as `after`, to get every change after this read. */
+  readonly position: string;
+}
+
+/** A change of a lease, or the notice that changes were missed. */
+export type WatchEvent = LeaseChange | ResyncRequired;
+
+/** A claim has joined the queue, got the lease, changed its value, or ended. */
+export interface LeaseChange {
+  /** What has happened. All kinds after `updated` end the claim. */
+  readonly kind:
+    | "queued"
+    | "granted"
+    | "updated"
+    | "released"
+    | "expired"
+    | "cancelled"
+    | "revoked"
+    | "broken"
+    | "transferred"
+    | "restored";
+  /** Pass it to `watch` as `after`, to continue after this event. */
+  readonly position: string;
+  /** The name of the lease. */
+  readonly name: string;
+  /** The claim that has changed. */
+  readonly claimID: bigint | undefined;
+  /** The fencing token, if the claim has had the lease. */
+  readonly token: bigint | undefined;
+  /** The label of the claim's holder. */
+  readonly label: string | undefined;
+  /** The claim's value. It is empty if the event has none. */
+  readonly value: Uint8Array;
+  /** The value, decoded as UTF-8. */
+  readonly valueText: string;
+}
+
+/** Older events have been discarded. Read the leases again, and continue. */
+export interface ResyncRequired {
+  readonly kind: "resync_required";
+  /** Every change after this position follows. */
+  readonly position: string;
+}

@@ -1,0 +1,146 @@
+// Converts between JSON and the library's types. A parser throws if a response is damaged.
+
+import { HeldError, LeaseholdError } from "./errors.js";
+import type { Data, LeaseHolder, LeaseRecord } from "./types.js";
+
+export type JSONObject = Record<string, unknown>;
+
+const MAX_VALUE_BYTES = 4096;
+const MAX_RECORD_BYTES = 16_384;
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** A complete response of a node. */
+export interface Response {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
+  readonly body: Uint8Array;
+}
+
+/** The state of a claim. It waits in the queue if it has no grant. */
+export interface ClaimStatus {
+  readonly claim: string;
+  /** `record` is null if there is none, and undefined if the response does not include it. */
+  readonly grant?: { token: bigint; validForMs: number; record: LeaseRecord | null | undefined };
+}
+
+export function asObject(value: unknown): JSONObject {
+  if (typeof value !== "object" || value === null) throw new TypeError("expected an object");
+  return value as JSONObject;
+}
+
+export function asArray(value: unknown): unknown[] {
+  if (!Array.isArray(value)) throw new TypeError("expected an array");
+  return value;
+}
+
+export function asString(value: unknown): string {
+  if (typeof value !== "string") throw new TypeError("expected a string");
+  return value;
+}
+
+export function asInteger(value: unknown): number {
+  if (!Number.isSafeInteger(value)) throw new TypeError("expected an integer");
+  return value as number;
+}
+
+/** Checks the decimal digits of a 64-bit integer. */
+export function asDigits(value: unknown): string {
+  if (typeof value !== "string" || !/^\d{1,20}$/.test(value)) throw new TypeError("expected a 64-bit integer");
+  return value;
+}
+
+export function asBigInt(value: unknown): bigint {
+  return BigInt(asDigits(value));
+}
+
+export function optional<T>(value: unknown, parse: (value: unknown) => T): T | undefined {
+  return value === null || value === undefined ? undefined : parse(value);
+}
+
+export function decodeText(bytes: Uint8Array): string {
+  return decoder.decode(bytes);
+}
+
+export function parseBody(response: Response): JSONObject {
+  // A log index is a JSON number, and can exceed 2^53. Inside a string, the second quote would be escaped.
+  return asObject(JSON.parse(decodeText(response.body).replace(/"index":\s*(\d+)/g, '"index":"$1"')));
+}
+
+export function parseError({ error, message, ...details }: JSONObject): LeaseholdError {
+  if (error === "held") return new HeldError(asString(message), details);
+  return new LeaseholdError(asString(error), asString(message), { details });
+}
+
+/** Reads the bytes under a key, or under `KEY_base64` if they are not UTF-8. */
+export function parseBytes(object: JSONObject, key: string): Uint8Array {
+  const base64 = optional(object[`${key}_base64`], asString);
+  if (base64 !== undefined) return Uint8Array.from(Buffer.from(base64, "base64"));
+  return encoder.encode(optional(object[key], asString) ?? "");
+}
+
+export function makeRecord(name: string, content: Uint8Array, version: bigint): LeaseRecord {
+  return { name, content, text: decodeText(content), version };
+}
+
+export function parseRecord(value: unknown): LeaseRecord {
+  const record = asObject(value);
+  return makeRecord(asString(record.name), parseBytes(record, "content"), asBigInt(record.version));
+}
+
+export function parseHolder(element: unknown): LeaseHolder {
+  const holder = asObject(element);
+  const value = parseBytes(holder, "value");
+  return {
+    label: asString(holder.holder),
+    token: asBigInt(holder.token),
+    claimID: asBigInt(holder.claim),
+    value,
+    valueText: decodeText(value),
+    remainingMs: asInteger(holder.remaining_ms),
+  };
+}
+
+export function parseStatus(status: JSONObject, name: string): ClaimStatus {
+  if (status.name !== name) throw new TypeError("the response is about another lease");
+  const claim = asDigits(status.claim);
+  if ("position" in status) return { claim };
+  const record = status.record === null ? null : optional(status.record, parseRecord);
+  const validForMs = asInteger(status.valid_ms_from_request);
+  return { claim, grant: { token: asBigInt(status.token), validForMs, record } };
+}
+
+export function formatDuration(ms: number): string {
+  return `${Math.max(0, Math.ceil(ms))}ms`;
+}
+
+/** Puts parameters into the query. In a path, proxies would merge the slashes of a name (rule 14). */
+export function withQuery(route: string, parameters: Record<string, string | undefined>): string {
+  const pairs = Object.entries(parameters).flatMap(([key, value]) =>
+    value === undefined ? [] : [`${key}=${encodeURIComponent(value)}`],
+  );
+  return `${route}?${pairs.join("&")}`;
+}
+
+/** Copies data, so that all attempts are the same even if the caller reuses its buffer. */
+function toBytes(data: Data, what: "value" | "record", maxBytes: number): Uint8Array {
+  if (typeof data !== "string" && !ArrayBuffer.isView(data)) {
+    throw new TypeError(`a ${what} must be a string or a Uint8Array`);
+  }
+  const bytes =
+    typeof data === "string" ? encoder.encode(data) : new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
+  if (bytes.length > maxBytes) {
+    throw new LeaseholdError(`${what}_too_long`, `a ${what} has at most ${maxBytes} bytes, not ${bytes.length}`);
+  }
+  return bytes.slice();
+}
+
+export function encodeContent(content: Data): Uint8Array {
+  return toBytes(content, "record", MAX_RECORD_BYTES);
+}
+
+/** Returns a value for the key `value_base64`. */
+export function encodeValue(value: Data): string {
+  return Buffer.from(toBytes(value, "value", MAX_VALUE_BYTES)).toString("base64");
+}

@@ -1,0 +1,84 @@
+// A clock and endpoints that the tests control.
+
+import { setImmediate } from "node:timers/promises";
+import { LeaseholdError } from "../dist/errors.js";
+import { Heap } from "../dist/heap.js";
+import { Session } from "../dist/session.js";
+
+export class FakeClock {
+  time = 0;
+  #timers = new Heap();
+
+  now() {
+    return this.time;
+  }
+
+  at(time, callback) {
+    const entry = this.#timers.add(time, callback);
+    return () => void this.#timers.remove(entry);
+  }
+
+  /** Runs the timers that become due, and all promise reactions after each. */
+  async advance(ms) {
+    const end = this.time + ms;
+    await setImmediate();
+    for (let entry = this.#timers.first; entry && entry.key <= end; entry = this.#timers.first) {
+      this.#timers.remove(entry);
+      this.time = Math.max(this.time, entry.key);
+      entry.value();
+      await setImmediate();
+    }
+    this.time = end;
+  }
+}
+
+export const SILENT = new Promise(() => {});
+export const REFUSED = Symbol("refused");
+
+export function refusal(status, error, details) {
+  return { status, error, message: error, ...details };
+}
+
+export function grant(name, validMs = 3000) {
+  return { name, claim: "9007199254740993", token: "9007199254740995", valid_ms_from_request: validMs, record: null };
+}
+
+/** The answers of a cluster in which every lease is free. */
+export function healthy({ path, body }) {
+  if (path === "acquire") return grant(body.name);
+  if (path === "renew") return { claims: body.claims.map(({ name }) => grant(name)) };
+  return { released: true, version: "1" };
+}
+
+/** Returns a session with three endpoints. `answer` gets each attempt except probes, and `sent` lists them. */
+export function fakeSession(answer = healthy, options = {}) {
+  const clock = new FakeClock();
+  const sent = [];
+  const endpoints = [0, 1, 2].map((node) => ({
+    address: `node-${node}`,
+    closeIdleConnections() {},
+    close() {},
+    send({ path, headers, body }) {
+      const attempt = { node, path, headers, body: typeof body === "string" && JSON.parse(body), at: clock.now() };
+      if (path !== "cluster") sent.push(attempt);
+      const result = path === "cluster" ? { cluster: "c1", log_time: "7" } : answer(attempt);
+      const response = Promise.resolve(result).then((value) => {
+        if (value === REFUSED) throw new LeaseholdError("unreachable", "refused");
+        const { status = 200, headers = {}, ...json } = value;
+        return { status, headers, body: Buffer.from(JSON.stringify(json)) };
+      });
+      return { isSent: result !== REFUSED, isReused: false, response, abort() {} };
+    },
+  }));
+  return { clock, sent, session: new Session(clock, endpoints, { timeoutMs: 10_000, holder: "test", ...options }) };
+}
+
+/** Returns an object that gets the `value` or the `error` of a promise. */
+export function observe(promise) {
+  const outcome = {};
+  promise.then(
+    (value) => Object.assign(outcome, { value }),
+    (error) => Object.assign(outcome, { error }),
+  );
+  return outcome;
+}

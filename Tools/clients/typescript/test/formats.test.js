@@ -1,0 +1,42 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { EventStreamParser } from "../dist/event-stream.js";
+import { resolveSettings } from "../dist/settings.js";
+import { parseBody } from "../dist/wire.js";
+
+test("a log index keeps all its digits, and values stay as they are", () => {
+  const body = Buffer.from('{"value": "\\"index\\": 1", "index": 9007199254740993}');
+  assert.deepEqual(parseBody({ body }), { value: '"index": 1', index: "9007199254740993" });
+});
+
+test("events survive any split of the stream", () => {
+  const text =
+    'id: 5\n\n:\n\nid: 6.0\ndata: {"position": "6.0", "event": "granted", "name": "é", "token": "6"}\n\nid: 7';
+  const parser = new EventStreamParser();
+  const progress = [...Buffer.from(text)].flatMap((byte) => [...parser.read(Uint8Array.of(byte))]);
+  assert.deepEqual(
+    progress.map(({ position, event }) => [position, event?.name, event?.token]),
+    [
+      ["5", undefined, undefined],
+      ["6.0", "é", 6n],
+    ],
+  );
+  assert.throws(() => [...parser.read(Buffer.alloc(300_000, "x"))], /too long/);
+});
+
+test("endpoints come from the options, then from the environment", () => {
+  for (const [options, environment, expected] of [
+    [{}, { LEASE_HTTP_ENDPOINTS: "" }, "http://127.0.0.1:7601/,http://127.0.0.1:7602/,http://127.0.0.1:7603/"],
+    [{}, { LEASE_ENDPOINTS: "[::1]:7401, 7402", LEASE_TLS: "certs" }, "https://[::1]:7601/,https://[::1]:7602/"],
+    [{}, { LEASE_ENDPOINTS: "a:1", LEASE_HTTP_ENDPOINTS: "https://b/locks" }, "https://b/locks/"],
+    [{ endpoints: ["c:1"] }, { LEASE_HTTP_ENDPOINTS: "b:1" }, "http://c:1/"],
+  ]) {
+    assert.equal(resolveSettings(options, environment).endpoints.join(), expected);
+  }
+});
+
+test("a bearer token never travels unencrypted", () => {
+  const resolve = (endpoints) => resolveSettings({ endpoints, bearerTokenFile: "token" }, {});
+  assert.throws(() => resolve("127.0.0.1.example.com:7601"), { code: "tls_required" });
+  resolve("127.0.0.1:7601,https://example.com");
+});

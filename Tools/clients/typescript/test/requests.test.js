@@ -1,0 +1,75 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ClusterView } from "../dist/cluster.js";
+import { parseBody } from "../dist/wire.js";
+import { fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.js";
+
+const change = { method: "POST", path: "update", body: "{}", change: "once", parse: parseBody };
+
+for (const [name, first, later, code] of [
+  ["refused connections change nothing", REFUSED, REFUSED, "unreachable"],
+  ["a silent attempt leaves the outcome unknown", SILENT, REFUSED, "outcome_unknown"],
+  ["a denial says nothing about an earlier attempt", SILENT, refusal(403, "denied"), "outcome_unknown"],
+  ["an expired ID says nothing about an earlier attempt", SILENT, refusal(410, "request_expired"), "outcome_unknown"],
+  ["a node's unknown outcome stays unknown", refusal(504, "outcome_unknown"), REFUSED, "outcome_unknown"],
+  ["a damaged response leaves the outcome unknown", { status: 500 }, REFUSED, "outcome_unknown"],
+  ["a stored result holds for all attempts", SILENT, refusal(409, "held"), "held"],
+]) {
+  test(name, async () => {
+    const { clock, sent, session } = fakeSession(() => (sent.length === 1 ? first : later));
+    const outcome = observe(session.requests.send(change));
+    await clock.advance(10_000);
+    assert.equal(outcome.error.code, code);
+    assert.equal(new Set(sent.map(({ headers }) => headers["Leasehold-Request"])).size, 1);
+    assert.ok(sent.length < 100);
+  });
+}
+
+test("later requests go to the node that has answered", async () => {
+  const { clock, sent, session } = fakeSession(({ node }) => (node === 0 ? SILENT : {}));
+  const first = observe(session.requests.send(change));
+  await clock.advance(1000);
+  assert.equal(first.value.sentAt, 1000);
+  await session.requests.send(change);
+  assert.deepEqual(
+    sent.map(({ node }) => node),
+    [0, 1, 1],
+  );
+});
+
+test("a setting that all endpoints refuse fails at once", async () => {
+  const { session } = fakeSession(() => refusal(400, "tls_required"));
+  await assert.rejects(session.requests.send(change), { code: "tls_required" });
+});
+
+test("an expired first attempt gets a new number", async () => {
+  const { sent, session } = fakeSession(() => (sent.length === 1 ? refusal(410, "request_expired") : {}));
+  await session.requests.send(change);
+  assert.match(sent[1].headers["Leasehold-Request"], /^[0-7][0-9a-f]{15}-2$/);
+});
+
+test("requests beyond the limit wait, and keep their timeout", async () => {
+  const { clock, sent, session } = fakeSession(() => SILENT);
+  const outcomes = Array.from({ length: 100 }, () => observe(session.requests.send(change)));
+  await clock.advance(1);
+  assert.equal(sent.length, 64);
+  await clock.advance(9999);
+  assert.equal(outcomes.filter(({ error }) => error.code === "unreachable").length, 36);
+});
+
+test("only a majority that reports a new cluster for 10 s moves the client", () => {
+  for (const [reporters, expected] of [
+    [[0], "old"],
+    [[0, 1], "new"],
+  ]) {
+    const view = new ClusterView(3);
+    view.recordResponse(0, "old", 5n, 0);
+    for (let now = 0; now <= 10_000; now += 1000) {
+      assert.equal(view.id, "old");
+      for (const endpoint of reporters) view.recordResponse(endpoint, "new", 1n, now);
+      for (const endpoint of [1, 2]) view.recordFailure(endpoint);
+      view.adoptReplacement(now);
+    }
+    assert.equal(view.id, expected);
+  }
+});

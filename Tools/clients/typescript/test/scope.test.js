@@ -1,0 +1,106 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { holdOne, inByteOrder } from "../dist/scope.js";
+import { pause } from "../dist/signals.js";
+import { fakeSession, grant, healthy, observe, refusal, SILENT } from "./fakes.js";
+
+const options = { ttlMs: 3000, waitMs: 0, capacity: 1 };
+const never = new AbortController().signal;
+
+function holdUntilSignalled(session, name, more, signal = never) {
+  const work = (lease) => pause(session.clock, Infinity, lease.signal);
+  return observe(holdOne(session, name, { ...options, ...more }, signal, work));
+}
+
+function count(sent, wanted) {
+  return sent.filter(({ path }) => path === wanted).length;
+}
+
+test("validity counts from the send time", async () => {
+  const { clock, session } = fakeSession((attempt) => {
+    if (attempt.path === "acquire") return pause(clock, 200).then(() => grant("a"));
+    return attempt.path === "renew" ? SILENT : healthy(attempt);
+  });
+  const outcome = holdUntilSignalled(session, "a");
+  await clock.advance(2999);
+  assert.deepEqual(outcome, {});
+  await clock.advance(1);
+  assert.equal(outcome.error.reason, "expired_locally");
+});
+
+test("check notices a loss without a timer, and the result is dropped", async () => {
+  const { clock, session } = fakeSession();
+  const call = holdOne(session, "a", options, never, ({ check, signal, token }) => {
+    assert.equal(token, 9007199254740995n);
+    clock.time += 3000;
+    assert.throws(check, { code: "lost" });
+    assert.equal(signal.reason.code, "lost");
+    return "result";
+  });
+  await assert.rejects(call, (error) => error.code === "lost" && error.cause === undefined);
+});
+
+test("many leases share few renewals and one listener", async () => {
+  const { clock, sent, session } = fakeSession();
+  for (let number = 0; number < 1500; number++) holdUntilSignalled(session, `lease-${number}`);
+  await clock.advance(1000);
+  assert.equal(count(sent, "renew"), 2);
+});
+
+test("a denied renewal loses only the lease that it is about", async () => {
+  const { clock, session } = fakeSession((attempt) =>
+    attempt.body.claims?.some(({ name }) => name === "b") ? refusal(403, "denied") : healthy(attempt),
+  );
+  const outcomes = ["a", "b", "c"].map((name) => holdUntilSignalled(session, name));
+  await clock.advance(5000);
+  assert.deepEqual(
+    outcomes.map(({ error }) => error?.reason),
+    [undefined, "unauthorized", undefined],
+  );
+});
+
+test("cancelled work is renewed until it returns, and its release delays nothing", async () => {
+  const { clock, sent, session } = fakeSession((attempt) => (attempt.path === "release" ? SILENT : healthy(attempt)));
+  const controller = new AbortController();
+  const outcome = observe(holdOne(session, "a", options, controller.signal, () => pause(clock, 9000).then(() => 7)));
+  await clock.advance(1);
+  controller.abort();
+  await clock.advance(8998);
+  assert.equal(count(sent, "release"), 0);
+  await clock.advance(1000);
+  assert.deepEqual(outcome, { value: 7 });
+});
+
+test("an acquire stays unanswered until its cancel has ended", async () => {
+  const { clock, sent, session } = fakeSession(() => SILENT);
+  const outcome = holdUntilSignalled(session, "a");
+  await clock.advance(10_001);
+  assert.equal(outcome.error.code, "outcome_unknown");
+  const { body, headers } = sent.find(({ path }) => path === "cancel");
+  assert.equal(body.request, sent[0].headers["Leasehold-Request"]);
+  assert.equal(headers["Leasehold-Lowest-Unanswered"], "1");
+});
+
+test("a call that would wait for its own caller fails", async () => {
+  const { sent, session } = fakeSession((attempt) =>
+    sent.length === 2 ? { name: "a", claim: "2", position: 1 } : healthy(attempt),
+  );
+  const inner = () => holdOne(session, "a", { ...options, waitMs: Infinity }, never, assert.fail);
+  await assert.rejects(holdOne(session, "a", options, never, inner), { code: "deadlock" });
+  assert.equal(count(sent, "release"), 2);
+});
+
+test("waiters that arrive one by one share their polls", async () => {
+  const { clock, sent, session } = fakeSession(({ path, body }) =>
+    path === "acquire" ? { name: body.name, claim: "2", position: 1 } : SILENT,
+  );
+  for (let number = 0; number < 40; number++) {
+    holdUntilSignalled(session, `lease-${number}`, { waitMs: Infinity });
+    await clock.advance(1);
+  }
+  assert.ok(sent.at(-1).body.claims.length > 1);
+});
+
+test("names are sorted by their bytes", () => {
+  assert.deepEqual(inByteOrder(["😀", "～", "a", "B", "a"]), ["B", "a", "～", "😀"]);
+});

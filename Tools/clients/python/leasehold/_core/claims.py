@@ -443,6 +443,8 @@ class ClaimTable:
         self._withdraw(claim, now)
         self.cleanups.release(claim, now)
         claim.phase, claim.ticket, claim.early_loss_ticket = Phase.CLOSED, None, None
+        # The context refers to the claim. Without such cycles, the garbage collector has less to do.
+        claim.context = None
 
     def _withdraw(self, claim: Claim, now: float) -> None:
         self._stop_polling(claim, now)

@@ -107,6 +107,11 @@ class Request:
     last_error: LeaseholdError | None = None
     unusable_endpoints: set[int] = field(default_factory=set)
 
+    def report(self, result: Result, now: float) -> None:
+        """Calls `on_result` and drops it. It often refers to the request, and such a cycle is costly to collect."""
+        on_result, self.on_result = self.on_result, lambda *_: None
+        on_result(result, now)
+
     @property
     def is_probing(self) -> bool:
         """Whether the attempts only read the cluster ID and the log time, which the request ID needs."""
@@ -415,12 +420,12 @@ class RequestTable:
             advice = "the client cancels it" if request.is_cancellable else "check before you repeat it"
             message = f"the request '{operation}' may have taken effect, or may still do so: {error.message}; {advice}"
             error = LeaseholdError("outcome_unknown", message, {"cause": error.code})
-        request.on_result(Result(None, error, now), now)
+        request.report(Result(None, error, now), now)
 
     def _complete(self, request: Request, result: Result, now: float) -> None:
         self.withdraw(request)
         self.release_number(request)
-        request.on_result(result, now)
+        request.report(result, now)
 
     def _start_search(self, now: float) -> None:
         """Asks all endpoints for their cluster until one reports the client's own, even if no caller needs them."""

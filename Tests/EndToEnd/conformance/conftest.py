@@ -42,7 +42,7 @@ def shared_cluster(module_stage):
 
 
 @pytest.fixture
-def lab(request, module_stage, stage, library):
-    lab = Lab(stage, library, lambda: request.getfixturevalue("shared_cluster"))
+def lab(shared_cluster, stage, library):
+    lab = Lab(stage, library, lambda: shared_cluster)
     yield lab
     lab.close()

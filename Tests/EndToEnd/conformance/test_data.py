@@ -175,7 +175,7 @@ def test_rule16_watch_leaves_a_silent_node(lab):
 
 def test_rule16_watch_reports_discarded_events(lab):
     # The log of a cluster begins long after this position.
-    call = lab.start().send("watch", prefix=f"{lab.name}/", after="1.0")
+    call = lab.start().send("watch", prefix=f"{lab.name}/", after="2.0")
     wait_for(lambda: call.changes, TIMEOUT, "the first event")
     names = grant(lab, range(1))
     wait_for(lambda: len(call.changes) > 1, TIMEOUT, "the next event")

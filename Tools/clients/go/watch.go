@@ -9,8 +9,12 @@ import (
 	"time"
 )
 
-// streamSilence is the time without a byte after which a stream counts as dead. Nodes send one every 10 s.
-const streamSilence = 25 * time.Second
+const (
+	// streamSilence is the time without a byte after which a stream counts as dead. Nodes send one every 10 s.
+	streamSilence = 25 * time.Second
+	// readinessInterval is how often a watch asks whether its node still has a leader.
+	readinessInterval = 10 * time.Second
+)
 
 // Watch returns the events after a position, for the leases whose names begin with prefix. With the empty position,
 // the events begin when the loop has reached a node. To miss nothing after a read, pass [LeaseInfo.Position], or
@@ -105,7 +109,7 @@ func (w *watch) follow(ctx context.Context, timeout time.Duration, deliver func(
 		c.cluster.recordFailure(probe.endpoint)
 		if ctx.Err() != nil {
 			endpoint.closeIdleConnections()
-			return endpoint.silenceError()
+			return newError(ErrUnreachable, "%s is silent, or has no leader", endpoint.url)
 		}
 		return failure
 	}
@@ -117,6 +121,7 @@ func (w *watch) follow(ctx context.Context, timeout time.Duration, deliver func(
 	if after != "" {
 		w.cluster = probe.cluster
 	}
+	go endpoint.cancelWhenUnready(ctx, cancel)
 
 	events := newEventReader(watchedReader{body, watchdog})
 	for {
@@ -163,6 +168,20 @@ func (e *endpoint) openStream(ctx context.Context, m message) (io.ReadCloser, *E
 		failure = newError(ErrUnreachable, "%s cannot serve the watch: %s", e.url, failure.Message)
 	}
 	return nil, failure
+}
+
+// cancelWhenUnready ends a stream whose node is cut off from the others. Such a node gets no events, but goes on sending
+// heartbeats. Only its own answer counts, because a proxy may not pass this request on.
+func (e *endpoint) cancelWhenUnready(ctx context.Context, cancel context.CancelFunc) {
+	for sleep(ctx, readinessInterval) == nil {
+		limited, stop := context.WithTimeout(ctx, readinessInterval)
+		if resp, failure := e.open(limited, message{method: http.MethodGet, path: "/readyz", header: http.Header{}}); failure == nil {
+			if e.read(resp); resp.StatusCode == http.StatusServiceUnavailable {
+				cancel()
+			}
+		}
+		stop()
+	}
 }
 
 // A watchedReader runs a timer only while it waits for bytes, so that a slow consumer does not end the stream.

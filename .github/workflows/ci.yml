@@ -26,4 +26,11 @@ jobs:
           persist-credentials: false
       # The checkout belongs to another user, and .ci/run derives its seeds from the commit.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The next step unpacks micromamba with it.
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2
+      # It installs Go and TypeScript.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: .ci/run

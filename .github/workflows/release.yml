@@ -1,4 +1,4 @@
-# For a tag such as v1.2.3, publishes the archive, the Debian package, the image, the Helm chart and its manifests.
+# For a tag such as v1.2.3, publishes the archive, the Debian package, the image, the Helm chart and the client libraries.
 name: Release
 
 on:
@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       # The image gets the libraries of this machine, so they must have all security updates.
       - run: apt-get update && apt-get upgrade -y && apt-get install -y --no-install-recommends bzip2 python3 python3-pip
-      # It installs Helm.
+      # It installs Helm and TypeScript.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -1,6 +1,7 @@
 """The program that is packaged, and what all formats need to know about it."""
 
 import pathlib
+import re
 import subprocess
 import time
 
@@ -47,24 +48,34 @@ def compile_program():
     return TOP / ".build/static/release/leasehold"
 
 
-class Release:
+class Checkout:
+    """The sources that are packaged. `scratch` is a folder for temporary files."""
+
+    def __init__(self, scratch, tag):
+        self.scratch = scratch
+        self.commit = git("describe", "--always", "--abbrev=12", "--exclude=*", "--dirty=-modified")
+        #: The time of every packaged file, so that a second build gives the same bytes.
+        self.time = int(git("log", "-1", "--format=%ct"))
+        self.version = re.search(r'let version = "(.*)"', (TOP / "Tools/leasehold/Commands/Dispatcher.swift").read_text())[1]
+        if tag not in (None, f"v{self.version}"):
+            raise PackagingError(f"the tag is {tag}, but the program has version {self.version}: change Dispatcher.version")
+
+
+class Release(Checkout):
     """A stripped copy of the program in the folder `scratch`, with the commit in it."""
 
     def __init__(self, binary, scratch, revision, tag, has_next_level=False):
-        self.scratch, self.program = scratch, scratch / "leasehold"
-        self.commit = git("describe", "--always", "--abbrev=12", "--exclude=*", "--dirty=-modified")
+        super().__init__(scratch, tag)
+        self.program = scratch / "leasehold"
         if has_next_level:
             # Dispatcher.knownLevel looks for this suffix.
             self.commit += "+next-level"
-        #: The time of every packaged file, so that a second build gives the same bytes.
-        self.time = int(git("log", "-1", "--format=%ct"))
         self.architecture = run("dpkg", "--print-architecture").strip()
         (scratch / "commit").write_bytes(self.commit.encode().ljust(COMMIT_BYTES, b"\0"))
         section = f"--update-section=.leasehold_commit={scratch / 'commit'}"
         run("objcopy", "--strip-all", "--remove-section=.comment", section, binary, self.program)
-        self.version = self.output("version").split()[1]
-        if tag not in (None, f"v{self.version}"):
-            raise PackagingError(f"the tag is {tag}, but the program has version {self.version}: change Dispatcher.version")
+        if self.output("version").split()[1] != self.version:
+            raise PackagingError(f"{binary} does not have the version of these sources, {self.version}: build it again")
         # With a tilde, builds between releases sort by their time, and before the release.
         snapshot = "" if tag else time.strftime("~%Y%m%d%H%M%S", time.gmtime(self.time))
         self.debian_version = f"{self.version}{snapshot}-{revision}"

@@ -22,8 +22,8 @@ def unpacked(archive, tmp_path_factory):
     return folder
 
 
-def test_checksums_cover_all_five_files(packages):
-    assert succeed(["sha256sum", "--check", "SHA256SUMS"], cwd=packages).count(": OK") == 5
+def test_checksums_cover_all_files(packages):
+    assert succeed(["sha256sum", "--check", "SHA256SUMS"], cwd=packages).count(": OK") == 8
 
 
 def test_second_build_has_the_same_bytes(packages, tmp_path):

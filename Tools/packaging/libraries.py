@@ -1,0 +1,57 @@
+"""The client libraries, in the formats of their registries. Each function writes one file, and returns its path."""
+
+import os
+import re
+import shutil
+import sys
+import time
+import zipfile
+
+from release import TOP, PackagingError, git, run
+
+CLIENTS = TOP / "Tools/clients"
+
+
+def _tracked_files(language):
+    """The files of a library that Git knows, relative to its folder."""
+    return git("-C", CLIENTS / language, "ls-files").splitlines()
+
+
+def _check_version(checkout, path):
+    found = re.search(r'^ *"?version"? ?[=:] "(.*)"', path.read_text(), re.MULTILINE)[1]
+    if found != checkout.version:
+        raise PackagingError(f"the program has version {checkout.version}: change the version in {path}")
+
+
+def build_wheel(checkout, output):
+    _check_version(checkout, CLIENTS / "python/pyproject.toml")
+    # setuptools writes into the folder that it builds.
+    source = checkout.scratch / "python"
+    for name in _tracked_files("python"):
+        (source / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(CLIENTS / "python" / name, source / name)
+    environment = os.environ | {"SOURCE_DATE_EPOCH": str(checkout.time)}
+    run(sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", output, source, env=environment)
+    return output / f"leasehold-{checkout.version}-py3-none-any.whl"
+
+
+def build_go_module(checkout, output):
+    """The file that a module proxy serves: https://go.dev/ref/mod#zip-files."""
+    module = re.match(r"module (\S+)", (CLIENTS / "go/go.mod").read_text())[1]
+    path = output / f"leasehold-{checkout.version}-go.zip"
+    with zipfile.ZipFile(path, "w") as archive:
+        for name in _tracked_files("go"):
+            entry = zipfile.ZipInfo(f"{module}@v{checkout.version}/{name}", time.gmtime(checkout.time)[:6])
+            entry.external_attr = 0o100644 << 16
+            archive.writestr(entry, (CLIENTS / "go" / name).read_bytes(), zipfile.ZIP_DEFLATED)
+    return path
+
+
+def build_npm_package(checkout, output):
+    _check_version(checkout, CLIENTS / "typescript/package.json")
+    environment = os.environ | {"PATH": f"{TOP}/.build/languages/bin:{os.environ['PATH']}"}
+    folder = checkout.scratch / "npm"
+    run(CLIENTS / "typescript/build", folder, env=environment)
+    packed = run("npm", "pack", "--ignore-scripts", "--offline", cwd=folder, env=environment).split()[-1]
+    # The name that npm chooses is that of the Helm chart.
+    return shutil.move(folder / packed, output / f"leasehold-{checkout.version}-npm.tgz")

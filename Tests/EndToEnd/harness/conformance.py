@@ -32,15 +32,15 @@ class Lab:
     def line(self):
         return CommandLine(self.cluster.binary, self.cluster.endpoints)
 
-    def addresses(self, nodes=None):
-        """Where the library reaches these nodes, or all nodes."""
-        nodes = nodes or self.cluster.nodes.values()
-        return [node.client_address if self.library.is_native else node.http_address for node in nodes]
+    def addresses(self, nodes=None, library=None):
+        """Where a library reaches these nodes, or all nodes."""
+        is_native = (library or self.library).is_native
+        return [node.client_address if is_native else node.http_address for node in nodes or self.cluster.nodes.values()]
 
     def start(self, addresses=None, timeout=None, prefix=(), library=None, **variables):
         """Starts a driver. `timeout` is the request timeout in seconds. Empty `addresses` set no variable."""
         library = library or self.library
-        if addresses := self.addresses() if addresses is None else addresses:
+        if addresses := self.addresses(library=library) if addresses is None else addresses:
             variables["LEASE_ENDPOINTS" if library.is_native else "LEASE_HTTP_ENDPOINTS"] = ",".join(addresses)
         if timeout:
             variables["DRIVER_TIMEOUT_MS"] = str(round(timeout * 1000))

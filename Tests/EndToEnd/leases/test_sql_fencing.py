@@ -2,16 +2,13 @@
 
 import contextlib
 import re
-import signal
 import sqlite3
-import uuid
 
 import pytest
 
-from harness import packages, processes
-from harness.deployment import block, succeed
-from harness.postgres import AS_NOBODY, DRIVER, program_folder
-from harness.timing import wait_for
+from harness import packages
+from harness.deployment import block
+from harness.postgres import DRIVER, running_postgres
 
 #: Tokens have 16 digits.
 BASE = 1_800_000_000_000_000
@@ -78,24 +75,10 @@ def postgres(stage, monkeypatch, connections):
     monkeypatch.syspath_prepend(packages.install("psycopg", DRIVER))
     import psycopg
 
-    programs, data = program_folder(), f"{stage.directory}/data"
-    succeed([*AS_NOBODY, f"{programs}/initdb", "--no-sync", "--username", "postgres", data])
-    # The path of a socket in the test's directory could be too long. An abstract one has no path.
-    address = f"@{uuid.uuid4()}"
-    server = processes.start([*AS_NOBODY, f"{programs}/postgres", "-D", data, "-F", "-h", "", "-k", address])
-
-    def connect():
+    with running_postgres(stage) as address:
         # A statement that stays blocked fails the test.
-        return connections(psycopg.connect(host=address, user="postgres", autocommit=True, options="-c lock_timeout=30s"))
-
-    def is_ready():
-        with contextlib.suppress(psycopg.OperationalError):
-            return connect()
-
-    wait_for(is_ready, 60, "PostgreSQL")
-    yield Database(connect)
-    server.send_signal(signal.SIGINT)
-    server.wait(30)
+        options = {"host": address, "user": "postgres", "autocommit": True, "options": "-c lock_timeout=30s"}
+        yield Database(lambda: connections(psycopg.connect(**options)))
 
 
 @pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.nightly)])

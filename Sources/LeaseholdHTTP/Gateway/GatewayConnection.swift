@@ -10,6 +10,7 @@ struct GatewayConnection {
         let format: HTTPEventStream
         let watch: WatchHandle
         let showsContent: Bool
+        let beganAt: MonotonicTime
     }
 
     /// The identity of a caller, and the credential with which a client acts for it.

@@ -44,6 +44,7 @@ extension GatewayCore {
         endCall(of: id, now)
         let client = connections[id.slot].client
         if let stream = connections[id.slot].stream {
+            streamCount -= 1
             clients[client].forget(stream.watch)
             driver[client].unwatch(stream.watch, now: now)
             callers.endUse(of: client, now: now)

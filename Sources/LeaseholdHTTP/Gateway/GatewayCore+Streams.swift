@@ -12,6 +12,11 @@ extension GatewayCore {
         HTTPError(.tooManyRequests, "overloaded", "this server has too many event streams")
     }
 
+    /// With heartbeats but no events, a client would take a node that is cut off for a quiet cluster.
+    static var streamIsCutOff: ErrorReport {
+        ErrorReport("not_ready", "this server reaches no leader; continue at another one, after the last position")
+    }
+
     mutating func beginStream(
         _ scope: WatchScope, after position: EventPosition?, showsContent: Bool, _ request: HTTPRequest,
         _ id: ConnectionID, _ now: MonotonicTime
@@ -33,7 +38,9 @@ extension GatewayCore {
         callers.beginUse(of: client)
         clients[client].follow(watch, on: id)
         let format = HTTPEventStream(accept: request.value(of: "accept"))
-        connections[id.slot].stream = GatewayConnection.Stream(format: format, watch: watch, showsContent: showsContent)
+        connections[id.slot].stream = GatewayConnection.Stream(
+            format: format, watch: watch, showsContent: showsContent, beganAt: now)
+        streamCount += 1
         output.removeAll(keepingCapacity: true)
         encodeStreamHead(format, for: id)
         sendOutput(to: id)

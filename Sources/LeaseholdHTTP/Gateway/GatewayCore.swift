@@ -22,6 +22,8 @@ package struct GatewayCore {
     var connectionCount: Int { shares[.connections].used }
     /// The calls with ``CallChannel/isBlocking``.
     var blockingCount = 0
+    /// The connections with an event stream.
+    var streamCount = 0
     private var probe = LeaderProbe()
     /// No blocking call has waited too long for a leader before this.
     private var nextBlockingCheck = MonotonicTime.zero
@@ -116,9 +118,9 @@ package struct GatewayCore {
         return HTTPError(.unavailable, "not_ready", message)
     }
 
-    /// A node knows whether it is ready, so its gateway probes only for callers that wait.
+    /// A node knows whether it is ready, so its gateway probes only for callers that wait or follow events.
     private var probeDeadline: MonotonicTime {
-        !isStopping && (!settings.isInNode || blockingCount > 0) ? probe.deadline : .never
+        !isStopping && (!settings.isInNode || blockingCount + streamCount > 0) ? probe.deadline : .never
     }
 
     private var leaderLossDeadline: MonotonicTime {
@@ -175,7 +177,11 @@ package struct GatewayCore {
                 abort(id, now)
                 continue
             }
-            if connections[slot].stream != nil || connections[slot].isCallStreaming {
+            if let stream = connections[slot].stream, let since = probe.unansweredSince,
+                now - max(since, stream.beganAt) >= HTTPLimits.leaderlessWait
+            {
+                endStream(of: id, with: Self.streamIsCutOff, now)
+            } else if connections[slot].stream != nil || connections[slot].isCallStreaming {
                 if isHeartbeatDue { sendHeartbeat(to: id) }
             } else if !connections[slot].canBegin {
                 continue

@@ -44,8 +44,8 @@ package enum HTTPLimits {
     package static let idleTime = Nanoseconds.seconds(180)
     /// How long a renewal of waiting claims holds its response at most. Common proxies allow 30 s or more.
     package static let renewalWait = Nanoseconds.seconds(20)
-    /// How long a blocking acquire lasts while the server reaches no leader (``HTTPStatus/unavailable``, or
-    /// ``HTTPStatus/gatewayTimeout`` if there may be a claim).
+    /// How long an event stream or a blocking acquire lasts while the server reaches no leader. The acquire gets
+    /// ``HTTPStatus/unavailable``, or ``HTTPStatus/gatewayTimeout`` if there may be a claim.
     package static let leaderlessWait = Nanoseconds.seconds(3)
     /// The shortest TTL with which the lease of an HTTP client survives the failure of a node.
     package static let survivingTTL = Nanoseconds.seconds(5)

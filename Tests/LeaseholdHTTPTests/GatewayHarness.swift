@@ -18,9 +18,9 @@ final class GatewayHarness: GatewayDriver {
     private(set) var refusals: [String] = []
     /// The principals that read none of their responses.
     var silentReaders: [Principal] = []
+    var now = MonotonicTime(1_000_000_000)
     private var clients: [ClientCore] = []
     private var gateway: GatewayCore?
-    private let now = MonotonicTime(1_000_000_000)
 
     init(maxConnections: Int = 10_000) {
         var settings = GatewaySettings(

@@ -6,23 +6,21 @@ import time
 
 import pytest
 
-from harness.cluster import Cluster
 from harness.driver import TIMEOUT
 from harness.fault_proxy import DROP, DROP_RESPONSE, Fault
-from harness.shifted_clocks import ShiftedClocks
 from harness.timing import wait_for
 
 
+@pytest.mark.not_for("swift", reason="its protocol has no numbers in text")
 def test_rule14_numbers_above_2_to_the_53_keep_all_digits(lab):
-    # The first token of a cluster is the time of its bootstrap in microseconds.
-    clocks = ShiftedClocks(lab.stage, seconds=2**53 // 10**6 + 1000 - int(time.time()))
-    lab.cluster = Cluster(lab.stage, "future", nodes=1, http=True)
-    lab.cluster.start(before=clocks.prefix)
-    driver = lab.start()
+    driver, proxy = lab.start_behind_proxy()
+    # The numbers of a new cluster have 16 digits, and are below 2^52. The client sees a 9 as their first digit.
+    digits = lab.caller().post("acquire", name=lab.name)["token"][:8]
+    proxy.replacement = (digits.encode(), b"9" + digits[1:].encode())
     calls = [driver.hold(f"{lab.name}/{number}") for number in range(8)]
     tokens = [call.started().token for call in calls]
-    actual = [int(lab.lease(f"{lab.name}/{number}")["holders"][0]["token"]) for number in range(8)]
-    assert any(token > 2**53 and token % 2 for token in actual), "the cluster has no token that a float would round"
+    actual = [int("9" + lab.lease(f"{lab.name}/{number}")["holders"][0]["token"][1:]) for number in range(8)]
+    assert any(token > 2**53 and token % 2 for token in actual), "there is no token that a float would round"
     assert tokens == actual, "tokens have lost digits"
     for number, call in enumerate(calls):
         assert driver.send("get", name=f"{lab.name}/{number}").result()["holders"][0]["token"] == str(actual[number])

@@ -58,6 +58,8 @@ class FaultProxy:
     def __init__(self, host, cluster, is_native):
         self.host, self.is_native = host, is_native
         self.rule = lambda request: None
+        #: For HTTP: bytes of the nodes, and as many bytes that the client sees and sends instead.
+        self.replacement = (b"", b"")
         self.requests = []
         #: When each connection was accepted.
         self.connection_times = []
@@ -170,7 +172,7 @@ class FaultProxy:
         with contextlib.suppress(OSError, asyncio.IncompleteReadError):
             while True:
                 data = await (_read_frame(reader) if self.is_native else _read_http_request(reader))
-                fault = NO_FAULT
+                data, fault = data.replace(*reversed(self.replacement)), NO_FAULT
                 if not self.is_native or data[9] in (wire.REQUEST, wire.FORWARDABLE_REQUEST):
                     self.requests.append(Request(time.monotonic(), node, data))
                     fault = self.rule(self.requests[-1]) or NO_FAULT
@@ -207,7 +209,7 @@ class FaultProxy:
                     return _reset(writer)
                 if fault.substitute is not None:
                     return writer.write(fault.substitute)
-                data = self._advertise_proxy(data) if self.is_native else data
+                data = self._advertise_proxy(data) if self.is_native else data.replace(*self.replacement)
                 for part in [data[index : index + 1] for index in range(len(data))] if fault.trickle else [data]:
                     writer.write(part)
                     await writer.drain()

@@ -12,14 +12,14 @@ from harness.paths import PROGRAMS
 class ShiftedClocks:
     """`prefix` is the command that runs a program with these clocks. Its monotonic clock and its timers are unchanged."""
 
-    def __init__(self, stage, seconds=0):
+    def __init__(self, stage):
         if platform.machine() != "x86_64":
             pytest.skip("shift-clocks.c supports only x86-64")
         program, self._file = f"{stage.directory}/shift-clocks", f"{stage.directory}/clock-shift"
         status, _, error = processes.run(["clang", "-O", "-o", program, PROGRAMS / "shift-clocks.c"], 60)
         assert status == 0, error
         open(self._file, "wb").close()
-        self.set(seconds)
+        self.set(0)
         self.prefix = [program, self._file]
 
     def set(self, seconds):

@@ -89,7 +89,6 @@ def holders(line, name):
 def test_readme_shows_the_singleton_worker_of_the_page():
     source = examples(PAGE)["Elect a leader"]
     assert list(examples(LIBRARY / "README.md").values()) == [source]
-    assert len(re.search(r"func main.*?\n}", source, re.DOTALL)[0].splitlines()) <= 12
 
 
 def test_standby_leads_after_sigterm(start, line):

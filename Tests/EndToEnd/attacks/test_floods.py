@@ -207,6 +207,7 @@ def test_guessing_locks_out_neither_the_address_nor_known_tokens(node, identity)
     say(f"a valid token works beside {len(codes)} wrong ones")
 
 
+@pytest.mark.nightly
 def test_principal_has_a_limit_and_the_last_connections_are_for_administrators_and_nodes(new_node):
     node, folder = new_node, new_node.cluster.certs
     greedy, modest = map(node.cluster.client_identity, ("greedy", "modest"))
@@ -231,6 +232,7 @@ def test_principal_has_a_limit_and_the_last_connections_are_for_administrators_a
 
 
 @pytest.mark.alone
+@pytest.mark.nightly
 def test_hundreds_of_clients_that_connect_at_once_do_not_replace_the_leader(stage):
     cluster = SecureCluster(stage)
     leader, context = cluster.start(), tls_context(cluster.client_identity("worker"))

@@ -189,6 +189,7 @@ def test_client_sends_nothing_to_another_node_at_the_address_of_the_leader(stage
         assert bool(server.received) == (shown is leader), f"whether node {shown.id} has passed for node {leader.id}"
 
 
+@pytest.mark.nightly
 def test_run_keeps_its_lease_beside_an_impostor_and_through_a_failover_with_an_expired_node(stage, foreign):
     """The next leader needs node 1, whose established connections survive the end of its certificate."""
     cluster = SecureCluster(stage)

@@ -60,6 +60,7 @@ def duration(default):
 @pytest.mark.timeout(90 + duration(TTL + 1))
 @pytest.mark.alone
 @pytest.mark.parametrize("identity", attackers.ATTACKS, ids=lambda identity: identity or "strangers")
+@pytest.mark.nightly
 def test_holders_keep_their_leases_during_all_attacks_of_one_caller(stage, identity):
     # Longer than the TTL, so that a lease without renewals would expire.
     attack(stage, [(identity, list(attackers.ATTACKS[identity]))], duration(TTL + 1))

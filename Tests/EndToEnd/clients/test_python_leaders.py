@@ -114,6 +114,7 @@ def end_reasons(node):
     ]
 
 
+@pytest.mark.nightly
 def test_lease_is_kept_and_passed_on_while_the_node_of_the_workers_is_silent(cluster):
     silent = cluster.leader()
     other = next(node for node in cluster.running if node is not silent)

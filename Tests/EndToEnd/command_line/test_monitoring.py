@@ -112,6 +112,7 @@ def test_alerts_use_only_served_metrics(metrics):
     assert used - served_names(metrics) == set(), "unknown metrics in alerts"
 
 
+@pytest.mark.nightly
 def test_prometheus_fills_every_panel_and_alerts_of_an_outage(stage):
     """Prometheus takes five seconds until its first scrape, so one instance serves both checks."""
     cluster = start_cluster(stage)

@@ -45,7 +45,7 @@ class Keeper(threading.Thread):
 
 @pytest.mark.disk
 # With renewals, the last log entry is recent. Without them, only the pulse advances the log time.
-@pytest.mark.parametrize("renewing", [True, False], ids=["renewing", "idle"])
+@pytest.mark.parametrize("renewing", [True, pytest.param(False, marks=pytest.mark.nightly)], ids=["renewing", "idle"])
 def test_leases_keep_their_remaining_time_when_all_nodes_are_killed(cluster, renewing):
     client = cluster.client()
     held, extended = {}, {}

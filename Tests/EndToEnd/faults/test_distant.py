@@ -1,5 +1,7 @@
 """Nodes in different regions, with a round trip of half a second."""
 
+import pytest
+
 from harness.cluster import Cluster
 from harness.command_line import NODE, STATUS, CommandLine
 from harness.relay import Relay
@@ -8,6 +10,7 @@ from harness.timing import boot_time, milliseconds, say
 ONE_WAY = 250
 
 
+@pytest.mark.nightly
 def test_distant_nodes_keep_their_leader_with_a_longer_election_timeout(stage, request):
     cluster = Cluster(stage, "distant", election_timeout="3s")
     for node in cluster.nodes.values():

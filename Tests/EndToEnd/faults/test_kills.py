@@ -17,7 +17,7 @@ WORKLOADS = ("acquire", "renew", "cycle")
 
 
 @pytest.mark.timeout(150)
-@pytest.mark.parametrize("is_victim_leader", [True, False], ids=["leader", "follower"])
+@pytest.mark.parametrize("is_victim_leader", [True, pytest.param(False, marks=pytest.mark.nightly)], ids=["leader", "follower"])
 def test_kills_under_load_lose_nothing_and_tokens_increase(cluster, line, is_victim_leader):
     writers = [history.Writer(cluster, str(number)) for number in range(WRITERS)]
     benches = [Bench(line, workload, cluster.directory) for workload in WORKLOADS]

@@ -1,5 +1,7 @@
 """Nodes whose network loses packets."""
 
+import pytest
+
 from harness import network, processes
 from harness.cluster import Cluster
 from harness.gateway import API, Caller, metrics_of, start_gateway
@@ -10,6 +12,7 @@ LOSS_PERCENT = 20
 SLOWEST_GRANT = 2.5
 
 
+@pytest.mark.nightly
 def test_grants_stay_fast_when_a_fifth_of_the_packets_is_lost(namespace, cluster):
     client = cluster.client(timeout=10.0, attempt=5.0)
     ports = f"{cluster.base + 101}-{cluster.base + 103}"

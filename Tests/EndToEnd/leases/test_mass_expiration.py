@@ -15,6 +15,7 @@ RENEWAL_LIMIT = 0.3
 
 
 @pytest.mark.alone
+@pytest.mark.nightly
 def test_node_answers_renewals_while_many_leases_expire(stage):
     cluster = Cluster(stage, "single", nodes=1)
     cluster.start()

@@ -152,6 +152,7 @@ def test_http_write_can_release_the_lease(caller):
     assert caller.ask("GET", path)[0] == 404, "status after the deletion"
 
 
+@pytest.mark.nightly
 def test_unread_responses_take_limited_memory(stage):
     cluster = Cluster(stage, "unread", http=True)
     cluster.start()

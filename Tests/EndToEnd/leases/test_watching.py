@@ -88,6 +88,7 @@ class Renewals(threading.Thread):
 
 
 @pytest.mark.alone
+@pytest.mark.nightly
 def test_many_watchers_get_each_event_once_and_do_not_delay_renewals(cluster, line):
     """1,000 watchers receive 1,000 events a second each. bench counts a lost, repeated or misplaced event as an error."""
     renewals = Renewals(cluster, ttl=2)

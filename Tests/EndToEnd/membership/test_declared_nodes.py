@@ -35,6 +35,7 @@ def test_bootstrap_waits_for_all_nodes_and_equal_lists(declared):
     assert "3 nodes declared, 3 voters; tolerates 1 failure\nautomation idle" in declared.line.table("status")
 
 
+@pytest.mark.nightly
 def test_cluster_grows_shrinks_and_takes_back_removed_nodes(declared):
     audit = f"{declared.directory}/audit.jsonl"
     declared.nodes[1].start(audit=audit)
@@ -56,6 +57,7 @@ def test_cluster_grows_shrinks_and_takes_back_removed_nodes(declared):
     assert [actions.count(name) for name in ("add_member", "promote_member")] == [4, 4]
 
 
+@pytest.mark.nightly
 def test_node_that_lost_its_disk_replaces_itself(declared):
     declared.start()
     holder = declared.hold("db/writer")
@@ -152,6 +154,7 @@ def save_and_lose_two_disks(declared):
     return backup, token, old
 
 
+@pytest.mark.nightly
 def test_restore_on_the_running_survivor(declared):
     _, token, old = save_and_lose_two_disks(declared)
     survivor, backup = declared.nodes[1], f"{declared.directory}/newest"

@@ -97,6 +97,7 @@ def test_node_reports_an_unusable_file_and_keeps_the_old_ones(node, name):
         path.write_bytes(original)
 
 
+@pytest.mark.nightly
 def test_nodes_warn_30_7_and_1_days_before_their_certificates_expire(stage):
     cluster = SecureCluster(stage)
     cluster.start()

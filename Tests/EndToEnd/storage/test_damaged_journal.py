@@ -32,6 +32,7 @@ def fingerprint(directory):
     return digest.hexdigest()
 
 
+@pytest.mark.nightly
 def test_node_with_an_inverted_bit_names_its_position_and_changes_nothing(stage, leases):
     cluster = stopped_cluster(stage, leases, nodes=1)
     node = cluster.nodes[1]

@@ -137,6 +137,7 @@ def kill_traced(node):
     node.gone()
 
 
+@pytest.mark.nightly
 def test_node_with_slow_syncs_does_not_stay_the_leader(cluster, line):
     client = cluster.client(timeout=20)
     held = client.acquire("slow/kept", 3600)[:2]

@@ -11,7 +11,7 @@ permissions:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 330
+    timeout-minutes: 355
     container:
       image: swift:6.3-bookworm
       # End-to-end tests create network namespaces, mount small file systems, and keep data in /dev/shm.

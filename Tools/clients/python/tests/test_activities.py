@@ -177,6 +177,17 @@ class SubscriptionTests(WorldTest):
         self.assertEqual(opened, [(0, ""), (1, "5"), (2, "6")])
         self.assertEqual([(change.position, change.token) for change in self.watch.events], [("6", 2**63 + 1)])
 
+    def test_watch_leaves_a_node_that_is_cut_off_even_if_that_node_answers_other_requests(self):
+        self.send(b"id: 5\n\n")
+        last = b"event: error\ndata: %b\n\n" % json.dumps(error(503, "not_ready")[1]).encode()
+        self.streams[-1][1](Response(200, {"leasehold-api": "1"}, self.event(6) + last, True))
+        self.world.run(0.02)
+        self.assertTrue(self.streams[0][0].is_aborted)
+        self.world.core.requests.preferred_endpoint = 0
+        self.world.run(1)
+        opened = [(attempt.endpoint, attempt.path.partition("after=")[2]) for attempt, _ in self.streams]
+        self.assertEqual((opened, self.watch.interruption), ([(0, ""), (1, "6")], None))
+
     def test_stream_pauses_for_a_slow_consumer_without_counting_as_silent(self):
         self.send(b"".join(map(self.event, range(1, MAX_UNREAD_EVENTS + 1))))
         self.world.run(100)

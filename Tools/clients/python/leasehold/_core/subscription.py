@@ -40,6 +40,7 @@ class Subscription(Activity):
         self._needs_resync = False
         self._probe: Request | None = None
         self._stream: Attempt | None = None
+        self._failed_endpoint: int | None = None
         self._line = b""
         self._failures = self._refusals = 0
 
@@ -75,6 +76,9 @@ class Subscription(Activity):
     # Connecting
 
     def _find_node(self, now: float) -> None:
+        if self._failed_endpoint is not None:
+            # A node that is cut off still answers some requests, which may have made it the preferred one again.
+            self.core.requests.avoid(self._failed_endpoint)
         deadline = min(now + self._timeout, self._start_deadline)
         self._probe = self.core.requests.submit(
             Request("GET", "cluster", None, deadline, self._open_stream, silence=min(MAX_SILENCE, self._timeout / 4))
@@ -112,6 +116,7 @@ class Subscription(Activity):
 
     def _handle_failure(self, error: LeaseholdError, now: float) -> None:
         if self._stream is not None:
+            self._failed_endpoint = self._stream.endpoint
             self.core.requests.avoid(self._stream.endpoint)
         self._disconnect()
         self._failures += 1

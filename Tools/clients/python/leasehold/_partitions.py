@@ -60,7 +60,7 @@ class GroupRun(Scope[Group]):
             block = self._block(hold)
             try:
                 async with block as partition:
-                    await check_awaitable(body(partition), WHAT)
+                    refuse_unfinished_result(await check_awaitable(body(partition), WHAT), WHAT)
             except Exception as error:
                 self._handle_error(block, hold, error)
 

@@ -13,6 +13,9 @@ from ._session import Command, Session
 
 Subject = TypeVar("Subject", bound=Activity)
 
+#: After how many seconds a request to end looks again at a task that is handling another cancellation.
+_RECHECK_SECONDS = 0.05
+
 
 class TaskCanceller:
     """Cancels the task of a block, and tells its own cancellations from others, as `asyncio.timeout` does."""
@@ -31,10 +34,13 @@ class TaskCanceller:
     def _cancel(self) -> None:
         urgency = self._urgency() if self._is_active else 0
         if urgency > self._signalled:
-            self._signalled = urgency
             # Only a loss interrupts the cleanup of a task that is already cancelled.
             if urgency > 1 or cancel_requests(self._task) <= self._earlier_requests:
+                self._signalled = urgency
                 self._own_requests += self._task.cancel()
+            else:
+                # That cancellation may end inside the block, as the one of `asyncio.timeout` does.
+                self._task.get_loop().call_later(_RECHECK_SECONDS, self._cancel)
 
     def finish(self) -> tuple[bool, bool]:
         """Returns whether this object has cancelled the task, and whether something else has."""

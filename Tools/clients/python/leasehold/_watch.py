@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 from ._core.core import Core
 from ._core.messages import Completed
 from ._core.results import Change
@@ -62,7 +64,12 @@ class Watch(Scope[Subscription]):
     async def __anext__(self) -> Change:
         # An event is taken only after the last await, so a cancellation loses none.
         if self._unused and not self._is_closed:
-            await self._start_async()
+            try:
+                await self._start_async()
+            except asyncio.CancelledError:
+                # The next step starts again. Otherwise, a timeout of the first one would end the watch in silence.
+                self._unused.append(True)
+                raise
         while not self._has_ended():
             if self._activity.events:
                 return self._activity.events.popleft()

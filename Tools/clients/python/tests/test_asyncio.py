@@ -145,6 +145,39 @@ class AsyncTests(ClientTest):
         self.assertEqual([result and result.code for result in await results], [None, None, "stopped"])
         self.assertEqual((sorted(self.cluster.records), self.cluster.live()), (["a", "g/0"], []))
 
+    @counts_cancellations
+    @in_loop
+    async def test_close_during_a_timeout_of_the_work_still_ends_that_work(self):
+        async def body(_):
+            try:
+                async with asyncio.timeout(0):
+                    try:
+                        await forever()
+                    finally:
+                        await self.client.close()
+            except TimeoutError:
+                await forever()
+
+        self.assertIsNone(await asyncio.wait_for(self.client.lead("a", body), 10))
+
+    @in_loop
+    async def test_partition_refuses_work_that_would_outlive_its_lease(self):
+        async def body(_):
+            return asyncio.get_running_loop().create_future()
+
+        with self.assertRaises(TypeError):
+            await asyncio.wait_for(self.client.run_partitions("g", 1, body), 10)
+
+    @in_loop
+    async def test_cancelled_first_step_does_not_end_a_watch(self):
+        watch = self.client.watch()
+        for _ in range(2):
+            step = asyncio.ensure_future(watch.__anext__())
+            await asyncio.sleep(0)
+            step.cancel()
+            await asyncio.wait([step])
+            self.assertTrue(step.cancelled())
+
     @in_loop
     async def test_decorator_holds_the_lease_during_a_coroutine(self):
         async def count():

@@ -77,6 +77,9 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		ended    = make(chan *attempt)
 		timer    = time.NewTimer(r.silence + r.hold)
 	)
+	if r.firstEndpoint != nil {
+		first = *r.firstEndpoint
+	}
 	finish := func(a *attempt, isResolved bool) {
 		if a.end() && !isResolved && r.isChange {
 			r.isUnresolved = true

@@ -232,3 +232,26 @@ func TestOnlyHolderSavesAgainAfterAConflictWithItself(t *testing.T) {
 		})
 	})
 }
+
+func TestWatchLeavesANodeThatIsCutOff(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.setRule(func(r fakeRequest) *fakeReply {
+			switch {
+			case r.route != "watch":
+				return nil
+			case r.node == "a":
+				return &fakeReply{status: 200, body: "id: 5\n\ndata: {\"error\": \"not_ready\"}\n\n"}
+			}
+			return &fakeReply{status: 200, body: "data: {\"event\": \"granted\", \"position\": \"6\"}\n\n"}
+		})
+		// The node answers another request while the watch pauses.
+		time.AfterFunc(time.Millisecond, func() { client.cluster.prefer(0) })
+		for event, err := range client.Watch(t.Context(), "", "") {
+			expectError(t, err, nil)
+			expect(t, "position", event.Position, "6")
+			break
+		}
+		second := f.received("watch")[1]
+		expect(t, "second stream", second.node+" after "+second.query.Get("after"), "b after 5")
+	})
+}

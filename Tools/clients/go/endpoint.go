@@ -79,7 +79,7 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 	}
 	return &endpoint{
 		url:       u,
-		baseURL:   u.String(),
+		baseURL:   u.String() + "/leasehold/v1/",
 		tokenFile: config.BearerTokenFile,
 		general:   newTransport(),
 		renewals:  newTransport(),
@@ -99,7 +99,6 @@ func (e *endpoint) isPrivate() bool {
 
 // A message is the content of one attempt.
 type message struct {
-	// path is a route of the API with its query, unless it begins with a slash.
 	method, path string
 	header       http.Header
 	body         []byte
@@ -108,9 +107,6 @@ type message struct {
 
 // open sends a message, and reads the header of the response. The caller closes its body.
 func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error) {
-	if !strings.HasPrefix(m.path, "/") {
-		m.path = "/leasehold/v1/" + m.path
-	}
 	req, err := http.NewRequestWithContext(ctx, m.method, e.baseURL+m.path, bytes.NewReader(m.body))
 	if err != nil {
 		return nil, newError(ErrUsage, "cannot make a request for %s: %v", e.url, err)

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
 	"sync"
@@ -25,6 +26,7 @@ import (
 type fakeRequest struct {
 	node, route string
 	header      http.Header
+	query       url.Values
 	at          time.Duration
 	claimJSON
 	Claims []claimJSON `json:"claims"`
@@ -108,7 +110,7 @@ func (f *fakeCluster) serve(conn net.Conn) {
 		if err != nil {
 			return
 		}
-		r := fakeRequest{node: req.Host, route: path.Base(req.URL.Path), header: req.Header, at: f.elapsed()}
+		r := fakeRequest{node: req.Host, route: path.Base(req.URL.Path), header: req.Header, query: req.URL.Query(), at: f.elapsed()}
 		body, _ := io.ReadAll(req.Body)
 		json.Unmarshal(body, &r)
 		reply := f.reply(r)

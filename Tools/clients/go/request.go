@@ -24,6 +24,8 @@ type request struct {
 	// second silent node is noticed quickly.
 	held *message
 	hold time.Duration
+	// firstEndpoint, if set, gets the first attempt instead of the preferred endpoint.
+	firstEndpoint *int
 	// onlyCluster is the only cluster in which the request has a meaning, or "".
 	onlyCluster string
 

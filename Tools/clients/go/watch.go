@@ -9,12 +9,8 @@ import (
 	"time"
 )
 
-const (
-	// streamSilence is the time without a byte after which a stream counts as dead. Nodes send one every 10 s.
-	streamSilence = 25 * time.Second
-	// readinessInterval is how often a watch asks whether its node still has a leader.
-	readinessInterval = 10 * time.Second
-)
+// streamSilence is the time without a byte after which a stream counts as dead. Nodes send one every 10 s.
+const streamSilence = 25 * time.Second
 
 // Watch returns the events after a position, for the leases whose names begin with prefix. With the empty position,
 // the events begin when the loop has reached a node. To miss nothing after a read, pass [LeaseInfo.Position], or
@@ -50,6 +46,9 @@ type watch struct {
 	// cluster is where position has its meaning. It is empty until the first stream has begun.
 	cluster  string
 	failures int
+	// nextEndpoint follows the one whose stream has failed. A node that is cut off still answers some requests, so the
+	// client may prefer it again.
+	nextEndpoint *int
 }
 
 // run returns nil if deliver has returned false. Close does not wait for it, so the body of a loop may call Close.
@@ -91,7 +90,7 @@ func (w *watch) run(ctx context.Context, deliver func(Event) bool) error {
 func (w *watch) follow(ctx context.Context, timeout time.Duration, deliver func(Event) bool) error {
 	// A stream neither checks nor reports its cluster, so another request finds an endpoint of the right one.
 	c, probe, began := w.client, clusterRequest(), time.Now()
-	probe.timeout, probe.slots = timeout, c.requestSlots
+	probe.timeout, probe.slots, probe.firstEndpoint = timeout, c.requestSlots, w.nextEndpoint
 	if err := c.send(ctx, probe); err != nil {
 		return err
 	}
@@ -107,9 +106,11 @@ func (w *watch) follow(ctx context.Context, timeout time.Duration, deliver func(
 	defer watchdog.Stop()
 	fail := func(failure *Error) error {
 		c.cluster.recordFailure(probe.endpoint)
+		next := (probe.endpoint + 1) % len(c.endpoints)
+		w.nextEndpoint = &next
 		if ctx.Err() != nil {
 			endpoint.closeIdleConnections()
-			return newError(ErrUnreachable, "%s is silent, or has no leader", endpoint.url)
+			return endpoint.silenceError()
 		}
 		return failure
 	}
@@ -121,7 +122,6 @@ func (w *watch) follow(ctx context.Context, timeout time.Duration, deliver func(
 	if after != "" {
 		w.cluster = probe.cluster
 	}
-	go endpoint.cancelWhenUnready(ctx, cancel)
 
 	events := newEventReader(watchedReader{body, watchdog})
 	for {
@@ -168,20 +168,6 @@ func (e *endpoint) openStream(ctx context.Context, m message) (io.ReadCloser, *E
 		failure = newError(ErrUnreachable, "%s cannot serve the watch: %s", e.url, failure.Message)
 	}
 	return nil, failure
-}
-
-// cancelWhenUnready ends a stream whose node is cut off from the others. Such a node gets no events, but goes on sending
-// heartbeats. Only its own answer counts, because a proxy may not pass this request on.
-func (e *endpoint) cancelWhenUnready(ctx context.Context, cancel context.CancelFunc) {
-	for sleep(ctx, readinessInterval) == nil {
-		limited, stop := context.WithTimeout(ctx, readinessInterval)
-		if resp, failure := e.open(limited, message{method: http.MethodGet, path: "/readyz", header: http.Header{}}); failure == nil {
-			if e.read(resp); resp.StatusCode == http.StatusServiceUnavailable {
-				cancel()
-			}
-		}
-		stop()
-	}
 }
 
 // A watchedReader runs a timer only while it waits for bytes, so that a slow consumer does not end the stream.

@@ -94,7 +94,7 @@ func (c *Client) acquire(ctx context.Context, spec *claimSpec, signal context.Ca
 	lease := &Lease{
 		client: c, claim: a.claim(), cluster: a.cluster, token: status.token, ttl: a.TTL, isExclusive: a.Capacity == 1,
 		signal: signal, lost: make(chan struct{}), turn: make(semaphore, 1),
-		validUntil: status.validUntil, record: *a.record,
+		validUntil: min(status.validUntil, c.now()+a.TTL), record: *a.record,
 	}
 	lease.record.Name = a.name
 	lease.startRenewing()

@@ -134,6 +134,9 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				r.isAnswered, r.sentAt, r.endpoint = true, a.sentAt, a.endpoint
 				return failure
 			case refused:
+				if r.isRenewal {
+					c.cluster.recordFailure(a.endpoint) // The leases must not depend on one endpoint being right.
+				}
 				return failure
 			}
 			fail(a, failure)

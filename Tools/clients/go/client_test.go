@@ -255,3 +255,37 @@ func TestWatchLeavesANodeThatIsCutOff(t *testing.T) {
 		expect(t, "second stream", second.node+" after "+second.query.Get("after"), "b after 5")
 	})
 }
+
+func TestValidityIsAtMostOneTTL(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		client.Hold(t.Context(), "x", Options{TTL: 3 * time.Second}, func(_ context.Context, lease *Lease) error {
+			expect(t, "validity of the grant", lease.ValidFor(), 3*time.Second)
+			time.Sleep(1500 * time.Millisecond)
+			expect(t, "validity after a renewal", lease.ValidFor(), 2500*time.Millisecond)
+			return nil
+		})
+	})
+}
+
+func TestSwitchOfProtocolsBlocksNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.on("watch", fakeReply{status: 101})
+		_, err := client.Position(t.Context(), "")
+		expectError(t, err, ErrUnreachable)
+	})
+}
+
+func TestRenewalsLeaveAnEndpointThatRefusesThem(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.setRule(func(r fakeRequest) *fakeReply {
+			if r.route == "renew" && r.node == "a" {
+				return &fakeReply{status: 404, body: `{"error": "not_found"}`}
+			}
+			return nil
+		})
+		expectError(t, client.Hold(t.Context(), "x", Options{}, func(context.Context, *Lease) error {
+			time.Sleep(time.Minute)
+			return nil
+		}), nil)
+	})
+}

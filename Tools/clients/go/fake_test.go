@@ -117,6 +117,10 @@ func (f *fakeCluster) serve(conn net.Conn) {
 		if reply.status == 0 {
 			continue
 		}
+		if reply.status == http.StatusSwitchingProtocols {
+			fmt.Fprint(conn, "HTTP/1.1 101 -\r\nLeasehold-API: 1\r\nConnection: upgrade\r\nUpgrade: other\r\n\r\n")
+			continue
+		}
 		// This read ends at the deadline, or when the client closes the connection.
 		conn.SetReadDeadline(time.Now().Add(reply.delay))
 		input.Peek(1)

@@ -94,12 +94,14 @@ func (l *Lease) validity() (time.Duration, *Error) {
 	return l.validUntil - now, nil
 }
 
-// extend records a renewal, unless it comes too late. It returns the end of the validity.
+// extend records a renewal, unless it comes too late. It returns the end of the validity, which is at most one TTL
+// away, whatever a node reports.
 func (l *Lease) extend(validUntil instant) instant {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.expireLocked(l.client.now()); l.ending == nil {
-		l.validUntil = max(l.validUntil, validUntil)
+	now := l.client.now()
+	if l.expireLocked(now); l.ending == nil {
+		l.validUntil = max(l.validUntil, min(validUntil, now+l.ttl))
 	}
 	return l.validUntil
 }

@@ -74,7 +74,8 @@ type acquisition struct {
 	isGranted bool
 	// giveUpAt applies unless Wait is Forever.
 	giveUpAt time.Time
-	failures int
+	// settingFailures counts those of the failures in a row that concern the credentials.
+	failures, settingFailures int
 	// cleanup is the latest release or cancel.
 	cleanup *cleanup
 }
@@ -152,6 +153,9 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 			return status, err
 		default:
 			timeoutErr = a.notGrantedError()
+		}
+		if status.err == nil {
+			a.settingFailures = 0
 		}
 		if status.err == nil && !isNew {
 			// A node may answer before the wait has passed.
@@ -232,7 +236,8 @@ func (a *acquisition) handleError(err error) error {
 	case failure.lastCode == "request_expired":
 		// The log time came from a node that was cut off for long. The cluster has now reported a fresh one.
 	case isOutage(failure.Code) && (a.wasAccepted || a.isStandby):
-	case isSettingError(failure.Code) && a.wasAccepted && a.failures < settingRetries:
+	case isSettingError(failure.Code) && a.wasAccepted && a.settingFailures < settingRetries:
+		a.settingFailures++
 	default:
 		return err
 	}

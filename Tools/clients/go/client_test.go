@@ -289,3 +289,32 @@ func TestRenewalsLeaveAnEndpointThatRefusesThem(t *testing.T) {
 		}), nil)
 	})
 }
+
+func TestOutageDoesNotUseUpTheRetriesForCredentials(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		const outage = 2 * time.Minute
+		var refusedAt time.Duration
+		f.setRule(func(r fakeRequest) *fakeReply {
+			switch {
+			case r.at == 0 && r.route == "acquire":
+				return &fakeReply{202, `{"name": "x", "claim": "7", "position": 1}`, time.Millisecond}
+			case r.at == 0:
+				return nil
+			case r.at < outage:
+				return &fakeReply{status: 503, body: `{"error": "unreachable"}`}
+			case refusedAt == 0 || refusedAt == r.at:
+				refusedAt = r.at
+				return &fakeReply{status: 401, body: `{"error": "unauthenticated"}`}
+			}
+			return nil
+		})
+		expectError(t, client.Lead(t.Context(), "x", Options{}, noWork), nil)
+	})
+}
+
+func TestRegisterIgnoresTheCapacity(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		work := func(context.Context, *Registration) error { return nil }
+		expectError(t, client.Register(t.Context(), "x", Options{Capacity: Unlimited}, work), nil)
+	})
+}

@@ -38,6 +38,7 @@ type Partition struct {
 // [ErrPartitionCountMismatch]. It then leaves the group, waits for all work, and returns that error. If work panics,
 // Partitions does the same, and then panics with the value and its stack.
 func (c *Client) Partitions(ctx context.Context, group string, count int, options Options, work func(context.Context, Partition) error) error {
+	options.Capacity, options.Wait = 0, 0
 	options, err := options.withDefaults(group, group+"/members")
 	if err != nil {
 		return err

@@ -26,6 +26,7 @@ type Registration struct {
 // loss. Only if the first registration fails in a way that no retry can change, work is cancelled, and Register
 // returns that error. When work has returned, Register waits at most 1 s for the cluster.
 func (c *Client) Register(ctx context.Context, service string, options Options, work func(context.Context, *Registration) error) (err error) {
+	options.Capacity, options.Wait = 0, 0
 	if options, err = options.withDefaults(service); err != nil {
 		return err
 	}
@@ -35,7 +36,7 @@ func (c *Client) Register(ctx context.Context, service string, options Options, 
 	}
 	defer end()
 
-	options.Capacity, options.Wait = Unlimited, 0
+	options.Capacity = Unlimited
 	registration := &Registration{turn: make(semaphore, 1), retry: make(chan struct{}, 1), value: bytes.Clone(options.Value)}
 	workCtx, cancelWork := context.WithCancelCause(ctx)
 	memberCtx, leave := context.WithCancel(context.WithoutCancel(ctx))

@@ -44,8 +44,9 @@ type watch struct {
 	prefix   string
 	position Position
 	// cluster is where position has its meaning. It is empty until the first stream has begun.
-	cluster  string
-	failures int
+	cluster string
+	// settingFailures counts those of the failures in a row that concern the credentials.
+	failures, settingFailures int
 	// nextEndpoint follows the one whose stream has failed. A node that is cut off still answers some requests, so the
 	// client may prefer it again.
 	nextEndpoint *int
@@ -76,7 +77,9 @@ func (w *watch) run(ctx context.Context, deliver func(Event) bool) error {
 		if w.cluster == "" && (!isTransient(code) || time.Until(startBy) <= pause) {
 			return err
 		}
-		if !isOutage(code) && (!isSettingError(code) || w.failures > settingRetries) {
+		if isSettingError(code) && w.settingFailures < settingRetries {
+			w.settingFailures++
+		} else if !isOutage(code) {
 			return err
 		}
 		c.log.warn("a watch was interrupted", "prefix", w.prefix, "error", err)
@@ -128,7 +131,7 @@ func (w *watch) follow(ctx context.Context, timeout time.Duration, deliver func(
 		event, err := events.next()
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			if time.Since(began) > maxPause {
-				w.failures = 0
+				w.failures, w.settingFailures = 0, 0
 			}
 			if codeOf(err) == ErrDenied || codeOf(err) == ErrUnauthenticated {
 				return err

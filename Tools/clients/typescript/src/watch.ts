@@ -67,9 +67,10 @@ export async function* follow(
       if (!canRetry) throw error;
       session.warn(`the watch of '${prefix}' is interrupted: ${messageOf(error)}`);
     }
-    if (endpoint !== undefined) requests.cluster.recordFailure(endpoint);
     failures = clock.now() - startedAt > MAX_SILENCE_MS ? 1 : failures + 1;
     await pause(clock, Math.min(backoff(failures, 20, 2000), deadline - clock.now()), signal);
+    // A node that is cut off still answers some requests. One of them may have made it preferred during the pause.
+    if (endpoint !== undefined) requests.cluster.recordFailure(endpoint);
   }
 }
 

@@ -64,8 +64,8 @@ export function fakeSession(answer = healthy, options = {}) {
       const result = path === "cluster" ? { cluster: "c1", log_time: "7" } : answer(attempt);
       const response = Promise.resolve(result).then((value) => {
         if (value === REFUSED) throw new LeaseholdError("unreachable", "refused");
-        const { status = 200, headers = {}, ...json } = value;
-        return { status, headers, body: Buffer.from(JSON.stringify(json)) };
+        const { status = 200, headers = {}, stream, ...json } = value;
+        return { status, headers, stream, body: Buffer.from(JSON.stringify(json)) };
       });
       return { isSent: result !== REFUSED, isReused: false, response, abort() {} };
     },

@@ -49,6 +49,7 @@ export class Acquisition {
   #claim: Claim | undefined;
   #wasAccepted = false;
   #failures = 0;
+  #refusals = 0;
 
   constructor(
     session: Session,
@@ -95,7 +96,7 @@ export class Acquisition {
     const reason = endReason(error);
     if (reason) return isStandby || ["expired", "claim_unknown", "restored"].includes(reason);
     if (code === "unauthenticated" || code === "certificate_invalid") {
-      return this.#wasAccepted && this.#failures < CREDENTIAL_RETRIES;
+      return this.#wasAccepted && ++this.#refusals <= CREDENTIAL_RETRIES;
     }
     return (isStandby || this.#wasAccepted) && isOutage(code);
   }
@@ -141,7 +142,7 @@ export class Acquisition {
         Math.min(giveUpAt, now + holdMs + 2 * RENEWAL_TIMEOUT_MS),
         this.#signal,
       );
-      this.#failures = 0;
+      this.#failures = this.#refusals = 0;
     }
   }
 

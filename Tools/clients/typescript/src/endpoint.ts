@@ -81,6 +81,11 @@ export class HTTPEndpoint implements Endpoint {
         else markSent();
       });
       sent.on("error", fail);
+      // Without this listener, status 101 ends the request without a response or an error.
+      sent.on("upgrade", (_, socket) => {
+        socket.destroy();
+        fail(new Error("another program answers with status 101, not a node"));
+      });
       sent.on("response", (incoming) => receive(incoming, message).then(resolve, fail));
       sent.end(message.body);
     });

@@ -185,7 +185,7 @@ export class Exchange<T> {
       return;
     }
     // An outage of some endpoints explains a timeout better than the refusal of another.
-    if (!isRefusal || codeOf(this.#lastError) !== "unreachable") this.#lastError = error;
+    if (!isRefusal || classify(codeOf(this.#lastError)) !== "transient") this.#lastError = error;
     if (flight !== this.#latest) return;
     const rounds = ++this.#failures / endpoints.length;
     if (Number.isInteger(rounds)) this.#schedule(clock.now() + backoff(rounds, 50, this.#options.silenceMs));

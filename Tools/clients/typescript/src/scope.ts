@@ -85,8 +85,12 @@ class Scope {
       this.#leases.set(name, lease);
       lease.record = grant.record === undefined ? await lease.reload({ signal }) : (grant.record ?? undefined);
     }
+  }
+
+  /** Throws if the work must not start. Do not await between this and `run`: other work could block the event loop. */
+  check(): void {
     for (const tenure of this.#tenures) tenure.check();
-    signal.throwIfAborted();
+    this.#stop.signal.throwIfAborted();
   }
 
   async run<T>(names: readonly string[], work: (leases: Lease[]) => T): Promise<Awaited<T>> {
@@ -97,7 +101,9 @@ class Scope {
       result = await runWork(this.#session, this.#tenures, () => work(leases));
     } catch (error) {
       await this.release(true);
-      const isAbort = isAbortOf(signal, error) || (error !== undefined && error === this.loss);
+      const isStop = isAbortOf(signal, error) || (error !== undefined && error === this.loss);
+      // The reason of the signal would hide that a cancelled write may still take effect (rule 10).
+      const isAbort = isStop && codeOf(error) !== "outcome_unknown";
       if (!this.loss) throw isAbort ? signal.reason : error;
       throw isAbort ? this.loss : new LeaseLostError(this.loss.leaseName, this.loss.reason, { cause: error });
     }
@@ -148,6 +154,7 @@ export async function hold<T>(
     const scope = new Scope(session, signal);
     try {
       await scope.acquire(names, options, waitUntil);
+      scope.check();
     } catch (error) {
       const canRetry = scope.loss !== undefined || (options.isStandby && isOutage(codeOf(error)));
       await scope.abandon(error);

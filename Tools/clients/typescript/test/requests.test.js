@@ -1,6 +1,9 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { test } from "node:test";
 import { ClusterView } from "../dist/cluster.js";
+import { HTTPEndpoint } from "../dist/endpoint.js";
 import { parseBody } from "../dist/wire.js";
 import { fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.js";
 
@@ -40,6 +43,24 @@ test("later requests go to the node that has answered", async () => {
 test("a setting that all endpoints refuse fails at once", async () => {
   const { session } = fakeSession(() => refusal(400, "tls_required"));
   await assert.rejects(session.requests.send(change), { code: "tls_required" });
+});
+
+test("the refusal of one endpoint does not hide an outage of the others", async () => {
+  const { clock, session } = fakeSession(({ node }) =>
+    node === 2 ? refusal(421, "host_unknown") : refusal(503, "not_ready"),
+  );
+  const outcome = observe(session.requests.send(change));
+  await clock.advance(10_000);
+  assert.equal(outcome.error.code, "not_ready");
+});
+
+test("a response with status 101 fails the attempt", { timeout: 10_000 }, async (t) => {
+  const response = "HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: other\r\n\r\n";
+  const server = createServer((socket) => socket.once("data", () => socket.end(response))).listen(0, "127.0.0.1");
+  t.after(() => server.close());
+  await once(server, "listening");
+  const endpoint = new HTTPEndpoint(new URL(`http://127.0.0.1:${server.address().port}/`), {});
+  await assert.rejects(endpoint.send({ method: "GET", path: "watch", headers: {} }).response, { code: "unreachable" });
 });
 
 test("an expired first attempt gets a new number", async () => {

@@ -40,6 +40,43 @@ test("check notices a loss without a timer, and the result is dropped", async ()
   await assert.rejects(call, (error) => error.code === "lost" && error.cause === undefined);
 });
 
+test("work does not start with a lease that other work has blocked for too long", async () => {
+  const { clock, session } = fakeSession();
+  const remaining = [];
+  const work = (lease) => {
+    remaining.push(lease.remainingMs);
+    clock.time += 3000;
+  };
+  await Promise.allSettled(["a", "b"].map((name) => holdOne(session, name, options, never, work)));
+  assert.deepEqual(remaining, [3000]);
+});
+
+test("a cancellation does not hide the unknown outcome of a save", async () => {
+  const { clock, session } = fakeSession((attempt) => (attempt.path.startsWith("records") ? SILENT : healthy(attempt)));
+  const controller = new AbortController();
+  const outcome = observe(
+    holdOne(session, "a", options, controller.signal, ({ save, signal }) => save("1", { signal })),
+  );
+  await clock.advance(1);
+  controller.abort();
+  await clock.advance(1);
+  assert.equal(outcome.error.code, "outcome_unknown");
+});
+
+test("an outage does not use up a waiter's retries of its credentials", async () => {
+  let failure = refusal(503, "disk_low");
+  const { clock, session } = fakeSession(({ path }) =>
+    path === "renew" ? failure : { name: "a", claim: "2", position: 1 },
+  );
+  const outcome = holdUntilSignalled(session, "a", { waitMs: Infinity });
+  await clock.advance(5000);
+  failure = refusal(401, "unauthenticated");
+  await clock.advance(1000);
+  assert.deepEqual(outcome, {});
+  await clock.advance(5000);
+  assert.equal(outcome.error.code, "unauthenticated");
+});
+
 test("many leases share few renewals and one listener", async () => {
   const { clock, sent, session } = fakeSession();
   for (let number = 0; number < 1500; number++) holdUntilSignalled(session, `lease-${number}`);

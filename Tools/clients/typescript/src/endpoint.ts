@@ -14,7 +14,7 @@ const MAX_IDLE_CONNECTIONS = 128;
 
 export interface Message {
   readonly method: string;
-  /** The part after `/leasehold/v1/`. With a leading slash, it is the whole path. */
+  /** The part after `/leasehold/v1/`. */
   readonly path: string;
   readonly headers: Record<string, string>;
   readonly body?: string | Uint8Array | undefined;
@@ -107,7 +107,7 @@ export class HTTPEndpoint implements Endpoint {
       host: this.#url.hostname.replace(/^\[|\]$/g, ""),
       port: this.#url.port,
       method,
-      path: this.#url.pathname + (path.startsWith("/") ? path.slice(1) : `leasehold/v1/${path}`),
+      path: `${this.#url.pathname}leasehold/v1/${path}`,
       headers: file ? { ...headers, Authorization: `Bearer ${readBearerToken(file)}` } : headers,
     });
   }

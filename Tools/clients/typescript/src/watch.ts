@@ -1,16 +1,14 @@
-import type { Cancel, Clock } from "./clock.js";
-import type { Attempt, Endpoint } from "./endpoint.js";
+import type { Endpoint } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { EventStreamParser, type Progress } from "./event-stream.js";
 import { backoff, codeOf, isOutage, messageOf } from "./policy.js";
 import type { Session } from "./session.js";
-import { doNothing, onAbort, pause } from "./signals.js";
+import { onAbort, pause } from "./signals.js";
 import { parseBody, parseError, withQuery } from "./wire.js";
 
 /** Nodes send a heartbeat every 10 s. */
 const MAX_SILENCE_MS = 25_000;
 const MAX_OPENING_MS = 3000;
-const READINESS_INTERVAL_MS = 10_000;
 /** How often a running watch tries again after a refusal, such as that of credentials that are being replaced. */
 const REFUSAL_RETRIES = 3;
 
@@ -85,7 +83,6 @@ async function* read(
 ): AsyncGenerator<Progress> {
   const attempt = endpoint.send({ method: "GET", path, headers: { Accept: "text/event-stream" }, isStream: true });
   const unsubscribe = onAbort(signal, () => attempt.abort());
-  const stopChecks = onNotReady(clock, endpoint, () => attempt.abort());
   let cancelTimer = clock.at(openBy, () => attempt.abort());
   try {
     const response = await attempt.response;
@@ -108,25 +105,7 @@ async function* read(
     throw new LeaseholdError("unreachable", `the stream from ${endpoint.address} has failed: ${messageOf(error)}`);
   } finally {
     cancelTimer();
-    stopChecks();
     unsubscribe();
     attempt.abort();
   }
-}
-
-/** Reports a node that is cut off from the others. Such a node keeps its streams open, without events. */
-function onNotReady(clock: Clock, endpoint: Endpoint, callback: () => void): Cancel {
-  let attempt: Attempt | undefined;
-  const schedule = () => clock.at(clock.now() + READINESS_INTERVAL_MS, check, true);
-  const check = () => {
-    attempt?.abort();
-    attempt = endpoint.send({ method: "GET", path: "/readyz", headers: {} });
-    attempt.response.then(({ status }) => status === 503 && callback(), doNothing);
-    cancelTimer = schedule();
-  };
-  let cancelTimer: Cancel = schedule();
-  return () => {
-    cancelTimer();
-    attempt?.abort();
-  };
 }

@@ -4,10 +4,12 @@ import os
 
 import pytest
 
+from conformance.wrong_clients import WRONG_CLIENTS, WrongClient
 from harness import libraries
 from harness.cluster import Cluster
 from harness.conformance import Lab
 from harness.driver import check_exclusion
+from harness.timing import say
 
 
 def pytest_generate_tests(metafunc):
@@ -17,20 +19,52 @@ def pytest_generate_tests(metafunc):
     marks = [] if test.get_closest_marker("short") else [pytest.mark.nightly]
     excluded = {name for marker in test.iter_markers("not_for") for name in marker.args}
     names = ["other"] if os.environ.get("CONFORMANCE_DRIVER") else [name for name in libraries.NAMES if name not in excluded]
-    metafunc.parametrize("library", [pytest.param(name, marks=marks) for name in names], indirect=True)
+    parameters = [pytest.param(name, marks=marks) for name in names]
+    for client in WRONG_CLIENTS:
+        if test.name == f"test_{client.test}" and client.form in names:
+            parameters.append(
+                pytest.param(client, id=f"wrong-{client.name}", marks=[] if client.is_short else [pytest.mark.nightly])
+            )
+    metafunc.parametrize("library", parameters, indirect=True)
+
+
+def wrong_client_of(item):
+    library = item.callspec.params.get("library") if hasattr(item, "callspec") else None
+    return library if isinstance(library, WrongClient) else None
+
+
+def pytest_collection_modifyitems(items):
+    """Removes the cases of a test that need not catch its wrong client."""
+
+    def is_wanted(item):
+        client = wrong_client_of(item)
+        return not client or not client.case or item.callspec.id.replace(f"wrong-{client.name}", "").strip("-") == client.case
+
+    items[:] = filter(is_wanted, items)
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_pyfunc_call(pyfuncitem):
-    """Checks exclusion after every test."""
-    result = yield
-    if lab := pyfuncitem.funcargs.get("lab"):
-        check_exclusion(lab.drivers)
-    return result
+    """Checks exclusion after every test. With a wrong client, the test or that check must fail."""
+    lab, client, failure = pyfuncitem.funcargs.get("lab"), wrong_client_of(pyfuncitem), None
+    try:
+        yield
+        if lab:
+            check_exclusion(lab.drivers)
+    except AssertionError as error:
+        if not client:
+            raise
+        failure = error
+    if client:
+        client.check_caught(failure, lab.drivers)
+        say(f"caught {client.name}: {failure}")
+    return True
 
 
 @pytest.fixture
-def library(request):
+def library(request, stage):
+    if isinstance(request.param, WrongClient):
+        return request.param.build(stage.directory)
     return libraries.library(request.param)
 
 

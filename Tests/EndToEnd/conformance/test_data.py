@@ -148,7 +148,8 @@ def begin_watch(lab, driver, proxy):
 
 def check_changes(call, names, seconds=TIMEOUT):
     wait_for(lambda: call.done or call.changes[-1:] and call.changes[-1]["name"] == names[-1], seconds, "the last event")
-    assert [(change["kind"], change["name"]) for change in call.changes] == [("granted", name) for name in names], call.done
+    changes = [(change["kind"], change["name"]) for change in call.changes]
+    assert changes == [("granted", name) for name in names], f"events are missing or repeated; end of the watch: {call.done}"
 
 
 def test_rule16_watch_misses_nothing_between_connections(lab):
@@ -182,4 +183,4 @@ def test_rule16_watch_reports_discarded_events(lab):
 
 def test_rule16_list_has_all_pages(lab):
     names = grant(lab, range(1100))
-    assert lab.start().send("list", prefix=f"{lab.name}/").result()["names"] == names
+    assert lab.start().send("list", prefix=f"{lab.name}/").result()["names"] == names, "the list is incomplete"

@@ -8,8 +8,9 @@ from harness.driver import TIMEOUT
 from harness.timing import wait_for
 
 
-def wait_for_members(lab, reader, values):
-    wait_for(lambda: reader.send("members", name=lab.name).result()["values"] == values, TIMEOUT, f"the members {values}")
+def wait_for_members(lab, reader, values, what=None):
+    what = what or f"the members {values}"
+    wait_for(lambda: reader.send("members", name=lab.name).result()["values"] == values, TIMEOUT, what)
 
 
 @pytest.mark.short
@@ -38,7 +39,7 @@ def test_rule17_member_works_through_outages_and_returns_with_its_latest_value(l
     proxy.refuse()
     wait_for_members(lab, reader, [])
     proxy.heal()
-    wait_for_members(lab, reader, ["latest"])
+    wait_for_members(lab, reader, ["latest"], "the return of the member with its latest value")
     call.finish()
 
 
@@ -65,7 +66,7 @@ def test_rule18_partitions_move_with_their_records(lab):
     wait_for_shares([first], [6])
     second = join(lab)
     wait_for_shares([first, second], [3, 3])
-    assert [tenure.records for tenure in second.tenures] == [["moved"]] * 3
+    assert [tenure.records for tenure in second.tenures] == [["moved"]] * 3, "a partition has moved without its record"
     assert len(first.tenures) == 6, "a partition that stays has been restarted"
     first.driver.terminate()
     wait_for_shares([second], [6])
@@ -117,7 +118,9 @@ def test_rule18_partition_that_is_used_as_a_service_ends_no_worker(lab):
     caller = lab.caller()
     stray = caller.post("acquire", name=f"{lab.name}/0", ttl="10m", capacity="unlimited")
     worker = join(lab, count=2)
-    wait_for_shares([worker], [1])
+    wait_for(lambda: worker.tenures or worker.done, TIMEOUT, "the other partition")
     time.sleep(1)
+    assert not worker.done, f"the worker has ended: {worker.done}"
+    wait_for_shares([worker], [1])
     caller.post("release", name=stray["name"], claim=stray["claim"])
     wait_for_shares([worker], [2])

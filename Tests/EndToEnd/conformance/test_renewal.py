@@ -94,6 +94,10 @@ def test_rule06_attempts_slow_down_in_an_outage(lab):
     say(f"{len(times)} attempts in 5 s")
     assert len(times) < 150, f"{len(times)} attempts in 5 s"
     assert len(times) > 5, "the client has stopped trying"
+    # A round has one attempt at each node. A busy machine can stretch a round, but hardly all of the first three.
+    rounds = gaps(times[::3])
+    say(f"rounds of {[round(seconds, 2) for seconds in rounds]} s")
+    assert max(rounds[-3:]) > 2 * min(rounds[:3]), "the pauses do not grow"
 
 
 def test_rule06_two_clients_pause_for_different_times(lab):

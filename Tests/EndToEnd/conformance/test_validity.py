@@ -102,8 +102,9 @@ def test_rule03_late_renewal_does_not_revive_a_lease(lab):
     proxy.once(lab.name, Fault(response_delay=2.2), then=DROP)
     tenure.wait_for_interruption()
     proxy.heal()
-    call.error("lost")
+    call.ended()
     assert lab.record() is None, "the former holder has saved its record"
+    call.error("lost")
 
 
 @pytest.mark.parametrize(("command", "reason"), [("revoke", "revoked"), ("break --grace 20s", "broken")], ids=["revoke", "break"])

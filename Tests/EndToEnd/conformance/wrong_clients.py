@@ -1,0 +1,471 @@
+"""Planted bugs in the Python library. Each breaks one rule, and one test must catch it."""
+
+import dataclasses
+import pathlib
+import shutil
+
+from harness import libraries
+from harness.paths import PYTHON_CLIENT
+
+PACKAGE = PYTHON_CLIENT / "leasehold"
+
+
+@dataclasses.dataclass(frozen=True)
+class WrongClient:
+    #: Begins with the rule that it breaks.
+    name: str
+    #: The test that must catch it, without `test_`.
+    test: str
+    #: Part of the message with which the test, or the check of exclusion, must fail.
+    words: str
+    #: Each is a file of the package, a text that occurs once in it, and the new text.
+    replacements: list
+    form: str = "asyncio"
+    #: The ID of the only case that catches it, if the test has parameters.
+    case: str | None = None
+    #: Whether it is not nightly.
+    is_short: bool = False
+
+    def changed_files(self):
+        """Returns the new source of each file."""
+        sources = {}
+        for file, old, new in self.replacements:
+            source = sources.get(file) or (PACKAGE / file).read_text()
+            assert source.count(old) == 1, f"{self.name}: {file} contains {old!r} {source.count(old)} times; update the entry"
+            sources[file] = source.replace(old, new)
+        return sources
+
+    def build(self, directory):
+        """Copies the package into the directory, plants the bug, and returns that library."""
+        package = pathlib.Path(directory, self.name, PACKAGE.name)
+        shutil.copytree(PACKAGE, package, ignore=shutil.ignore_patterns("__pycache__"))
+        for file, source in self.changed_files().items():
+            (package / file).write_text(source)
+        return dataclasses.replace(libraries.library(self.form), environment={"PYTHONPATH": str(package.parent)})
+
+    def check_caught(self, failure, drivers):
+        """Checks that the test has failed for the right reason. `failure` is its error, or None."""
+        for driver in drivers:
+            assert (driver.process.poll() or 0) <= 0, f"the driver of {self.name} has crashed"
+            assert not any("the client has failed" in message for message in driver.messages), f"{self.name} has crashed"
+        assert failure, f"the test has not caught {self.name}"
+        if self.words not in str(failure):
+            raise AssertionError(f"{self.name} has failed without the words {self.words!r}") from failure
+
+
+CLAIMS, REQUESTS, RENEWALS = "_core/claims.py", "_core/requests.py", "_core/renewals.py"
+CLEANUPS, MEMBERSHIP, GROUP = "_core/cleanups.py", "_core/membership.py", "_core/group.py"
+RENEWAL_DEADLINE = "min(now + RENEWAL_TIMEOUT, valid_until)"
+PAUSE = "self.random.uniform(0.5, 1.0) * min(request.silence, 0.05 * rounds)"
+
+WRONG_CLIENTS = [
+    WrongClient(
+        "rule01_counts_from_the_response",
+        "rule01_delayed_renewal_counts_from_its_request",
+        "overlap by",
+        [(CLAIMS, "tenure.extend(started_at +", "tenure.extend(now +")],
+    ),
+    WrongClient(
+        "rule01_counts_a_grant_from_its_arrival",
+        "rule01_grant_that_has_expired_on_its_way_starts_no_work",
+        "the work has started under an expired lease",
+        [(CLAIMS, "valid_until = started_at + status.valid_for", "valid_until = now + status.valid_for")],
+    ),
+    WrongClient(
+        "rule02_uses_the_monotonic_clock",
+        "rule02_check_fails_at_once_after_a_suspension",
+        "the lease is valid after a suspension",
+        [("_system.py", '"CLOCK_BOOTTIME"', '"CLOCK_MONOTONIC"')],
+    ),
+    WrongClient(
+        "rule02_check_relies_on_the_event_loop",
+        "rule02_check_reads_the_clock_after_blocking_work",
+        "overlap by",
+        [
+            ("_lease.py", "import math\n", "import asyncio\nimport math\n"),
+            ("_lease.py", "reason = self.reason\n", "reason = self.reason if asyncio.current_task().cancelling() else None\n"),
+        ],
+    ),
+    WrongClient(
+        "rule03_signals_no_loss",
+        "rule03_loss_is_signalled_to_work_that_never_checks",
+        "the interruption of the work",
+        [("_runtime.py", "_exit.exit_process(error)\n        wake_listeners(activity)", "_exit.exit_process(error)")],
+    ),
+    WrongClient(
+        "rule03_returns_the_result_after_a_loss",
+        "rule03_loss_is_signalled_to_work_that_never_checks",
+        "did not fail with lost",
+        [("_blocks.py", "self.loss or self._activity.interruption", "self._activity.interruption")],
+        is_short=True,
+    ),
+    WrongClient(
+        "rule03_revives_a_lost_lease",
+        "rule03_late_renewal_does_not_revive_a_lease",
+        "the former holder has saved its record",
+        [
+            (RENEWALS, RENEWAL_DEADLINE, "now + RENEWAL_TIMEOUT"),
+            (CLAIMS, "answer[0].phase in (Phase.HELD,", "answer[0].phase in (Phase.LOST, Phase.HELD,"),
+            ("_core/tenure.py", "if self.ending(now) is None:", "self._ending.clear()\n        if True:"),
+        ],
+    ),
+    WrongClient(
+        "rule03_retries_a_refused_renewal",
+        "rule03_holder_learns_why_an_administrator_has_ended_its_lease",
+        "'expired_locally' == 'revoked'",
+        [(CLAIMS, "elif status.error and reason:", "elif False:")],
+        case="revoke",
+    ),
+    WrongClient(
+        "rule04_renews_at_half_of_the_ttl",
+        "rule04_lease_is_renewed_at_a_third_of_its_ttl",
+        "s apart",
+        [(CLAIMS, "ttl * 2 / 3", "ttl / 2")],
+    ),
+    WrongClient(
+        "rule04_renews_each_lease_alone",
+        "rule04_many_leases_share_their_renewals",
+        "requests have renewed 400 leases",
+        [(RENEWALS, "_MAX_CLAIMS = 1000", "_MAX_CLAIMS = 1")],
+    ),
+    WrongClient(
+        "rule04_takes_a_failed_renewal_for_a_loss",
+        "rule04_failed_renewal_is_no_loss",
+        "was lost",
+        [
+            (RENEWALS, RENEWAL_DEADLINE, "now + 0.5"),
+            (CLAIMS, "self._schedule(claim, now + claim.silence / 2, now)", 'self.lose(claim, "expired_locally", now)'),
+        ],
+    ),
+    WrongClient(
+        "rule04_queues_renewals_behind_other_requests",
+        "rule04_renewals_do_not_queue_behind_other_requests",
+        "was lost",
+        [(RENEWALS, "lane=None", 'lane="calls"')],
+    ),
+    WrongClient(
+        "rule05_renews_at_a_silent_node",
+        "rule05_holder_leaves_a_silent_node",
+        "was lost",
+        [(RENEWALS, "silence=min(claim.silence for claim in batch)", "silence=RENEWAL_TIMEOUT")],
+    ),
+    WrongClient(
+        "rule05_acquires_at_a_silent_node",
+        "rule05_first_request_passes_a_silent_node",
+        "the grant is late",
+        [(CLAIMS, "silence=min(claim.silence, options.timeout / 4)", "silence=6.0")],
+        case="1",
+    ),
+    WrongClient(
+        "rule06_retries_without_backoff",
+        "rule06_attempts_slow_down_in_an_outage",
+        "attempts in 5 s",
+        [(REQUESTS, PAUSE, "0.002")],
+    ),
+    WrongClient(
+        "rule06_retries_with_pauses_that_do_not_grow",
+        "rule06_attempts_slow_down_in_an_outage",
+        "the pauses do not grow",
+        [(REQUESTS, PAUSE, "self.random.uniform(0.15, 0.2)")],
+    ),
+    WrongClient(
+        "rule06_retries_without_jitter",
+        "rule06_two_clients_pause_for_different_times",
+        "the pauses of two clients differ by only",
+        [(REQUESTS, PAUSE, "min(request.silence, rounds)")],
+    ),
+    WrongClient(
+        "rule07_logs_before_it_signals",
+        "rule07_blocked_log_handler_delays_neither_renewals_nor_a_loss",
+        "timeout after 10 s: the end of",
+        [("_log.py", "self._messages.append((level, text, error))", "logger.log(level, text)")],
+    ),
+    WrongClient(
+        "rule07_warns_while_all_is_well",
+        "rule04_lease_is_renewed_at_a_third_of_its_ttl",
+        "warnings without a fault",
+        [(CLAIMS, "tenure.extend(", 'self._effects.append(Notice("renewed"))\n            tenure.extend(')],
+    ),
+    WrongClient(
+        "rule08_gives_each_attempt_the_whole_timeout",
+        "rule08_requests_to_silent_nodes_end_at_the_timeout",
+        "} took ",
+        [("_core/calls.py", "call.body,\n                now + timeout,", "call.body,\n                now + 3 * timeout,")],
+    ),
+    WrongClient(
+        "rule08_has_no_timeout_after_the_first_byte",
+        "rule08_timeout_covers_the_whole_response",
+        "timeout after 10 s: the end of",
+        [
+            (
+                "_transport.py",
+                "response = exchange.parser.feed(data)",
+                "response = exchange.parser.feed(data); exchange.attempt.read = 1",
+            ),
+            (
+                REQUESTS,
+                "elif now >= request.deadline:",
+                'elif any(hasattr(attempt, "read") for attempt in request.attempts):\n'
+                "            self._timers.set(request, now + 1)\n"
+                "        elif now >= request.deadline:",
+            ),
+        ],
+    ),
+    WrongClient(
+        "rule08_accepts_the_grant_of_another_lease",
+        "rule08_damaged_response_is_retried",
+        "'code': 'held'",
+        [("_core/claim.py", 'answer["name"] != name or ', "")],
+        case="other_lease",
+    ),
+    WrongClient(
+        "rule09_waits_at_a_silent_node",
+        "rule09_waiter_keeps_its_place_when_its_node_is_silent",
+        "the waiter has lost its place",
+        [(CLAIMS, "silence=claim.silence,\n                hold=claim.hold,", "silence=RENEWAL_TIMEOUT, hold=claim.hold,")],
+    ),
+    WrongClient(
+        "rule09_candidate_gives_up_in_an_outage",
+        "rule09_candidate_waits_through_outages_and_campaigns_after_a_loss",
+        "has ended before its work started",
+        [(CLAIMS, "(claim.was_accepted or claim.options.is_standby)", "claim.was_accepted")],
+    ),
+    WrongClient(
+        "rule10_retries_with_a_new_request_id",
+        "rule10_acquire_whose_response_is_lost_gets_its_own_claim",
+        "'code': 'held'",
+        [(REQUESTS, "request.failures += 1", "request.failures += 1; request.sequence and self._assign_number(request)")],
+        is_short=True,
+    ),
+    WrongClient(
+        "rule10_reports_the_error_of_the_last_attempt",
+        "rule10_refused_retries_leave_the_outcome_unknown",
+        "'code': 'unreachable'",
+        [(REQUESTS, "if request.may_take_effect:", "if False:")],
+    ),
+    WrongClient(
+        "rule10_believes_a_proxy",
+        "rule10_response_of_a_proxy_leaves_the_outcome_unknown",
+        "'code': 'version_mismatch'",
+        [(REQUESTS, 'response.fields.get("leasehold-api") != "1"', "False")],
+        case="json",
+    ),
+    WrongClient(
+        "rule10_believes_the_refusal_of_a_retry",
+        "rule10_error_of_a_retry_says_nothing_about_an_earlier_attempt",
+        "'code': 'denied'",
+        [(REQUESTS, "if error.code in _CONCLUSIVE_CODES:", "if status < 500:")],
+        case="403-denied",
+    ),
+    WrongClient(
+        "rule11_releases_at_the_cancellation",
+        "rule11_work_that_stops_slowly_after_sigterm_keeps_its_lease",
+        "the next holder has started before the work had stopped",
+        [
+            (
+                "_core/hold.py",
+                "self._fail(self.interruption, now)",
+                "self._fail(self.interruption, now)\n        self._close_claims(now)",
+            )
+        ],
+        form="threads",
+    ),
+    WrongClient(
+        "rule11_stops_renewing_at_the_cancellation",
+        "rule11_work_that_stops_slowly_after_sigterm_keeps_its_lease",
+        "the next holder has started before the work had stopped",
+        [(CLAIMS, "in claims if claim.tenure]", "in claims if claim.tenure and not claim.context.interruption]")],
+        form="threads",
+    ),
+    WrongClient(
+        "rule11_releases_a_broken_lease_at_once",
+        "rule11_broken_lease_is_released_when_its_work_has_stopped",
+        "the next holder has not followed the end of the work",
+        [(CLAIMS, "claim.phase = Phase.LOST", "claim.phase = Phase.LOST; self.cleanups.release(claim, now)")],
+    ),
+    WrongClient(
+        "rule12_keeps_the_lease_after_an_error",
+        "rule12_lease_is_released_after_a_result_and_after_an_error",
+        "/failing",
+        [
+            (
+                "_blocks.py",
+                "is_shutdown = self.was_cancelled",
+                "for claim in self._activity.claims if error else []:\n"
+                "            claim.id = None\n"
+                "        is_shutdown = self.was_cancelled",
+            )
+        ],
+    ),
+    WrongClient(
+        "rule12_stays_in_the_queue",
+        "rule12_cancelled_waiter_leaves_the_queue",
+        "1 holders and 0 waiters",
+        [(CLEANUPS, "if claim.id is not None:", "if claim.tenure is not None:")],
+    ),
+    WrongClient(
+        "rule12_cancels_no_acquire",
+        "rule12_acquire_with_an_unknown_outcome_is_cancelled",
+        "0 holders and 0 waiters",
+        [(CLEANUPS, 'self._send("cancel", body, acquire.cluster, ttl, claim, acquire, now)', "pass")],
+    ),
+    WrongClient(
+        "rule12_delays_the_shutdown",
+        "rule12_shutdown_in_an_outage_is_not_delayed",
+        "the shutdown took",
+        [(CLEANUPS, "PATIENCE = 1.0", "PATIENCE = 10.0")],
+    ),
+    WrongClient(
+        "rule13_sorts_by_utf16",
+        "rule13_leases_are_acquired_in_the_order_of_their_bytes",
+        "the client waits for the higher name without the lower one",
+        [("_core/hold.py", "key=str.encode", 'key=lambda name: name.encode("utf-16-be")')],
+    ),
+    WrongClient(
+        "rule14_passes_tokens_through_a_float",
+        "rule14_numbers_above_2_to_the_53_keep_all_digits",
+        "tokens have lost digits",
+        [("_core/claim.py", 'int(answer["token"])', 'int(float(answer["token"]))')],
+    ),
+    WrongClient(
+        "rule15_saves_without_a_version",
+        "rule15_delayed_save_does_not_undo_a_later_one",
+        "'earlier' == 'later'",
+        [
+            ("_core/records.py", "**write_fields(tenure.record_version)", '**write_fields(1), "If-Match": "*"'),
+            # The cluster also refuses an attempt whose request the client has reported as answered.
+            (REQUESTS, "str(next(iter(self._instance.unanswered)))", '"1"'),
+        ],
+    ),
+    WrongClient(
+        "rule15_gives_up_at_its_own_earlier_save",
+        "rule15_holder_saves_after_a_save_with_an_unknown_outcome",
+        "'code': 'version_mismatch'",
+        [("_core/records.py", "_SAVE_ATTEMPTS = 3", "_SAVE_ATTEMPTS = 1")],
+    ),
+    WrongClient(
+        "rule16_resumes_without_its_position",
+        "rule16_watch_misses_nothing_between_connections",
+        "events are missing or repeated",
+        [("_core/subscription.py", "after=self._position)", "after=None)")],
+    ),
+    WrongClient(
+        "rule16_stays_at_a_silent_node",
+        "rule16_watch_leaves_a_silent_node",
+        "timeout after 40 s: the last event",
+        [("_core/subscription.py", "self.core.requests.avoid(self._stream.endpoint)", "return")],
+    ),
+    WrongClient(
+        "rule16_reads_only_the_first_page",
+        "rule16_list_has_all_pages",
+        "the list is incomplete",
+        [("_core/calls.py", "if after is None:", "if True:")],
+    ),
+    WrongClient(
+        "rule17_registers_only_once",
+        "rule17_member_works_through_outages_and_returns_with_its_latest_value",
+        "the return of the member with its latest value",
+        [(MEMBERSHIP, "self.core.timers.set(self._register,", "self._was_registered or self.core.timers.set(self._register,")],
+    ),
+    WrongClient(
+        "rule17_returns_with_its_first_value",
+        "rule17_member_works_through_outages_and_returns_with_its_latest_value",
+        "the return of the member with its latest value",
+        [
+            (
+                MEMBERSHIP,
+                "claim = Claim(self.options)",
+                'self.options = vars(self).setdefault("first", self.options); claim = Claim(self.options)',
+            )
+        ],
+    ),
+    WrongClient(
+        "rule18_releases_a_partition_before_its_save",
+        "rule18_partitions_move_with_their_records",
+        "a partition has moved without its record",
+        [(GROUP, 'is given up"), now)', 'is given up"), now); self._holds[number]._close_claims(now)')],
+        is_short=True,
+    ),
+    WrongClient(
+        "rule18_moves_without_a_quiet_period",
+        "rule18_workers_that_join_together_cause_one_round_of_moves",
+        "a partition has moved twice",
+        [("_core/worker.py", "QUIET_PERIOD = 1.0", "QUIET_PERIOD = 0.0")],
+    ),
+    WrongClient(
+        "rule18_ends_at_a_capacity_mismatch",
+        "rule18_partition_that_is_used_as_a_service_ends_no_worker",
+        "the worker has ended",
+        [(GROUP, ' and error.code != "capacity_mismatch"', "")],
+    ),
+    WrongClient(
+        "rule19_uses_the_client_ports",
+        "rule19_endpoints_of_the_command_line_are_enough",
+        "'code': 'unreachable'",
+        [("_settings.py", "_HTTP_PORT_OFFSET = 200", "_HTTP_PORT_OFFSET = 0")],
+    ),
+    WrongClient(
+        "rule19_prefers_the_endpoints_of_the_command_line",
+        "rule19_http_endpoints_take_precedence",
+        "127.0.0.1:209",
+        [
+            (
+                "_settings.py",
+                'variables.get("LEASE_HTTP_ENDPOINTS")',
+                '"LEASE_ENDPOINTS" not in variables and variables.get("LEASE_HTTP_ENDPOINTS")',
+            )
+        ],
+    ),
+    WrongClient(
+        "rule20_reads_the_token_once",
+        "rule20_holder_keeps_its_lease_when_its_token_is_replaced",
+        "was lost",
+        [("_transport.py", "def _read_bearer_token(", "@functools.cache\ndef _read_bearer_token(")],
+    ),
+    WrongClient(
+        "rule20_reads_the_certificate_once",
+        "rule20_new_connection_uses_the_replaced_certificate",
+        "a read with the new certificate",
+        [("_transport.py", "def _load_context(", "@functools.cache\ndef _load_context(")],
+    ),
+    WrongClient(
+        "rule20_trusts_any_node",
+        "rule20_node_of_another_authority_is_refused_at_once",
+        "did not fail with untrusted_node",
+        [
+            (
+                "_transport.py",
+                "context.verify_flags |= 0x80000",
+                "context.check_hostname, context.verify_mode = False, ssl.CERT_NONE",
+            )
+        ],
+    ),
+    WrongClient(
+        "rule20_sends_the_token_without_tls",
+        "rule20_token_is_not_sent_to_another_machine_without_tls",
+        "the token was sent without TLS",
+        [("_transport.py", "elif endpoint.is_private:", "elif True:")],
+    ),
+    WrongClient(
+        "rule20_retries_a_wrong_setting",
+        "rule20_missing_tls_setting_is_reported_at_once",
+        "timeout after 5 s: the end of",
+        [(REQUESTS, "if len(request.unusable_endpoints) == len(self.endpoints):", "if False:")],
+    ),
+    WrongClient(
+        "rule21_uses_any_cluster",
+        "rule21_endpoint_of_another_cluster_grants_nothing",
+        "another cluster has granted the lease",
+        [
+            ("_core/cluster.py", "self.id = self.id or cluster", "self.id, self.log_time = cluster, log_time or 0"),
+            (REQUESTS, "if request.cluster not in (None, self.cluster.id):", "if False:"),
+            (REQUESTS, "str(request.log_time)", "str(self.cluster.log_time)"),
+        ],
+    ),
+    WrongClient(
+        "rule21_never_moves",
+        "rule21_candidate_moves_to_a_reinstalled_cluster",
+        "timeout after 45 s: the start of the work",
+        [("_core/core.py", "if cluster.is_replaced(now) and", "if False and")],
+    ),
+]

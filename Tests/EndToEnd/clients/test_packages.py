@@ -1,0 +1,159 @@
+"""Packs the client libraries, installs each from its file as its README says, and runs a program that gets a lease."""
+
+import re
+import shutil
+import zipfile
+
+import pytest
+
+from harness import libraries, packages
+from harness.cluster import Cluster
+from harness.deployment import PACKAGING, succeed
+from harness.paths import TOP
+
+#: The first build of Go also compiles the standard library.
+pytestmark = [pytest.mark.nightly, pytest.mark.timeout(600)]
+
+GO_MODULE = "leasehold.invalid/leasehold"
+#: Each program saves its token in the record of its lease. Only a holder can do that.
+PYTHON_PROGRAM = """
+import sys
+import leasehold
+
+assert leasehold.__file__.startswith(sys.prefix), leasehold.__file__
+with leasehold.Client().lease(sys.argv[1]) as lease:
+    lease.save(str(lease.token))
+    print(lease.token)
+"""
+GO_PROGRAM = """
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+
+	"leasehold.invalid/leasehold"
+)
+
+func main() {
+	client, err := leasehold.New(leasehold.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+	ctx := context.Background()
+	err = client.Hold(ctx, os.Args[1], leasehold.Options{}, func(ctx context.Context, lease *leasehold.Lease) error {
+		fmt.Println(lease.Token())
+		return lease.Save(ctx, []byte(fmt.Sprint(lease.Token())))
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+"""
+TYPESCRIPT_PROGRAM = """
+import { Client } from "leasehold";
+
+await new Client().withLease("packages/typescript", async (lease) => {
+  await lease.save(String(lease.token));
+  console.log(String(lease.token));
+});
+"""
+
+
+@pytest.fixture(scope="module")
+def cluster(module_stage):
+    cluster = Cluster(module_stage, "packages", nodes=1, http=True)
+    cluster.start()
+    return cluster
+
+
+@pytest.fixture(scope="module")
+def files(tmp_path_factory):
+    """The folder with the packed libraries."""
+    folder = tmp_path_factory.mktemp("packages")
+    succeed([PACKAGING / "build", "--only", "python", "--only", "go", "--only", "typescript", "--output", folder], 300)
+    return folder
+
+
+class Project:
+    """An empty project of a user. Its tools can reach neither a registry nor the sources of the libraries."""
+
+    def __init__(self, folder, cluster):
+        self.folder = folder / "worker"
+        self.folder.mkdir()
+        self.environment = libraries.tool_environment() | {
+            "LEASE_ENDPOINTS": cluster.endpoints,
+            "PYTHONPATH": "",
+            "PIP_NO_INDEX": "1",
+            "GOPROXY": "off",
+            "GOMODCACHE": str(folder / "go-modules"),
+            # Otherwise pytest cannot delete the module cache.
+            "GOFLAGS": "-modcacherw -buildvcs=false",
+            "npm_config_offline": "true",
+            "npm_config_cache": str(folder / "npm-cache"),
+            # The tsc of conda-forge finds its files through this variable.
+            "CONDA_PREFIX": str(packages.installed("languages")),
+        }
+
+    def run(self, *command, **variables):
+        return succeed(command, 500, cwd=self.folder, env=self.environment | variables)
+
+    def install(self, language, file):
+        """Copies the file to the project, and runs the first commands of the section "Install" of the README."""
+        readme = (TOP / "Tools/clients" / language / "README.md").read_text()
+        commands = re.search(r"\n## Install\n.*?```sh\n(.*?)```", readme, re.DOTALL)[1]
+        assert file.name in commands, f"the README of {language} does not install {file.name}"
+        shutil.copy(file, self.folder)
+        self.run("sh", "-ec", commands)
+
+
+@pytest.fixture
+def project(tmp_path, cluster):
+    return Project(tmp_path, cluster)
+
+
+def assert_held_and_released(line, name, output):
+    assert line.value(None, "record", "get", name)["content"] == str(int(output))
+    assert not line.value(None, "get", name)["holders"]
+
+
+def test_pip_installs_the_wheel(project, files, line):
+    project.install("python", next(files.glob("*.whl")))
+    assert list(project.folder.glob(".venv/lib/*/site-packages/leasehold/py.typed")), "type checkers would ignore the package"
+    output = project.run(project.folder / ".venv/bin/python", "-c", PYTHON_PROGRAM, "packages/python")
+    assert_held_and_released(line, "packages/python", output)
+
+
+def test_go_uses_the_unpacked_archive(project, files, line):
+    packages.system_program("unzip", "unzip")
+    project.install("go", next(files.glob("*-go.zip")))
+    (project.folder / "main.go").write_text(GO_PROGRAM)
+    assert_held_and_released(line, "packages/go", project.run("go", "run", ".", "packages/go"))
+
+
+def test_go_gets_the_archive_from_a_module_proxy(project, files, line, tmp_path):
+    """`go get` checks the format of the archive, which a `replace` directive does not: https://go.dev/ref/mod#goproxy-protocol."""
+    archive = next(files.glob("*-go.zip"))
+    version = "v" + archive.name.removeprefix("leasehold-").removesuffix("-go.zip")
+    versions = tmp_path / "proxy" / GO_MODULE / "@v"
+    versions.mkdir(parents=True)
+    shutil.copy(archive, versions / f"{version}.zip")
+    with zipfile.ZipFile(archive) as content:
+        (versions / f"{version}.mod").write_bytes(content.read(f"{GO_MODULE}@{version}/go.mod"))
+    (versions / f"{version}.info").write_text(f'{{"Version": "{version}"}}')
+    (versions / "list").write_text(f"{version}\n")
+
+    (project.folder / "main.go").write_text(GO_PROGRAM)
+    project.run("go", "mod", "init", "example.com/worker")
+    project.run("go", "get", f"{GO_MODULE}@{version}", GOPROXY=(tmp_path / "proxy").as_uri(), GOSUMDB="off")
+    assert_held_and_released(line, "packages/go-proxy", project.run("go", "run", ".", "packages/go-proxy"))
+
+
+def test_npm_installs_the_package_with_its_declarations(project, files, line):
+    project.install("typescript", next(files.glob("*-npm.tgz")))
+    (project.folder / "worker.mts").write_text(TYPESCRIPT_PROGRAM)
+    project.run("tsc", "--strict", "--module", "nodenext", "--target", "es2022", "worker.mts")
+    assert_held_and_released(line, "packages/typescript", project.run("node", "worker.mjs"))

@@ -28,7 +28,7 @@ import Leasehold
                 guard let count = Int(count), let workers = Int(arguments[2]), workers > 0, workers < count else {
                     exitWithUsage()
                 }
-                return try await PartitionMoves(count: count) { try LeaseClient(endpoints: endpoints) }
+                return try await PartitionMoves(count: count) { try LeaseClient.fromEnvironment() }
                     .run(workerCount: workers)
             case ("service", nil): try await ServiceMember(client: client()).run()
             case ("upgrade", nil): return try await Upgrade(client: client()).run()
@@ -51,14 +51,9 @@ import Leasehold
         exit(64)
     }
 
-    private static var endpoints: [String] {
-        let list = ProcessInfo.processInfo.environment["LEASE_ENDPOINTS"]
-        return (list ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403").split(separator: ",").map(String.init)
-    }
-
     /// Creates a client that releases its leases on SIGTERM and SIGINT, so that others need not wait until they expire.
     private static func client() throws -> LeaseClient {
-        let client = try LeaseClient(endpoints: endpoints)
+        let client = try LeaseClient.fromEnvironment()
         for number in [SIGTERM, SIGINT] {
             let signals = signals(number)
             Task { for await _ in signals { await client.stop() } }

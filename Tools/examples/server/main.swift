@@ -4,15 +4,12 @@ import Leasehold
 import Logging
 import ServiceLifecycle
 
-let environment = ProcessInfo.processInfo.environment
-let endpoints = environment["LEASE_ENDPOINTS"] ?? "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
-let port = environment["PORT"].flatMap { Int($0) } ?? 8080
+let port = ProcessInfo.processInfo.environment["PORT"].flatMap { Int($0) } ?? 8080
 let address = "127.0.0.1:\(port)"
 let logger = Logger(label: "shop")
 
-let client = try LeaseClient(
-    endpoints: endpoints.split(separator: ",").map(String.init), holder: address,
-    eventHandlers: [LeaseLogger(logger: logger), LeaseMetrics()])
+let client = try LeaseClient.fromEnvironment(
+    holder: address, eventHandlers: [LeaseLogger(logger: logger), LeaseMetrics()])
 
 /// The instance that sends invoices, always at hand.
 let billing = try client.observe("shop/billing")

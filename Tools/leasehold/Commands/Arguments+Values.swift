@@ -35,7 +35,7 @@ extension Arguments {
 
     /// The cluster's client endpoints: `--endpoints`, `LEASE_ENDPOINTS`, or those of `leasehold dev`.
     package func endpoints() throws(CommandError) -> [Endpoint] {
-        let (list, source) = namedEndpoints ?? ("127.0.0.1:7401,7402,7403", "the default")
+        let (list, source) = namedEndpoints ?? (ClientVariable.defaultEndpoints, "the default")
         guard let endpoints = parseEndpoints(list) else {
             throw CommandError(
                 .usage,
@@ -47,32 +47,9 @@ extension Arguments {
     /// The list of endpoints that the user gave, and where. Nil if the default applies.
     var namedEndpoints: (list: String, source: String)? {
         if let list = text("endpoints") { return (list, "--endpoints") }
-        guard let list = CurrentProcess.environment("LEASE_ENDPOINTS"), !list.isEmpty else { return nil }
-        return (list, "LEASE_ENDPOINTS")
+        return ClientVariable.endpoints.value().map { ($0, ClientVariable.endpoints.rawValue) }
     }
 
     /// The timeout of a client command.
     package func timeout() throws(CommandError) -> Nanoseconds { try duration("timeout") ?? .seconds(10) }
-}
-
-/// Parses a comma-separated list of endpoints. A port alone takes the host of the element before it. Returns nil if an
-/// element is invalid.
-package func parseEndpoints(_ text: String) -> [Endpoint]? {
-    var list: [Endpoint] = []
-    for element in text.split(at: ",", omittingEmptySubsequences: false) {
-        if let port = UInt16(element), !element.hasPrefix("+"), case .internet(let host, _)? = list.last {
-            list.append(.internet(host: host, port: port))
-        } else if let endpoint = Endpoint(element), isConcrete(endpoint) {
-            list.append(endpoint)
-        } else {
-            return nil
-        }
-    }
-    return list
-}
-
-/// Whether a client can connect to the endpoint. Port 0 makes sense only for a listener.
-private func isConcrete(_ endpoint: Endpoint) -> Bool {
-    if case .internet(_, 0) = endpoint { return false }
-    return true
 }

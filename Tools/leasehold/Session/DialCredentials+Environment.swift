@@ -6,10 +6,10 @@ internal import LeaseholdSystem
 /// `--tls DIR` sets the variable `LEASE_TLS` of this process. So its child processes use the same identity, and no function
 /// on the way to a connection can forget to pass it on.
 extension DialCredentials {
-    static var variable: String { "LEASE_TLS" }
+    static var variable: String { ClientVariable.tls.rawValue }
 
     /// The folder that `--tls` or `LEASE_TLS` names. Nil: none.
-    static var folder: String? { CurrentProcess.environment(variable).flatMap { $0.isEmpty ? nil : $0 } }
+    static var folder: String? { ClientVariable.tls.value() }
 
     /// The credentials in ``folder``. Nil: connect without TLS.
     static func ofEnvironment() throws(TLSError) -> DialCredentials? {
@@ -26,10 +26,10 @@ extension DialCredentials {
 
 /// How the commands of this program use a bearer token. `--bearer-token-file FILE` sets the variable.
 extension BearerTokenFile {
-    static var variable: String { "LEASE_BEARER_TOKEN_FILE" }
+    static var variable: String { ClientVariable.bearerTokenFile.rawValue }
 
     /// The file that `--bearer-token-file` or `LEASE_BEARER_TOKEN_FILE` names. Nil: none.
-    static var path: String? { CurrentProcess.environment(variable).flatMap { $0.isEmpty ? nil : $0 } }
+    static var path: String? { ClientVariable.bearerTokenFile.value() }
 
     /// The token in the file at ``path``. Nil: use a certificate, or nothing.
     static func ofEnvironment() throws(TLSError) -> BearerTokenFile? {

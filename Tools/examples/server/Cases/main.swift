@@ -6,8 +6,7 @@ import ServiceLifecycle
 // Service groups in different orders, for `Tests/EndToEnd/clients/test_swift_server.py`.
 // Each must end with status 0 after SIGTERM.
 
-let endpoints = ProcessInfo.processInfo.environment["LEASE_ENDPOINTS"] ?? "127.0.0.1:7401"
-let client = try LeaseClient(endpoints: endpoints.split(separator: ",").map(String.init))
+let client = try LeaseClient.fromEnvironment()
 
 // swift-format-ignore: AllPublicDeclarationsHaveDocumentation
 extension LeaseholdError: @retroactive LocalizedError { public var errorDescription: String? { description } }

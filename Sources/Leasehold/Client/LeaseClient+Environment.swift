@@ -1,0 +1,47 @@
+internal import LeaseholdSystem
+
+extension LeaseClient {
+    /// Creates a client that finds the cluster and its credentials in the environment, as the command line does.
+    ///
+    /// ```swift
+    /// let client = try LeaseClient.fromEnvironment()
+    /// ```
+    /// ``Configuration/fromEnvironment()`` lists the variables, and allows further options.
+    /// - Parameters:
+    ///   - holder: The label that other clients see. The default contains the host name and the process ID.
+    ///   - requestTimeout: How long a call may take if it has no timeout of its own. The default is ten seconds.
+    ///   - eventHandlers: Receive the events of the client. Attach logging and metrics here.
+    /// - Throws: If an endpoint is invalid, or if the certificates or the bearer token cannot be read.
+    public static func fromEnvironment(
+        holder: String? = nil, requestTimeout: Duration? = nil, eventHandlers: [any EventHandler] = []
+    ) throws(ConfigurationError) -> LeaseClient {
+        var configuration = try Configuration.fromEnvironment()
+        if let holder { configuration.holder = holder }
+        if let requestTimeout { configuration.requestTimeout = requestTimeout }
+        return try LeaseClient(configuration: configuration, eventHandlers: eventHandlers)
+    }
+}
+
+extension LeaseClient.Configuration {
+    /// Returns the configuration that the environment describes. An empty variable counts as missing.
+    ///
+    /// | Variable | Sets | Without it |
+    /// |---|---|---|
+    /// | `LEASE_ENDPOINTS` | ``endpoints``, separated by commas. A port alone has the host before it | `127.0.0.1:7401,7402,7403`, the cluster of `leasehold dev` |
+    /// | `LEASE_TLS` | ``tls``: a folder | no TLS |
+    /// | `LEASE_BEARER_TOKEN_FILE` | ``bearerToken``: a file | no bearer token |
+    ///
+    /// - Throws: ``LeaseClient/ConfigurationError/endpointInvalid(_:)`` with the whole list, if it is invalid.
+    public static func fromEnvironment() throws(LeaseClient.ConfigurationError) -> Self {
+        try Self(environment: CurrentProcess.environment)
+    }
+
+    /// Creates the configuration that these variables describe.
+    package init(environment: (_ name: String) -> String?) throws(LeaseClient.ConfigurationError) {
+        let list = ClientVariable.endpoints.value(in: environment) ?? ClientVariable.defaultEndpoints
+        guard let endpoints = parseEndpoints(list) else { throw .endpointInvalid(list) }
+        self.init(endpoints: endpoints.map(\.description))
+        tls = ClientVariable.tls.value(in: environment).map { .folder($0) }
+        bearerToken = ClientVariable.bearerTokenFile.value(in: environment).map { .file($0) }
+    }
+}

@@ -1,0 +1,29 @@
+import Leasehold
+import Testing
+
+/// The configuration from environment variables.
+struct EnvironmentTests {
+    private func configuration(_ variables: [String: String]) throws -> LeaseClient.Configuration {
+        try LeaseClient.Configuration(environment: { variables[$0] })
+    }
+
+    @Test(arguments: [[:], ["LEASE_ENDPOINTS": "", "LEASE_TLS": "", "LEASE_BEARER_TOKEN_FILE": ""]])
+    func missingVariablesMeanTheDevelopmentCluster(variables: [String: String]) throws {
+        let expected = LeaseClient.Configuration(endpoints: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"])
+        #expect(try configuration(variables) == expected)
+    }
+
+    @Test func variablesSetEndpointsAndCredentials() throws {
+        let found = try configuration([
+            "LEASE_ENDPOINTS": "[::1]:1,2,unix:node", "LEASE_TLS": "certs", "LEASE_BEARER_TOKEN_FILE": "token",
+        ])
+        #expect(found.endpoints == ["[::1]:1", "[::1]:2", "unix:node"])
+        #expect(found.tls == .folder("certs") && found.bearerToken == .file("token"))
+    }
+
+    @Test func invalidListIsReported() {
+        #expect(throws: LeaseClient.ConfigurationError.endpointInvalid("a:1,b")) {
+            try configuration(["LEASE_ENDPOINTS": "a:1,b"])
+        }
+    }
+}

@@ -16,6 +16,10 @@ struct PageTests {
         #expect(page.contains("```swift\n\(program)```\n"))
     }
 
+    @Test func workerHasAtMostTwelveLines() throws {
+        #expect(try Repository.text("Tools/examples/worker/main.swift").count { $0 == "\n" } <= 12)
+    }
+
     /// `Tests/EndToEnd/clients/test_swift_server.py` builds and runs these files.
     @Test(arguments: ["main.swift", "LeaseAdapters.swift"]) func serverPageShowsTheWholeProgram(file: String) throws {
         let page = try Repository.text("Sources/Leasehold/Leasehold.docc/SwiftServer.md")

@@ -54,10 +54,7 @@ import Leasehold
     /// Creates a client that releases its leases on SIGTERM and SIGINT, so that others need not wait until they expire.
     private static func client() throws -> LeaseClient {
         let client = try LeaseClient.fromEnvironment()
-        for number in [SIGTERM, SIGINT] {
-            let signals = signals(number)
-            Task { for await _ in signals { await client.stop() } }
-        }
+        try client.stopOnTerminationSignal()
         return client
     }
 }

@@ -133,6 +133,10 @@ extern const int32_t leasehold_signal_terminal_output;
 int32_t leasehold_signals_create(const int32_t *signals, int32_t count);
 // Returns the number of the next signal, or -EAGAIN.
 int32_t leasehold_signals_next(int32_t descriptor);
+// Installs handlers for SIGTERM and SIGINT, once for the process. A second SIGINT has its default action.
+int32_t leasehold_termination_catch(void);
+// Blocks until one of these signals has arrived, now or earlier. Any number of threads can wait.
+void leasehold_termination_wait(void);
 void leasehold_ignore_broken_pipes(void);
 int32_t leasehold_raise(int32_t signal);
 

@@ -1,3 +1,5 @@
+internal import LeaseholdSystem
+
 extension LeaseClient {
     /// Runs the client until it is stopped, for use in a task group or with a service runner. A client also works
     /// without this call.
@@ -65,6 +67,23 @@ extension LeaseClient {
             await thread.waitForEnd()
         } onCancel: {
             thread.stop(within: .zero)
+        }
+    }
+
+    /// Stops the client when the process receives SIGTERM or SIGINT, as ``stop(within:)`` does.
+    ///
+    /// These signals then no longer end the process, except for a second SIGINT. Instead, `lead`, `withPartitions` and
+    /// ``run()`` return, and the program has to end by itself. Call this once, and not in a program that handles the
+    /// signals in another way: it replaces the handlers of the whole process.
+    ///
+    /// ```swift
+    /// try client.stopOnTerminationSignal()
+    /// ```
+    /// - Parameter limit: How long the bodies may take to return after the signal.
+    /// - Throws: `.notDone(.system)` if the system provides no thread or file descriptor.
+    public func stopOnTerminationSignal(within limit: Duration = .seconds(10)) throws(LeaseholdError) {
+        do throws(SystemError) { try onTerminationSignal { [thread] in thread.stop(within: limit) } } catch {
+            throw .notDone(.system("\(error)"))
         }
     }
 

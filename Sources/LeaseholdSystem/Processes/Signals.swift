@@ -76,5 +76,16 @@ package struct SignalQueue: ~Copyable {
     package static func ignoreBrokenPipes() { leasehold_ignore_broken_pipes() }
 }
 
+/// Calls a function on a new thread when the process receives SIGTERM or SIGINT, instead of ending the process.
+///
+/// Unlike ``SignalQueue``, this works after other threads have started.
+package func onTerminationSignal(_ body: @escaping @Sendable () -> Void) throws(SystemError) {
+    _ = try syscall(.eventfd) { leasehold_termination_catch() }
+    _ = try SystemThread(name: "lease-signals") {
+        leasehold_termination_wait()
+        body()
+    }
+}
+
 /// Sends a signal to the calling thread.
 package func raise(_ signal: Signal) { _ = leasehold_raise(signal.number) }

@@ -140,6 +140,9 @@ let impure: [Target] = [
         swiftSettings: relaxed),
     .executableTarget(
         name: "LeaseholdWorker", dependencies: ["Leasehold"], path: "Tools/examples/worker", swiftSettings: relaxed),
+    .executableTarget(
+        name: "LeaseholdDriver", dependencies: ["Leasehold"], path: "Tests/EndToEnd/conformance/drivers/swift",
+        swiftSettings: relaxed),
 ]
 
 let everyPureTarget: [Target.Dependency] = [
@@ -237,6 +240,7 @@ let package = Package(
         .executable(name: "leasehold", targets: ["LeaseholdCommand"]),
         .executable(name: "leasehold-examples", targets: ["LeaseholdExamples"]),
         .executable(name: "leasehold-worker", targets: ["LeaseholdWorker"]),
+        .executable(name: "leasehold-driver", targets: ["LeaseholdDriver"]),
         .executable(name: "simulate", targets: ["simulate"]),
     ],
     targets: instructions + page + pure + impure + simulation + tests)

@@ -21,6 +21,12 @@ struct EnvironmentTests {
         #expect(found.tls == .folder("certs") && found.bearerToken == .file("token"))
     }
 
+    @Test func unreadableCredentialsHaveTheCodeOfTheCommandLine() throws {
+        let found = try configuration(["LEASE_BEARER_TOKEN_FILE": "/nonexistent/token"])
+        let error = #expect(throws: LeaseClient.ConfigurationError.self) { try LeaseClient(configuration: found) }
+        #expect(error?.code == "certificate_invalid")
+    }
+
     @Test func invalidListIsReported() {
         #expect(throws: LeaseClient.ConfigurationError.endpointInvalid("a:1,b")) {
             try configuration(["LEASE_ENDPOINTS": "a:1,b"])

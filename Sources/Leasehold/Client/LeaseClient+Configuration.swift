@@ -101,6 +101,14 @@ extension LeaseClient {
         /// The file with the bearer token cannot be read, or contains none. Contains the reason.
         case bearerTokenInvalid(String)
 
+        /// A stable code for scripts, logs and metrics.
+        public var code: String {
+            switch self {
+            case .noEndpoint, .tooManyEndpoints, .endpointInvalid, .clusterIDInvalid: "usage"
+            case .tlsInvalid, .bearerTokenInvalid: "certificate_invalid"
+            }
+        }
+
         /// A sentence for people.
         public var description: String {
             switch self {

@@ -12,6 +12,9 @@ public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible
     /// Why the tenure ended.
     public let reason: TenureEndReason
 
+    /// A stable code for scripts, logs and metrics: `lost`. The ``reason`` has its own code.
+    public var code: String { "lost" }
+
     /// A sentence for people.
     public var description: String { "lease '\(name)' with token \(token) is lost: \(reason)" }
 }

@@ -1,0 +1,71 @@
+import Foundation
+import Leasehold
+
+/// A line of standard input.
+struct Command: Decodable {
+    /// A number, or the word that its key allows: `forever` or `shared`.
+    struct Amount: Decodable {
+        let number: Int?
+
+        init(from decoder: any Decoder) { number = try? Int(from: decoder) }
+    }
+
+    let id: Int
+    let op: String
+    let name, prefix, value, content, version, after, saveAtEnd: String?
+    let names, command: [String]?
+    let target, ttlMs, cleanupMs, ms, count, workers: Int?
+    let waitMs, capacity: Amount?
+    let steps: Bool?
+
+    var ttl: Duration { .milliseconds(ttlMs ?? 15_000) }
+    var wait: LeaseWait { waitMs.map { $0.number.map { .upTo(.milliseconds($0)) } ?? .forever } ?? .none }
+}
+
+/// An error of the driver itself.
+struct DriverError: Error {
+    let code: String
+}
+
+/// The time of events.
+func microseconds() -> Int {
+    var now = timespec()
+    clock_gettime(CLOCK_MONOTONIC, &now)
+    return now.tv_sec * 1_000_000 + now.tv_nsec / 1_000
+}
+
+private let outputLock = NSLock()
+
+/// Writes an event to standard output.
+func emit(_ event: String, _ keys: [String: Any?] = [:], at time: Int = microseconds()) {
+    var object: [String: Any] = keys.mapValues { $0 ?? NSNull() }
+    (object["event"], object["time_us"]) = (event, time)
+    guard let line = try? JSONSerialization.data(withJSONObject: object) else { preconditionFailure("\(object)") }
+    outputLock.withLock { FileHandle.standardOutput.write(line + [UInt8(ascii: "\n")]) }
+}
+
+/// Ends a command with an error.
+func emitFailure(_ error: any Error, of id: Int) {
+    var keys = ["message": "\(error)"]
+    switch error {
+    case is CancellationError, LeaseholdError.notDone(.stopped), LeaseholdError.unknown(.stopped):
+        keys["code"] = "cancelled"
+    case LeaseholdError.notDone(.leaseLost(let reason)): (keys["code"], keys["reason"]) = ("lost", reason.code)
+    case let error as LeaseLostError: (keys["code"], keys["reason"]) = (error.code, error.reason.code)
+    case let error as LeaseholdError: keys["code"] = error.code
+    case let error as LeaseClient.ConfigurationError: keys["code"] = error.code
+    default: keys["code"] = (error as? DriverError)?.code ?? "work_failed"
+    }
+    emit("done", ["id": id, "error": keys])
+}
+
+/// Writes warnings and errors as `log` events.
+struct Log: LeaseClient.EventHandler {
+    let blocks = ProcessInfo.processInfo.environment["DRIVER_LOG"] == "blocked"
+
+    func handle(_ event: LeaseClient.Event) {
+        guard event.level == .warning || event.level == .error else { return }
+        emit("log", ["message": "\(event)"])
+        while blocks { sleep(3_600) }
+    }
+}

@@ -183,12 +183,11 @@ struct TenureRegistryTests {
         #expect(failures.map(\.wasAwaited) == failures.map { $0.tenure === left })
     }
 
-    /// A client that stops waits for the last lease, and not for the answers to releases of lost ones.
-    @Test func stoppingClientWaitsForItsLastDeadlineAtMost() throws {
+    @Test func stoppingClientWaitsForNoLeaseThatIsLostOrBeingReleased() throws {
         let client = Client()
         let lost = try client.acquire(10, ttl: .seconds(2)).tenure
         let held = try client.acquire(11, ttl: .seconds(9)).tenure
-        #expect(client.tenures.lastDeadline == held.validity.heldUntil)
+        #expect(client.tenures.lastWorkDeadline == held.validity.heldUntil)
         client.harness.run(.seconds(3))
         #expect(client.takeTransitions().contains(.lost(.expiredLocally)))
         client.tenures.releaseLost(lost, &client.harness.core, now: client.harness.now)
@@ -196,7 +195,7 @@ struct TenureRegistryTests {
         _ = client.stop()
         _ = client.takeTransitions()
         #expect(client.harness.core.requestsInFlight == 1 && client.tenures.isReleasing(held))
-        #expect(client.tenures.lastDeadline == held.validity.heldUntil && client.takeFailures().isEmpty)
+        #expect(client.tenures.lastWorkDeadline == .zero && client.takeFailures().isEmpty)
     }
 
     @Test func answerOfAnotherRequestLeavesTheOutcomeOfAReleaseUnknown() {

@@ -1,6 +1,7 @@
-import Leasehold
+import Synchronization
 import Testing
 
+@testable import Leasehold
 @testable import LeaseholdTesting
 
 /// The end of a client that other tasks still use.
@@ -177,8 +178,7 @@ struct ShutdownTests {
         await other.stop()
     }
 
-    /// Others may find the member until its TTL has passed, so the call waits that long, and no longer.
-    @Test(arguments: End.allCases) func endWithoutClusterWaitsForTheRegistration(end way: End) async throws {
+    @Test(arguments: End.allCases) func endWithoutClusterWaitsOneSecondForTheRegistration(end way: End) async throws {
         let events = Events()
         let client = cluster.client(eventHandlers: [events])
         try await client.register("services/api", value: [], ttl: .seconds(3)) { member in
@@ -190,15 +190,99 @@ struct ShutdownTests {
                 return cluster.now - start
             }
             _ = try #require(await events.first { $0.name == "lease_released" })
-            await cluster.advance(by: .seconds(2))
-            await cluster.advance(by: .seconds(2))
-            let time = await ending.value
-            #expect(time > .seconds(2) && time <= .seconds(4))
+            await cluster.advance(by: .milliseconds(900))
+            await cluster.advance(by: .milliseconds(100))
+            #expect(await ending.value == .seconds(1))
         }
         await client.stop(within: .zero)
         // One release was sent, so one has failed.
         _ = try #require(await events.first { $0.name == "release_failed" })
         #expect(events.all.count { $0.name == "release_failed" } == 1)
+    }
+
+    enum Scope: CaseIterable { case lease, leases, lead, partitions, registration, nested }
+
+    /// Runs a call whose body sends a signal, and then works until it is cancelled.
+    private func run(_ scope: Scope, on client: LeaseClient, _ begun: Signal<Void>) async throws {
+        let ttl = Duration.seconds(3_600)
+        @Sendable func work() async {
+            begun.send()
+            try? await Task.sleep(for: .seconds(3_600))
+        }
+        switch scope {
+        case .lease: try await client.withLease("a", ttl: ttl) { _ in await work() }
+        case .leases: try await client.withLeases(["a", "b", "c"], ttl: ttl) { _ in await work() }
+        case .lead: try await client.lead("a", ttl: ttl) { _ in await work() }
+        case .partitions:
+            try await client.withPartitions(of: "a", count: 1, ttl: ttl) { partition in
+                await work()
+                try await partition.lease.save([1])
+            }
+        case .registration:
+            try await client.register("a", value: [], ttl: ttl) { member in
+                try await member.waitUntilRegistered()
+                await work()
+            }
+        case .nested: try await client.withLease("b", ttl: ttl) { _ in try await run(.lead, on: client, begun) }
+        }
+    }
+
+    /// With a limit of one request, further releases wait for their turn.
+    @Test(arguments: Scope.allCases.map { ($0, 100) } + [(.leases, 1)])
+    func cancelledCallDoesNotWaitForItsTimeout(scope: Scope, requestLimit: Int) async throws {
+        let client = cluster.client { ($0.requestTimeout, $0.maxConcurrentRequests) = (.seconds(3_600), requestLimit) }
+        let begun = Signal<Void>()
+        let hasEnded = Atomic(false)
+        let call = Task {
+            defer { hasEnded.store(true, ordering: .relaxed) }
+            try await run(scope, on: client, begun)
+        }
+        _ = await begun.next()
+        cluster.isolate(client)
+        let start = cluster.now
+        call.cancel()
+        while !hasEnded.load(ordering: .relaxed) { await cluster.advance(by: .milliseconds(100)) }
+        // The time advances while the cancelled tasks wait for a thread.
+        #expect((Duration.seconds(1)..<Duration.seconds(1_000)).contains(cluster.now - start))
+        await client.stop(within: .zero)
+    }
+
+    @Test func cancelledCallAndStopShareOneSecond() async throws {
+        let (client, begun) = (cluster.client(), Signal<Void>())
+        let call = Task { try await run(.lease, on: client, begun) }
+        _ = await begun.next()
+        cluster.isolate(client)
+        let (start, callCount) = (cluster.now, client.thread.callCount)
+        call.cancel()
+        while client.thread.callCount == callCount { await Task.yield() }
+        // The client's thread must handle the release before the time advances.
+        try await client.thread.pause(for: .zero)
+        await cluster.advance(by: .seconds(1))
+        _ = await call.result
+        let stopping = Task { await client.stop() }
+        while !client.isDraining { await Task.yield() }
+        try await client.thread.pause(for: .zero)
+        await cluster.advance(by: .milliseconds(100))
+        await stopping.value
+        #expect(cluster.now - start == .milliseconds(1_100))
+    }
+
+    @Test func releaseOfACancelledCallContinuesInTheBackground() async throws {
+        let (client, other, begun) = (cluster.client(), cluster.client(), Signal<Void>())
+        let call = Task { try await run(.lease, on: client, begun) }
+        _ = await begun.next()
+        cluster.isolate(client)
+        let callCount = client.thread.callCount
+        call.cancel()
+        while client.thread.callCount == callCount { await Task.yield() }
+        try await client.thread.pause(for: .zero)
+        await cluster.advance(by: .seconds(1))
+        _ = await call.result
+        cluster.reconnect(client)
+        await cluster.advance(by: .seconds(5))
+        #expect(try await other.get("a").isHeld == false)
+        await client.stop()
+        await other.stop()
     }
 
     @Test func stopLeavesADroppedLeaseToExpire() async throws {

@@ -149,16 +149,17 @@ extension LeaseClient {
     /// Releases a lease, even if the calling task is cancelled. Returns why its tenure ended; nil if the release failed.
     ///
     /// The call waits for the cluster's answer, but not beyond the deadline of the lease. For a lease that is lost it
-    /// does not wait at all.
+    /// does not wait at all. After a cancellation or a drain, it waits about a second.
     @discardableResult
     func releaseAfterBody(_ tenure: SharedTenure, _ timeout: Duration?) async -> TenureEndReason? {
         let limit = min(timeout ?? thread.configuration.requestTimeout, tenure.remaining)
         // A body that has released the lease itself knows the result. The claim may have expired since.
         let wasReleased = tenure.isReleased
         do throws(LeaseholdError) {
-            return try await thread.release(tenure, timeout: limit, ignoresCancellation: true)
+            return try await thread.releaseAfterBody(tenure, timeout: limit)
         } catch {
-            if !wasReleased {
+            // A release that nobody waits for any more continues. The client's thread reports its failure.
+            if !wasReleased, error != .unknown(.cancelled), error != .notDone(.cancelled) {
                 thread.callbackQueue.notify(.releaseFailed(name: tenure.name, token: tenure.token, error))
             }
             return nil

@@ -41,8 +41,9 @@ extension LeaseClient {
     ///
     /// Everything else works until the client is stopped: requests that a server still handles can use leases.
     ///
-    /// The call returns when other clients no longer find the members that this client had registered, at the latest
-    /// when their TTL has passed. It does not wait for the bodies of `lead`.
+    /// The call returns when other clients no longer find the members that this client had registered. If the
+    /// cluster does not answer, it returns after one second, and the members expire. It does not wait for the bodies of
+    /// `lead`.
     public func drain() async { await thread.drain() }
 
     /// Stops the client gracefully, and returns when it has ended.
@@ -56,8 +57,8 @@ extension LeaseClient {
     /// Until the client has ended, it still accepts other calls, such as reads, so that work in progress can finish.
     /// After that, every call fails with `.notDone(.stopped)`.
     ///
-    /// If the cluster cannot be reached, the call returns when the last lease has expired, or after half a second if
-    /// there is none.
+    /// If the cluster does not answer, the call returns one second after the last body, and the leases expire. Cancelled
+    /// calls, registrations that end, ``drain()`` and this call share that second.
     ///
     /// If the calling task is cancelled, the limit becomes zero. Further calls have no effect. A stopped client cannot
     /// be started again.

@@ -8,7 +8,8 @@ extension LeaseClient {
     /// If the lease is lost, the task of the body is cancelled. The ``LossPolicy`` defines what happens if the body
     /// does not return. The body is also cancelled when an administrator ends the lease (``Lease/pendingEndReason``),
     /// when the calling task is cancelled, and when the client is stopped. In these cases the lease is held until the
-    /// body has returned, or until the end of the grace period.
+    /// body has returned, or until the end of the grace period. A cancelled call waits one second for the answer to its
+    /// release, and the release then continues in the background.
     ///
     /// ```swift
     /// let rows = try await client.withLease("jobs/nightly", ttl: .seconds(15), wait: .upTo(.seconds(30))) { lease in

@@ -10,13 +10,17 @@ extension ClientEngine {
         _ call: any RequestCall, _ continuation: CheckedContinuation<CallResult, Never>, _ now: MonotonicTime
     ) {
         if call.isAbandoned, !call.traits.continuesWhenAbandoned {
+            call.isFinished = true
             return continuation.resume(returning: .failure(.notDone(.cancelled)))
         }
         if isDraining, call.traits.endsWhenDraining {
             return continuation.resume(returning: .failure(.notDone(.stopped)))
         }
         call.startedAt = now
-        if call.prepare(in: &self, now: now) { return continuation.resume(returning: .success(())) }
+        if call.prepare(in: &self, now: now) {
+            call.isFinished = true
+            return continuation.resume(returning: .success(()))
+        }
         let deadline: MonotonicTime = call.traits.waitsForever ? .never : now + timeout(of: call)
         let entry = WaitingCalls.Entry(call: call, continuation: continuation, deadline: deadline)
         // Earlier calls come first.
@@ -75,11 +79,12 @@ extension ClientEngine {
 
     /// Resumes a caller, and reports the request.
     /// - Parameter isChange: Whether the call has changed the state of the cluster.
-    private func finish(
+    func finish(
         _ call: any RequestCall, _ continuation: CheckedContinuation<CallResult, Never>, _ result: CallResult,
         isChange: Bool = false
     ) {
         if isChange { thread.environment?.recordProgress() } else { thread.environment?.recordPoll() }
+        call.isFinished = true
         continuation.resume(returning: result)
         guard thread.callbackQueue.hasEventHandlers else { return }
         var error: LeaseholdError?
@@ -156,6 +161,7 @@ extension ClientEngine {
         switch effect {
         case .completed(let handle, let result):
             tenures.handleCompletion(of: handle, result)
+            cleanupTimer.recordResult(result, now: thread.now)
             guard let open = remove(handle) else { return }
             let callResult = callResult(for: open.call, result)
             var isChange = false

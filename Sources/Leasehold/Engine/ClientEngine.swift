@@ -30,6 +30,14 @@ struct ClientEngine: ~Copyable {
         let deadline: MonotonicTime
     }
 
+    /// A call that waits for the cluster only as long as ``CleanupTimer`` allows.
+    struct CleanupWait {
+        let call: Call
+        /// The tenure that the call releases, if it is a release.
+        let tenure: SharedTenure?
+        let start: MonotonicTime
+    }
+
     let thread: ClientThread
     let wakeUp: WakeUp
     var loop: ClientLoop
@@ -48,6 +56,12 @@ struct ClientEngine: ~Copyable {
     /// The last lease from `acquire` by name, until a warning has reported that this client waits for them.
     var unscopedTenures: [[UInt8]: (tenure: SharedTenure, capacity: UInt32)] = [:]
     var cancelledBodies: [CancelledBody] = []
+    var cleanupTimer = CleanupTimer()
+    /// The oldest first. Some of their calls may have ended.
+    var cleanupWaits: [CleanupWait] = []
+    /// When the drain, and the newest cleanup of any kind, have begun.
+    private var drainStart = MonotonicTime.zero
+    var lastCleanupStart = MonotonicTime.zero
     /// Whether the client was drained or stopped.
     var isDraining = false
     /// The registrations that ended when the client drained, and the calls that wait for their releases.
@@ -60,8 +74,6 @@ struct ClientEngine: ~Copyable {
     /// The client object no longer exists. The thread ends with its last lease.
     var isClientUnreferenced = false
 
-    /// How long a stopping client without leases waits for answers.
-    private static let answerGrace = Nanoseconds.milliseconds(500)
     /// The core's limit, and as many again that are still closing.
     private static let maxConnections = ClientLimits.endpoints * 2
 
@@ -108,6 +120,7 @@ struct ClientEngine: ~Copyable {
                 endPauses()
                 updateStaleness()
                 applyLossPolicies()
+                endCleanupWaits()
                 notifyReleaseFailures()
                 completeDrain()
                 if isDone() { break }
@@ -128,7 +141,7 @@ struct ClientEngine: ~Copyable {
         var limit = min(stopLimit, stopDeadline ?? .never)
         for body in cancelledBodies { limit = min(limit, body.deadline) }
         for pause in pauses { limit = min(limit, pause.end) }
-        limit = min(limit, waitingCalls.nextDeadline, nextStalenessChange, drainDeadline)
+        limit = min(limit, waitingCalls.nextDeadline, nextStalenessChange, drainDeadline, cleanupDeadline)
         // Commands that are queued from here on wake the thread.
         let mayWait = thread.commandQueue.withLock { queue in
             guard queue.commands.isEmpty else { return false }
@@ -176,6 +189,7 @@ struct ClientEngine: ~Copyable {
             drainCalls.append(continuation)
             beginDrain(now)
         case .abandon(let call): abandon(call, now)
+        case .limitWait(let call, let tenure): limitWait(of: call, releasing: tenure, now)
         case .workChecked(let tenure): tenures.extendRenewalLimit(of: tenure, &loop.cores[0], now: now)
         case .workCancelled(let tenure, let grace):
             if let work = tenure.work { cancelBody(work, of: tenure, tenure.lostError(.reassigned), now + grace) }
@@ -195,7 +209,7 @@ struct ClientEngine: ~Copyable {
         if isIdle || now >= stopLimit { return true }
         guard now >= stopDeadline else { return false }
         // Leases under which bodies still run were renewed in the meantime.
-        let next = min(stopLimit, tenures.lastDeadline)
+        let next = min(stopLimit, max(tenures.lastWorkDeadline, cleanupTimer.end(ofWaitSince: lastCleanupStart)))
         self.stopDeadline = next
         return now >= next
     }
@@ -205,7 +219,7 @@ struct ClientEngine: ~Copyable {
     /// Ends everything that would never end by itself.
     mutating func beginDrain(_ now: MonotonicTime) {
         guard !isDraining else { return }
-        (isDraining, tenures.isDraining) = (true, true)
+        (isDraining, tenures.isDraining, drainStart) = (true, true, now)
         // Calls that were cancelled before must report that, and not the drain.
         endAbandonedWaits()
         endWatches(now)
@@ -232,21 +246,18 @@ struct ClientEngine: ~Copyable {
         loop.scheduleTurn(of: 0)
     }
 
-    /// When the last drained registration expires, if its release is not answered before.
-    private var drainDeadline: MonotonicTime {
-        drainedRegistrations.reduce(drainCalls.isEmpty ? .never : .zero) { last, tenure in
-            max(last, tenure.withValidity { validity, _ in validity.heldUntil })
-        }
-    }
+    /// When the callers of `drain()` stop waiting for the releases of registrations.
+    private var drainDeadline: MonotonicTime { drainCalls.isEmpty ? .never : cleanupTimer.end(ofWaitSince: drainStart) }
 
-    /// Resumes the callers of `drain()` when others no longer find the registrations of this client.
+    /// Resumes the callers of `drain()` when the registrations of this client are released, or the wait has timed out.
     private mutating func completeDrain() {
         guard !drainCalls.isEmpty else { return }
-        let now = thread.now
-        drainedRegistrations.removeAll { tenure in
-            !tenures.isReleasing(tenure) || now >= tenure.withValidity { validity, _ in validity.heldUntil }
+        drainedRegistrations.removeAll { [tenures] tenure in !tenures.isReleasing(tenure) }
+        if !drainedRegistrations.isEmpty {
+            let now = thread.now
+            guard now >= drainDeadline else { return }
+            recordCleanupTimeout(now)
         }
-        guard drainedRegistrations.isEmpty else { return }
         for call in drainCalls { call.resume(returning: .success(())) }
         drainCalls = []
     }
@@ -277,8 +288,7 @@ struct ClientEngine: ~Copyable {
         for entry in waitingCalls.remove(where: { !$0.call.traits.continuesWhenAbandoned }) {
             entry.continuation.resume(returning: .failure(.notDone(.stopped)))
         }
-        // Without the cluster, nothing is gained by waiting until the last lease has expired.
-        stopDeadline = max(tenures.lastDeadline, now + Self.answerGrace)
+        (lastCleanupStart, stopDeadline) = (now, now + CleanupTimer.shortLimit)
         loop.scheduleTurn(of: 0)
     }
 

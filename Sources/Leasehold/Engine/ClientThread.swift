@@ -36,7 +36,9 @@ final class ClientThread: Sendable {
     /// Waits for some time on the client's clock, or until the client drains.
     func pause(for time: Duration) async throws(CancellationError) {
         let call = Call()
-        do throws(LeaseholdError) { try await wait(abandoning: call) { .pause(call, Nanoseconds(time), $0) } } catch {
+        do throws(LeaseholdError) {
+            try await wait(onCancel: .abandon(call)) { .pause(call, Nanoseconds(time), $0) }
+        } catch {
             if error.forCaller is CancellationError { throw CancellationError() }
             if error.isStop { return }
             // The thread could not be started. Without a delay, callers would retry in a busy loop.
@@ -52,22 +54,27 @@ final class ClientThread: Sendable {
             return false
         }
         // If the client ends meanwhile, its registrations end too.
-        if isRunning { try? await wait(abandoning: nil) { .drain($0) } }
+        if isRunning { try? await wait(onCancel: nil) { .drain($0) } }
     }
 
     /// Makes a call and waits for its answer. If the task is cancelled, the call is abandoned.
     func perform<Request: CallRequest>(
-        _ request: Request, timeout: Duration?, ignoresCancellation: Bool = false
+        _ request: Request, timeout: Duration?
     ) async throws(LeaseholdError) -> Request.Answer {
-        let call = TypedCall(request, timeout: timeout)
-        try await wait(abandoning: ignoresCancellation ? nil : call) { .submit(call, $0) }
+        try await perform(TypedCall(request, timeout: timeout))
+    }
+
+    /// Makes a call that the caller has created, so that it can refer to it in other commands.
+    func perform<Request: CallRequest>(_ call: TypedCall<Request>) async throws(LeaseholdError) -> Request.Answer {
+        try await wait(onCancel: .abandon(call)) { .submit(call, $0) }
         return try call.answer.get()
     }
 
     /// Queues a command, and waits for its result.
-    /// - Parameter call: The call to abandon if the task is cancelled.
+    /// - Parameter cancellation: The command to queue if the task is cancelled.
     private func wait(
-        abandoning call: Call?, for command: (CheckedContinuation<CallResult, Never>) -> CommandQueue.Command
+        onCancel cancellation: CommandQueue.Command?,
+        for command: (CheckedContinuation<CallResult, Never>) -> CommandQueue.Command
     ) async throws(LeaseholdError) {
         environment?.beginWait()
         defer { environment?.endWait() }
@@ -78,19 +85,27 @@ final class ClientThread: Sendable {
                 }
             } as CallResult
         } onCancel: {
-            if let call { enqueue(.abandon(call)) }
+            if let cancellation { enqueue(cancellation) }
         }
         try result.get()
     }
 
     /// Ends a tenure and releases its lease. Returns why the tenure ended. If the lease was lost before, the call does not
     /// wait for the cluster.
-    func release(
-        _ tenure: SharedTenure, timeout: Duration?, ignoresCancellation: Bool = false
-    ) async throws(LeaseholdError) -> TenureEndReason {
+    func release(_ tenure: SharedTenure, timeout: Duration?) async throws(LeaseholdError) -> TenureEndReason {
         markReleased(tenure)
-        return try await perform(
-            ReleaseRequest(tenure: tenure), timeout: timeout, ignoresCancellation: ignoresCancellation)
+        return try await perform(ReleaseRequest(tenure: tenure), timeout: timeout)
+    }
+
+    /// Like ``release(_:timeout:)``. If the task is cancelled or the client drains, the call waits as long as
+    /// ``CleanupTimer`` allows. Then it fails as a cancelled call does, and the release continues.
+    func releaseAfterBody(_ tenure: SharedTenure, timeout: Duration?) async throws(LeaseholdError) -> TenureEndReason {
+        markReleased(tenure)
+        let call = TypedCall(ReleaseRequest(tenure: tenure), timeout: timeout)
+        let limit = CommandQueue.Command.limitWait(call, releasing: tenure)
+        if isDraining, !Task.isCancelled { enqueue(limit) }
+        try await wait(onCancel: limit) { .submit(call, $0) }
+        return try call.answer.get()
     }
 
     /// Ends a tenure that this client releases, unless its deadline has passed. The request follows.
@@ -184,7 +199,9 @@ final class ClientThread: Sendable {
             case .submit(_, let continuation), .pause(_, _, let continuation), .drain(let continuation):
                 continuation.resume(returning: .failure(.notDone(reason)))
             case .watch(let subscription): subscription.finish(nil)
-            case .unwatch, .abandon, .workChecked, .workCancelled, .leaseDropped, .stop, .clientUnreferenced: break
+            case .unwatch, .abandon, .limitWait, .workChecked, .workCancelled, .leaseDropped, .stop,
+                .clientUnreferenced:
+                break
             }
         }
         for waiter in unhandled.endWaiters { waiter.resume() }

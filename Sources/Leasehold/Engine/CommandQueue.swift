@@ -11,6 +11,8 @@ struct CommandQueue {
         case drain(CheckedContinuation<CallResult, Never>)
         /// The task of a call was cancelled.
         case abandon(Call)
+        /// A call has become cleanup, and is abandoned if the cluster does not answer soon.
+        case limitWait(Call, releasing: SharedTenure?)
         /// The work under a lease continues.
         case workChecked(SharedTenure)
         /// A body was cancelled because its partition moves. Its loss policy applies after the grace period.

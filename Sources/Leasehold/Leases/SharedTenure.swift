@@ -22,6 +22,7 @@ final class SharedTenure: Sendable {
         var work: Work?
         /// The newest known record, or its absence, with the version of that knowledge.
         var record: (value: LeaseRecord?, version: UInt64) = (nil, 0)
+        var isLeaving = false
         var waiters: [Waiter] = []
         var lastWaiterID: UInt64 = 0
 
@@ -73,6 +74,12 @@ final class SharedTenure: Sendable {
     /// Remembers a record, unless a newer one is known. Concurrent writes can return in any order.
     func setRecord(_ record: LeaseRecord?, version: UInt64) {
         state.withLock { if version > $0.record.version { $0.record = (record, version) } }
+    }
+
+    /// Whether the worker of this partition leaves its group.
+    var isLeaving: Bool {
+        get { state.withLock { $0.isLeaving } }
+        set { state.withLock { $0.isLeaving = newValue } }
     }
 
     var name: String { details.name }

@@ -21,7 +21,8 @@ extension LeaseClient {
     ///
     /// The call keeps running through failovers and outages. A body also runs again, after a short delay, if it has
     /// returned or lost its lease while the partition is still assigned to this worker. The call ends when its task is
-    /// cancelled, or when the client is drained or stopped. It then leaves the group, and waits for all bodies.
+    /// cancelled, or when the client is drained or stopped. It then leaves the group, and waits for all bodies. Their
+    /// saves and the releases then wait about one second for a cluster that does not answer.
     ///
     /// ```swift
     /// try await client.withPartitions(of: "orders", count: 6, ttl: .seconds(2)) { partition in

@@ -84,7 +84,9 @@ final class PartitionTasks: Sendable {
                 case .cancel(let number): cancelled.append(state.partitions[number])
                 case .stop(let number):
                     cancelled.append(state.partitions[number])
-                    if let tenure = state.tenures.removeValue(forKey: number) { moving.append(tenure) }
+                    guard let tenure = state.tenures.removeValue(forKey: number) else { break }
+                    tenure.isLeaving = state.worker.isStopping
+                    moving.append(tenure)
                 }
             }
             let deadline = state.worker.deadline

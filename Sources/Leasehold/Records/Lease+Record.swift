@@ -64,11 +64,19 @@ extension Lease {
     /// Writes a record even if the calling task is cancelled, because that is how a partition moves. Only the end of the
     /// tenure cancels the write.
     private func writeUntilLost(_ write: RecordWrite, timeout: Duration?) async throws -> UInt64 {
-        let writing = Task { [thread] in try await thread.write(write, timeout: timeout) }
+        let call = TypedCall(CoreRequest.write(write), timeout: timeout)
+        let writing = Task { [thread] in
+            do throws(LeaseholdError) { return try await thread.perform(call) } catch { throw error.forCaller }
+        }
         let watching = Task { [tenure] in
             if await tenure.waitForEnd(isInBackground: true) != nil { writing.cancel() }
         }
         defer { watching.cancel() }
-        return try await writing.value
+        return try await withTaskCancellationHandler {
+            try await writing.value
+        } onCancel: {
+            // The last save of a worker must not delay its shutdown during an outage.
+            if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
+        }
     }
 }

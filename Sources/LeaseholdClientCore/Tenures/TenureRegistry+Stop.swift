@@ -29,17 +29,14 @@ extension TenureRegistry {
         return sent
     }
 
-    /// When the last lease ends that is held here, or whose release was not answered. A client that stops gains nothing by
-    /// waiting longer.
-    /// - Complexity: O(leases + requests)
-    package var lastDeadline: MonotonicTime {
+    /// When the last lease ends that a stopping client has not begun to release. Its work may run until then.
+    /// - Complexity: O(leases)
+    package var lastWorkDeadline: MonotonicTime {
+        let queued = Set(queuedReleases.map { $0.lease.slot })
         var last = MonotonicTime.zero
-        func include(_ tenure: Tenure) {
+        for case .some(let tenure) in tenures where !tenure.isDropped && !queued.contains(tenure.lease.slot) {
             last = Swift.max(last, tenure.withValidity { validity, _ in validity.heldUntil })
         }
-        for case .some(let tenure) in tenures where !tenure.isDropped { include(tenure) }
-        for case .some(let release) in releases { include(release.tenure) }
-        for tenure in queuedReleases { include(tenure) }
         return last
     }
 

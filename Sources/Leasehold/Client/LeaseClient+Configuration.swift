@@ -47,6 +47,7 @@ extension LeaseClient {
             core.maxLeases = maxLeases
             core.connectsEagerly = connectsEagerly
             core.keepsSpareConnection = tls != nil
+            core.failsWhenRefused = true
             return core
         }
 

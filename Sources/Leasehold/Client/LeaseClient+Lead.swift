@@ -35,7 +35,8 @@ extension LeaseClient {
     ///   - body: The work of the leader. It runs again for each tenure.
     /// - Returns: The result of the body; nil if the client was drained or stopped before the body returned.
     /// - Throws: What the body threw while the lease was held; `CancellationError` if the task was cancelled;
-    ///   ``LeaseholdError`` if no cluster would grant the lease, for example because its name is too long.
+    ///   ``LeaseholdError`` if no cluster would grant the lease, for example because its name is too long, or if all
+    ///   endpoints refuse the client's TLS settings or identity, and none has ever accepted them.
     @discardableResult
     public func lead<Result: ~Copyable>(
         _ name: String, ttl: Duration, value: some Sequence<UInt8> = [UInt8](), renewal: Lease.Renewal = .always,
@@ -89,7 +90,7 @@ extension LeaseClient {
             } catch {
                 try Task.checkCancellation()
                 if error.isStop { return nil }
-                guard error.isTransient else { throw error.forCaller }
+                guard error.isTransient, !thread.isMisconfiguration(error) else { throw error.forCaller }
                 try await thread.pause(after: error, acquiring: options.name, &pacer)
             }
         }

@@ -10,8 +10,9 @@ extension LeaseClient {
     /// ``Event/registered(name:claimID:token:remaining:)``.
     ///
     /// If the cluster refuses the first registration for a reason that a retry does not change, the body is cancelled,
-    /// and the call throws the refusal. Examples are a TTL that is out of range, and a name that is used with another
-    /// capacity. A member that was registered once keeps working and retrying.
+    /// and the call throws the refusal. Examples are a TTL that is out of range, a name that is used with another
+    /// capacity, and TLS settings that no node has ever accepted. A member that was registered once keeps working and
+    /// retrying.
     ///
     /// The registration ends when the body returns, when the task is cancelled, and when the client is drained or
     /// stopped. In the last case the body continues: it can finish its work after others no longer find it.

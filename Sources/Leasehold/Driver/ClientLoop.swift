@@ -245,6 +245,8 @@ package struct ClientLoop: ~Copyable {
         // The client reads answers even if much output is queued. Otherwise both sides could wait for the other to
         // read.
         limits.outputHighWatermark = limits.maxOutputBytes
+        // The caller of a failed request may have replaced the files before it tries again.
+        if cores[core].settingsRefusal != nil { credentials?.invalidate() }
         let node = cores[core].expectedNode(of: endpoint).map { ExpectedNode(id: $0) }
         let dialed: ConnectionID? =
             if let environment {
@@ -284,15 +286,16 @@ package struct ClientLoop: ~Copyable {
                 tlsFailure = .required
                 owners[connection.slot] = nil
                 loop.abort(connection)
-                return cores[owner.core].dialFailed(owner.endpoint, now: now)
+                return cores[owner.core].dialFailed(owner.endpoint, refusal: SettingsRefusal(.required), now: now)
             }
             tlsFailure = nil
             cores[owner.core].connected(owner.endpoint, connection, credential: credential, now: now)
         case .dialFailed(let connection, let failure):
-            if case .tls(let reason) = failure { tlsFailure = reason }
+            var refusal: SettingsRefusal?
+            if case .tls(let reason) = failure { (tlsFailure, refusal) = (reason, SettingsRefusal(reason)) }
             guard let owner = owner(of: connection) else { return }
             owners[connection.slot] = nil
-            cores[owner.core].dialFailed(owner.endpoint, now: now)
+            cores[owner.core].dialFailed(owner.endpoint, refusal: refusal, now: now)
             scheduleTurn(of: owner.core)
         case .received(let connection):
             guard let owner = owner(of: connection) else { return connectionEvents.append(event) }
@@ -321,6 +324,18 @@ package struct ClientLoop: ~Copyable {
     ) {
         let consumed = core.received(connection, loop.input(of: connection), now: now)
         loop.consume(consumed, of: connection)
+    }
+}
+
+extension SettingsRefusal {
+    /// Nil if another attempt with the same settings may succeed.
+    fileprivate init?(_ failure: TLSFailure) {
+        switch failure {
+        case .notSpoken: self = .tlsNotSpoken
+        case .untrusted(let reason): self = .untrustedNode(reason)
+        case .required: self = .tlsRequired("\(failure)")
+        case .refused, .violation: return nil
+        }
     }
 }
 

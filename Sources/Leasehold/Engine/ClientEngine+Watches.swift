@@ -77,11 +77,12 @@ extension ClientEngine {
         }
     }
 
-    /// Ends all watches, because the client drains.
-    mutating func endWatches(_ now: MonotonicTime) {
+    /// Ends all watches.
+    /// - Parameter error: Nil if the client drains.
+    mutating func endWatches(_ now: MonotonicTime, with error: LeaseholdError? = nil) {
         for watch in watches {
             loop.cores[0].unwatch(watch.handle, now: now)
-            watch.subscription.finish(nil)
+            watch.subscription.finish(error)
         }
         watches.removeAll()
     }

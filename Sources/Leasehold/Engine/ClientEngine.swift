@@ -149,12 +149,22 @@ struct ClientEngine: ~Copyable {
             return true
         }
         try loop.runTurn(until: mayWait ? limit : .zero)
+        // Callers that are resumed below ask whether the settings are wrong.
+        let changes = loop.cores[0].takeConnectionChanges()
+        if !changes.isEmpty { checkSettings() }
         for event in loop.coreEvents { handleEffect(event.effect) }
-        notifyConnectionChanges()
+        notify(changes)
     }
 
-    private mutating func notifyConnectionChanges() {
-        for change in loop.cores[0].takeConnectionChanges() {
+    /// Records whether all endpoints refuse a client that none has ever accepted, and ends its watches if so.
+    private mutating func checkSettings() {
+        let refusal = loop.cores[0].wasAccepted ? nil : loop.cores[0].settingsRefusal
+        thread.commandQueue.withLock { queue in queue.hasWrongSettings = refusal != nil }
+        if let refusal { endWatches(thread.now, with: .notDone(.init(refusal))) }
+    }
+
+    private func notify(_ changes: [ConnectionChange]) {
+        for change in changes {
             switch change.kind {
             case .opened: thread.callbackQueue.notify(.connected(address: change.address))
             case .closed: thread.callbackQueue.notify(.disconnected(address: change.address))

@@ -228,6 +228,11 @@ final class ClientThread: Sendable {
     /// Whether the client was drained or stopped.
     var isDraining: Bool { commandQueue.withLock { queue in queue.isDraining } }
 
+    /// Whether an error shows settings that have never worked. Calls that retry everything else end with it.
+    func isMisconfiguration(_ error: LeaseholdError) -> Bool {
+        error.isAboutSettings && commandQueue.withLock { queue in queue.hasWrongSettings }
+    }
+
     /// Stops the client within a time. A client that was never used ends at once.
     func stop(within limit: Duration) {
         let unhandled = commandQueue.withLock { queue -> CommandQueue.Unhandled? in

@@ -59,6 +59,8 @@ struct CommandQueue {
     var wakeUp: WakeUp?
     /// Whether the client was drained or stopped.
     var isDraining = false
+    /// Whether all endpoints refuse the client's settings, and none has ever accepted them.
+    var hasWrongSettings = false
     /// Tasks that wait for the end of the thread.
     var endWaiters: [CheckedContinuation<Void, Never>] = []
 

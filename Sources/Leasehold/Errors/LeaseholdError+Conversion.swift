@@ -116,6 +116,16 @@ extension LeaseholdError.NotDoneReason {
             self = .unreachable(code?.name ?? failure.map { "\($0)" })
         }
     }
+
+    /// Converts the reason why all endpoints refuse the client.
+    init(_ refusal: SettingsRefusal) {
+        switch refusal {
+        case .tlsRequired(let reason): self = .tlsRequired(reason)
+        case .tlsNotSpoken: self = .tlsNotSpoken
+        case .untrustedNode(let reason): self = .untrustedNode(reason)
+        case .unauthenticated(let reason): self = .unauthenticated(reason)
+        }
+    }
 }
 
 extension LeaseholdError {
@@ -124,6 +134,14 @@ extension LeaseholdError {
         switch self {
         case .notDone(.cancelled), .unknown(.cancelled): CancellationError()
         default: self
+        }
+    }
+
+    /// Whether the call failed because of the client's settings for TLS or its identity.
+    var isAboutSettings: Bool {
+        switch self {
+        case .notDone(.tlsRequired), .notDone(.tlsNotSpoken), .notDone(.untrustedNode), .notDone(.unauthenticated): true
+        default: false
         }
     }
 

@@ -121,6 +121,9 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .diskLow: "disk_low"
         case .denied: "denied"
         case .unauthenticated: "unauthenticated"
+        case .tlsRequired: "tls_required"
+        case .tlsNotSpoken: "tls_not_spoken"
+        case .untrustedNode: "untrusted_node"
         case .cancelled: "cancelled"
         case .stopped: "stopped"
         case .clientLimitReached: "client_limit_reached"
@@ -142,6 +145,10 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .diskLow: "the disk space reserved for the journal is nearly used up"
         case .denied(let reason): reason
         case .unauthenticated(let reason): "the nodes refuse this identity: \(reason)"
+        case .tlsRequired(let reason): "the client needs a certificate folder in its setting tls (\(reason))"
+        case .tlsNotSpoken:
+            "the nodes do not use TLS: remove the setting tls and LEASE_TLS, or start them with --tls DIR"
+        case .untrustedNode(let reason): "no node is trusted, so check the endpoints and ca.crt: \(reason)"
         case .cancelled: "the task was cancelled"
         case .stopped: "the client was stopped"
         case .clientLimitReached: "the client has reached its limit on calls or leases, and made no room in time"

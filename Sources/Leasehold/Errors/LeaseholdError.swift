@@ -98,6 +98,12 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case denied(String)
         /// The nodes do not accept the identity of this client. Contains their reason.
         case unauthenticated(String)
+        /// All nodes accept only TLS, or a bearer token would be sent without it. Contains the reason.
+        case tlsRequired(String)
+        /// The client uses TLS, and no node does.
+        case tlsNotSpoken
+        /// The client accepts the certificate of no node. Contains the reason.
+        case untrustedNode(String)
         /// The calling task was cancelled. Only events report this: the call throws `CancellationError`.
         case cancelled
         /// The client was stopped.

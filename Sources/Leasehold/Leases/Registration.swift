@@ -125,7 +125,9 @@ public final class Registration: Sendable {
                 if error.isStop { return nil }
                 // Only the first registration can fail permanently. Later ones are retried, because an operator may
                 // undo the cause. `notSupported` is always retried, because an upgrade resolves it.
-                if previous == nil, case .refused(let refusal) = error, !error.isTransient, refusal != .notSupported {
+                var isPermanent = client.thread.isMisconfiguration(error)
+                if case .refused(let refusal) = error { isPermanent = !error.isTransient && refusal != .notSupported }
+                if previous == nil, isPermanent {
                     state.withLock { state in state.refusal = error }
                     return nil
                 }

@@ -74,6 +74,9 @@ struct HolderReader {
                 case .unknown(.unexpectedAnswer): throw error
                 // These errors arrive after the timeout, so that no delay is needed.
                 case .notDone(.unreachable), .notDone(.unavailable), .notDone(.clientLimitReached), .unknown: continue
+                // The client's dials delay these errors.
+                case .notDone(.tlsRequired), .notDone(.tlsNotSpoken), .notDone(.untrustedNode):
+                    if client.thread.isMisconfiguration(error) { throw error }
                 case .refused, .notDone: throw error
                 }
             }

@@ -38,6 +38,9 @@ package struct ClientConfiguration: Sendable {
     /// Keeps a connection to a second node while there are leases. After a failure of the leader, the first renewal
     /// then needs no new connection, which takes long with TLS.
     package var keepsSpareConnection = false
+    /// Completes requests before their timeout if all endpoints refuse the client's settings. Only requests that cannot
+    /// have taken effect complete, and renewals and releases continue.
+    package var failsWhenRefused = false
     /// The shortest TTL to expect of claims that callers renew themselves. While the client has no claims of its own, it
     /// replaces a dead connection as quickly as for a managed lease with this TTL.
     package var callerTTL: Nanoseconds?

@@ -17,10 +17,12 @@ extension ClientCore {
             index, over: connection, cluster: cluster.id, credential: credential, &context)
     }
 
-    package mutating func dialFailed(_ endpoint: EndpointID, now: MonotonicTime) {
+    /// Reports that a dial has failed.
+    /// - Parameter refusal: The reason, if it lies in the client's settings.
+    package mutating func dialFailed(_ endpoint: EndpointID, refusal: SettingsRefusal? = nil, now: MonotonicTime) {
         advance(to: now)
         guard let index = connections.dialingEndpoint(endpoint) else { return }
-        handleDisconnection(index, at: context.now)
+        handleDisconnection(index, at: context.now, refusal: refusal)
     }
 
     /// Reports that a connection has ended. Requests in flight on it will not be answered.
@@ -32,12 +34,12 @@ extension ClientCore {
 
     /// Closes a connection, or cancels a dial.
     /// - Parameter time: When the reason for it arose. A timeout that is noticed late counts from its deadline.
-    mutating func disconnect(_ index: Int, at time: MonotonicTime) {
+    mutating func disconnect(_ index: Int, at time: MonotonicTime, refusal: SettingsRefusal? = nil) {
         connections.close(index, &context)
-        handleDisconnection(index, at: time)
+        handleDisconnection(index, at: time, refusal: refusal)
     }
 
-    private mutating func handleDisconnection(_ index: Int, at time: MonotonicTime) {
+    private mutating func handleDisconnection(_ index: Int, at time: MonotonicTime, refusal: SettingsRefusal? = nil) {
         let connection = connections.endpoints[index].connection
         let wasOpen = connections.endpoints[index].openConnection != nil
         connections.markDisconnected(index, at: time, shortestTTL: leases.shortestTTL, &context)
@@ -45,7 +47,21 @@ extension ClientCore {
         if let connection, loseAttempts(on: connection, at: time) {
             connections.recordFailure(of: index, at: time, &context)
         }
+        refusals.recordEnd(at: index, of: connections.endpoints.count, refusal, now: context.now)
         if !wasOpen { failPinnedRequests(to: index) }
+        if configuration.failsWhenRefused, refusals.unanimous != nil { failUnsentRequests() }
+    }
+
+    /// Completes the requests that have had no effect. Claims are still renewed and released: their time is limited
+    /// anyway, and an operator may repair the settings.
+    private mutating func failUnsentRequests() {
+        for index in requests.indices where requests.isActive(index) {
+            let request = requests[index]
+            guard request.areAttemptsResolved, !request.isQueued, !request.kind.isInternal,
+                !(request.isUrgentCommand && refusals.wasAccepted)
+            else { continue }
+            completeUnanswered(index, .unreachable(connections.lastError))
+        }
     }
 
     /// Retries the requests that were in flight on a connection. Returns whether there were any.

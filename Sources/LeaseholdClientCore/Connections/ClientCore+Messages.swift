@@ -61,7 +61,7 @@ extension ClientCore {
     private mutating func handleConnectionError(_ error: ConnectionErrorMessage, from index: Int) {
         context.marks.hit(.connectionRefused)
         connections.recordError(error.code, message: error.message)
-        disconnect(index, at: context.now)
+        disconnect(index, at: context.now, refusal: SettingsRefusal(error))
         if error.code == .wrongCluster, configuration.clusterID == .uninitialized { connections.askForCluster(index) }
     }
 
@@ -82,6 +82,7 @@ extension ClientCore {
             return
         }
         connections.open(index, connection, welcome, now: context.now)
+        refusals.recordAcceptance(by: index)
         cluster.apply(welcome)
         handleLeaderReport(welcome.leader, from: index)
     }

@@ -19,6 +19,10 @@ extension ClientCore {
     package var connectionError: ConnectionErrorMessage? {
         connections.lastError.map { ConnectionErrorMessage(code: $0, message: connections.lastErrorMessage) }
     }
+    /// Why all endpoints refuse the client. Nil if one may accept it.
+    package var settingsRefusal: SettingsRefusal? { refusals.unanimous }
+    /// Whether a node has ever accepted the client.
+    package var wasAccepted: Bool { refusals.wasAccepted }
     /// The node that must answer a dial, if another node has directed the client to it. Otherwise any node may.
     package func expectedNode(of endpoint: EndpointID) -> NodeID? {
         connections.dialingEndpoint(endpoint).flatMap { connections.endpoints[$0].expectedNode }

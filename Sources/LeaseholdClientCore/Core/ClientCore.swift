@@ -33,6 +33,7 @@ package struct ClientCore: Sendable {
     package internal(set) var context: ClientContext
     var cluster: ClusterView
     var connections: ConnectionPool
+    var refusals = SettingsRefusals()
     var requests: RequestTable
     var leases = LeaseTable()
     var watches: WatchTable

@@ -18,6 +18,9 @@ package struct DialCredentials: Sendable {
     /// Creates credentials that never change.
     package init(_ context: TLSContext) { self.context = context }
 
+    /// Lets the next connection read the files in any case.
+    package mutating func invalidate() { checkedAt = .zero }
+
     /// Returns the security of the next connection. Reads the files, unless it did in the last second, and loads them if
     /// they have changed. Files that cannot be used are ignored: they may be in the middle of a change.
     /// - Parameter node: The node that must answer. Nil: any node.

@@ -1,0 +1,68 @@
+import LeaseholdBase
+import LeaseholdWire
+
+/// Why a connection has failed because of the client's settings for TLS or its identity.
+package enum SettingsRefusal: Hashable, Sendable {
+    /// The node accepts only TLS, or a bearer token would be sent without it. Contains the reason.
+    case tlsRequired(String)
+    /// The node does not use TLS.
+    case tlsNotSpoken
+    /// The client does not accept the node's certificate. Contains the reason.
+    case untrustedNode(String)
+    /// The node does not accept the client's identity. Contains its reason.
+    case unauthenticated(String)
+
+    /// Nil if the node has closed the connection for another reason.
+    init?(_ error: ConnectionErrorMessage) {
+        switch error.code {
+        case .tlsRequired?: self = .tlsRequired(error.message)
+        case .authentication?: self = .unauthenticated(error.message)
+        default: return nil
+        }
+    }
+}
+
+/// Decides when all endpoints refuse the client's settings, so that requests need not wait for their timeout.
+///
+/// An endpoint that accepts the client, is silent, or fails in another way may serve a request later. So it prevents
+/// that decision.
+struct SettingsRefusals: Sendable {
+    private struct Series {
+        var count = 0
+        var since: MonotonicTime
+        var lastAt: MonotonicTime
+    }
+
+    /// Refusals in a row. The address may belong to a load balancer, and only one of its nodes may refuse.
+    private static let minCount = 3
+    /// An older refusal may be about other credentials. A client with requests dials each endpoint every second.
+    private static let maxAge = Nanoseconds.seconds(2)
+    /// How long the refusals must last if the settings have worked before. Credentials are probably being replaced.
+    private static let replacementTime = Nanoseconds.seconds(3)
+
+    /// By the index of the endpoint. Nil if its last connection was not refused.
+    private var series = [Series?](repeating: nil, count: ClientLimits.endpoints)
+    /// Whether a node has ever accepted the client.
+    private(set) var wasAccepted = false
+    /// The last refusal, if all endpoints have refused the client and nothing else has happened since.
+    private(set) var unanimous: SettingsRefusal?
+
+    mutating func recordAcceptance(by index: Int) { (series[index], unanimous, wasAccepted) = (nil, nil, true) }
+
+    /// Records the end of a connection or a dial.
+    /// - Parameter refusal: Nil if it had another reason.
+    mutating func recordEnd(at index: Int, of endpointCount: Int, _ refusal: SettingsRefusal?, now: MonotonicTime) {
+        guard let refusal else { return (series[index], unanimous) = (nil, nil) }
+        var current = series[index] ?? Series(since: now, lastAt: now)
+        if now - current.lastAt > Self.maxAge { current.since = now }
+        (current.count, current.lastAt) = (current.count + 1, now)
+        series[index] = current
+        let minDuration = wasAccepted ? Self.replacementTime : .zero
+        let isUnanimous = series[..<endpointCount].allSatisfy { series in
+            guard let series else { return false }
+            return series.count >= Self.minCount && now - series.lastAt <= Self.maxAge
+                && now - series.since >= minDuration
+        }
+        unanimous = isUnanimous ? refusal : nil
+    }
+}

@@ -84,6 +84,26 @@ struct PartitionWorkerTests {
         #expect(harness.actions(after: .milliseconds(101)) == [.acquire(1)])
     }
 
+    @Test(arguments: [
+        // The code, and whether it ends a new worker, the registration of a member, and the acquire of a partition.
+        ("partition_count_mismatch", [true, true, true]), ("ttl_out_of_range", [true, true, true]),
+        ("capacity_mismatch", [true, true, false]), ("denied", [true, false, false]),
+        ("tls_required", [true, false, false]), ("unauthenticated", [true, false, false]),
+        ("unreachable", [false, false, false]), ("quota_exceeded", [false, false, false]),
+        ("outcome_unknown", [false, false, false]), ("internal", [false, false, false]),
+    ])
+    func onlyInvalidRequestsAndAnIdentityThatWasNeverAcceptedEndAWorker(code: String, ends: [Bool]) throws {
+        let (new, member) = (try PartitionWorker(group: "g", partitionCount: 4, seed: 1), try Harness().worker)
+        let cases: [(PartitionWorker, GroupLeaseName.Role)] = [
+            (new, .members), (member, .members), (member, .partition(2)),
+        ]
+        for ((original, role), isEnd) in zip(cases, ends) {
+            var worker = original
+            let hasEnded = worker.handleFailedRequest(code: code, acquiring: role)
+            #expect(hasEnded == isEnd && worker.isStopping == isEnd)
+        }
+    }
+
     @Test func olderAssignmentIsIgnored() throws {
         var harness = try Harness()
         harness.index = 5

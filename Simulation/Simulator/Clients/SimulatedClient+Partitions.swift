@@ -181,9 +181,11 @@ extension SimulatedClient {
         guard case .done(.acquired(let acquired)) = result,
             let tenure = heldTenures.first(where: { $0.lease == acquired.lease })
         else {
-            if case .done(.outcome(.refused(.partitionCountMismatch(let current)))) = result {
-                partitions.worker?.stop()
-                (partitions.reportedCount, partitions.changeAt) = (current, now + .milliseconds(200))
+            if case .done(.outcome(.refused(let error))) = result,
+                partitions.worker?.handleFailedRequest(code: error.code, acquiring: role) == true
+            {
+                if case .partitionCountMismatch(let current) = error { partitions.reportedCount = current }
+                partitions.changeAt = now + .milliseconds(200)
             }
             return endClaim(role, now)
         }

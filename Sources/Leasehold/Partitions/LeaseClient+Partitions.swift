@@ -46,7 +46,8 @@ extension LeaseClient {
     ///   - timeout: Limits each request, without the time in a queue. The default is ``Configuration/requestTimeout``.
     ///   - body: The work on one partition. Bodies run concurrently, each in a task of its own.
     /// - Throws: What a body threw while it owned its partition; `CancellationError` if the task was cancelled;
-    ///   ``LeaseholdError`` if a retry would not help, for example `.refused(.partitionCountMismatch)`.
+    ///   ``LeaseholdError`` if a retry would not help, for example `.refused(.partitionCountMismatch)`. A refused
+    ///   identity or a missing right ends the call only before the worker's first registration.
     public func withPartitions(
         of group: String, count: Int, ttl: Duration = .seconds(10), grace: Duration = .seconds(10),
         renewal: Lease.Renewal = .always, onLoss: LossPolicy = .waitForBody, onError: ErrorPolicy = .throwError,

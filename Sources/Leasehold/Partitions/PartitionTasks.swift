@@ -124,7 +124,7 @@ final class PartitionTasks: Sendable {
             if await tenure.waitForEnd(isInBackground: true) == nil, !tenure.isReleased {
                 await client.releaseAfterBody(tenure, options.timeout)
             }
-        } catch { retryAfter = handleFailure(error, acquiring: name) }
+        } catch { retryAfter = handleFailure(error, acquiring: .members) }
         update { state, now in state.worker.handleRegistrationEnd(retryAfter: retryAfter, now: now) }
     }
 
@@ -133,7 +133,7 @@ final class PartitionTasks: Sendable {
         do throws(LeaseholdError) {
             let request = CoreRequest.assignment(request, wait: PartitionWorker.readWait)
             response = try await client.thread.perform(request, timeout: options.timeout)
-        } catch { _ = handleFailure(error, acquiring: GroupLeaseName.members(of: group)) }
+        } catch { _ = handleFailure(error, acquiring: nil) }
         update { state, now in state.worker.handleRead(response, now: now) }
     }
 
@@ -155,7 +155,7 @@ final class PartitionTasks: Sendable {
             } else {
                 await client.releaseAfterBody(tenure, options.timeout)
             }
-        } catch { retryAfter = handleFailure(error, acquiring: name) }
+        } catch { retryAfter = handleFailure(error, acquiring: .partition(number)) }
         update { state, now in
             (state.partitions[number], state.tenures[number]) = (nil, nil)
             state.worker.handleEnd(of: number, retryAfter: retryAfter, now: now)
@@ -189,14 +189,19 @@ final class PartitionTasks: Sendable {
     }
 
     /// Reports a failed request, or ends the call if a retry would not help. Returns the least delay before a retry.
-    private func handleFailure(_ error: LeaseholdError, acquiring name: String) -> Nanoseconds {
+    /// - Parameter role: What the request has tried to acquire. Nil for a read.
+    private func handleFailure(_ error: LeaseholdError, acquiring role: GroupLeaseName.Role?) -> Nanoseconds {
         if error.isStop || error.forCaller is CancellationError { return .zero }
-        // One partition that is used as a service would otherwise end every worker in turn.
-        let isOfPartition = name != GroupLeaseName.members(of: group)
-        guard error.isTransient || isOfPartition && error == .refused(.capacityMismatch) else {
-            update { state, _ in state.fail(error) }
-            return .zero
+        var isFinal = false
+        // Without its thread, the client cannot retry.
+        if case .notDone(.system) = error { isFinal = true }
+        update { state, _ in
+            isFinal = isFinal || state.worker.handleFailedRequest(code: error.code, acquiring: role)
+            if isFinal { state.fail(error) }
         }
+        if isFinal { return .zero }
+        var name = GroupLeaseName.members(of: group)
+        if case .partition(let number)? = role { name = GroupLeaseName.partition(number, of: group) }
         let delay = error.retryAfter ?? .zero
         client.thread.callbackQueue.notify(.acquireFailed(name: name, error, retryAfter: delay))
         return Nanoseconds(delay)

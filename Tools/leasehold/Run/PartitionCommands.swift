@@ -3,7 +3,7 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdSystem
 
-/// The commands of the partitions that one runner owns, each under a guardian of its own.
+/// The commands of the partitions that one runner owns. Each command has a separate guardian process.
 ///
 ///     runner ─┬─ guardian ── command of partition 0 ── its processes
 ///             └─ guardian ── command of partition 7 ── its processes

@@ -124,7 +124,7 @@ extension PartitionRunner {
         switch role {
         case .members:
             guard worker.handleRegistration(lease.claim, now: now) else { return release(role, grant) }
-            (registration, lastRegistration, wasRegistered) = (grant, lease, true)
+            (registration, lastRegistration) = (grant, lease)
         case .partition(let partition):
             guard worker.handleGrant(of: partition, now: now) else { return release(role, grant) }
             commands.add(partition, grant)

@@ -23,7 +23,6 @@ struct PartitionRunner: ~Copyable {
     var registration: Runner.Grant?
     /// The last registration. The cluster may still count it, and the worker then keeps its age.
     var lastRegistration: HeldLease?
-    var wasRegistered = false
     /// Whether the worker has had an event since its last actions.
     var hasNewEvents = false
     /// The first error that has stopped the worker.
@@ -145,13 +144,7 @@ struct PartitionRunner: ~Copyable {
     /// - Parameter role: What the request has acquired. Nil for a read.
     mutating func handleFailedRequest(_ error: CommandError, acquiring role: GroupLeaseName.Role?) {
         guard !worker.isStopping else { return }
-        // One partition that is used as a service would otherwise end every worker in turn.
-        let isOfOnePartition = error.code == .capacityMismatch && role != .members
-        let isInvalid = error.code.exitStatus == CommandErrorCode.usage.exitStatus && !isOfOnePartition
-        // A wrong identity shows at the start. Later, an operator may restore the rights or the certificate.
-        let identityStatuses = [CommandErrorCode.denied, .wrongIdentity].map(\.exitStatus)
-        let isUnwelcome = identityStatuses.contains(error.code.exitStatus) && !wasRegistered
-        if isInvalid || isUnwelcome { return fail(error) }
+        if worker.handleFailedRequest(code: error.code.rawValue, acquiring: role) { return fail(error) }
         guard SystemClocks.monotonic >= nextRetryWarning else { return }
         nextRetryWarning = SystemClocks.monotonic + Self.retryWarningInterval
         Self.warn("\(error.message); retrying")

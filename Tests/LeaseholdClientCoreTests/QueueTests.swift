@@ -153,6 +153,16 @@ struct QueueTests {
         #expect(harness.core.requestsInFlight == 0 && harness.core.managedLeaseCount == 0)
     }
 
+    @Test func waitThatEndsBeforeTheFirstAnswerStillNamesTheHolder() throws {
+        var harness = client()
+        _ = try harness.acquire(wait: .upTo(.milliseconds(500)))
+        let first = try #require(harness.takeRequests().last)
+        harness.runAnsweringPings(.milliseconds(600))
+        harness.answer(first, .acquired(claim: ClaimID(10), .ended(.cancelled)))
+        guard case .acquire(let acquire) = harness.takeRequests().last?.command else { throw ByteDecodingError.invalid }
+        #expect(acquire.wait == .none && harness.results.isEmpty)
+    }
+
     @Test func queuedAcquireEndsWhenAnotherClientCancelsIt() throws {
         var harness = client()
         let request = try waiting(&harness, wait: .upTo(.seconds(60)))

@@ -265,6 +265,10 @@ extension ClientCore {
         case .ended(_, .alreadyDone(let completion)): return complete(index, alreadyDone: completion)
         // The claim expired before the client knew of it.
         case .ended(.expired, _) where waitsHere && !isCancelled: return requeue(index)
+        // The wait ended before the client knew of the claim. Earlier, another client has cancelled the acquire.
+        case .ended(.cancelled, _) where waitsHere && !isCancelled:
+            requests.setWaitEnd(index, for: acquire.wait, now: context.now)
+            if context.now >= requests[index].earliestWaitEnd { return requeue(index) }
         default: break
         }
         let end = cluster.validityEnd(of: status, sentAt: attempt.sentAt, now: context.now)

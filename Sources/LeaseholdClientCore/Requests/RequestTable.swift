@@ -299,18 +299,23 @@ struct RequestTable: Sendable {
 
     /// Records when the wait of a newly queued acquire ends, and lets it wait until then.
     mutating func beginWait(_ index: Int, for wait: Wait, position: UInt32, now: MonotonicTime) {
-        if case .upTo(let time) = wait, slots[index].waitEndsAt == .never {
-            slots[index].waitEndsAt = now + time
-            // The cluster received the request no earlier than it was sent, and no clock drifts by two percent.
-            let submittedAt = slots[index].deadline - slots[index].responseTimeout
-            slots[index].earliestWaitEnd = submittedAt + time - time / 50
-        }
+        setWaitEnd(index, for: wait, now: now)
         slots[index].deadline = slots[index].waitEndsAt + slots[index].responseTimeout
         slots[index].queuePosition = Int(position)
         // From now on the claim identifies the acquire. Thousands of queued acquires must not hold up other numbers.
         if let sequence = slots[index].ownSequence { sequences.markAnswered(sequence) }
         slots[index].discardAttempts()
         awaitRenewal(index, until: slots[index].deadline)
+    }
+
+    /// Records when a limited wait ends, unless that is known.
+    mutating func setWaitEnd(_ index: Int, for wait: Wait, now: MonotonicTime) {
+        if case .upTo(let time) = wait, slots[index].waitEndsAt == .never {
+            slots[index].waitEndsAt = now + time
+            // The cluster received the request no earlier than it was sent, and no clock drifts by two percent.
+            let submittedAt = slots[index].deadline - slots[index].responseTimeout
+            slots[index].earliestWaitEnd = submittedAt + time - time / 50
+        }
     }
 
     // MARK: Renewals of managed leases

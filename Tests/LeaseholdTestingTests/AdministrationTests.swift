@@ -110,6 +110,25 @@ struct AdministrationTests {
         await client.stop()
     }
 
+    @Test(arguments: [["a"], ["a", "b"]]) func resultOfABodyThatABreakHasCancelledIsALoss(names: [String]) async throws
+    {
+        let (client, begun) = (cluster.client(), Signal<Lease>())
+        @Sendable func body(_ lease: Lease) async {
+            begun.send(lease)
+            try? await Task.sleep(for: .seconds(3_600))
+        }
+        let work = Task {
+            guard names.count > 1 else { return try await client.withLease("a", ttl: .seconds(60)) { await body($0) } }
+            try await client.withLeases(names, ttl: .seconds(60)) { await body($0[0]) }
+        }
+        let lease = try #require(await begun.next())
+        _ = try await client.administrator(named: "ann").breakLease("a", claim: lease.claimID, grace: .seconds(60))
+        await cluster.advance(by: .seconds(25))
+        let loss = await #expect(throws: LeaseLostError.self) { try await work.value }
+        #expect(loss?.reason.code == "broken")
+        await client.stop()
+    }
+
     @Test(arguments: [false, true]) func endByAnAdministratorIsReportedAlthoughTheBodyStops(isRevoked: Bool)
         async throws
     {

@@ -88,8 +88,8 @@ extension LeaseClient {
         if recordsSuccess, lostReason == nil, end.error == nil, !task.isCancelled {
             tenure.withValidity { validity, _ in validity.recordsSuccess = true }
         }
-        // An administrator may have ended the lease. That counts as a loss only if the body threw a cancellation.
-        if lostReason == nil, !Task.isCancelled, end.error is CancellationError {
+        // An administrator may have ended the lease. That has cancelled the body, so its result may be incomplete.
+        if lostReason == nil, !Task.isCancelled {
             end.loss = tenure.pendingEndReason.map(tenure.lostError)
         }
         let endReason = await releaseAfterBody(tenure, timeout)

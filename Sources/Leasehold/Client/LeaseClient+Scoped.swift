@@ -33,8 +33,8 @@ extension LeaseClient {
     ///   - body: The work under the lease.
     /// - Returns: The result of the body.
     /// - Throws: ``LeaseholdError`` if the lease was not granted, and the body did not run; ``LeaseLostError`` if the
-    ///   lease was lost before the body returned; `CancellationError` if the task was cancelled; otherwise what the body
-    ///   threw. A failed release is only reported as an event.
+    ///   lease was lost, or an administrator began to end it, before the body returned; `CancellationError` if the task
+    ///   was cancelled; otherwise what the body threw. A failed release is only reported as an event.
     public func withLease<Result: ~Copyable>(
         _ name: String, ttl: Duration, value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
         lockDelay: Duration = .zero, budget: DisruptionBudget? = nil, renewal: Lease.Renewal = .always,

@@ -57,7 +57,7 @@ extension LeaseClient {
             guard let failure else {
                 return try await runScoped(body, under: tenures, indices: plan.indices, in: task, timeout)
             }
-            let loss = await finishWork(under: tenures, wasCancelled: failure is CancellationError, timeout)
+            let loss = await finishWork(under: tenures, reportsPendingEnd: failure is CancellationError, timeout)
             try Task.checkCancellation()
             guard failure is CancellationError else { throw failure }
             guard let loss, !isDraining else { throw LeaseholdError.notDone(.stopped) }
@@ -99,16 +99,15 @@ extension LeaseClient {
                 body, with: indices.map { leases[$0] }, holding: held, in: task, isolation: #isolation)
         } catch { end.error = error }
         thread.environment?.endWait()
-        end.loss = await finishWork(under: tenures, wasCancelled: end.error is CancellationError, timeout)
+        end.loss = await finishWork(under: tenures, reportsPendingEnd: true, timeout)
         guard let result, end.errorForCaller == nil else { throw end.errorForCaller ?? CancellationError() }
         return result
     }
 
     /// Releases all leases at the same time, and returns the first loss.
-    /// - Parameter wasCancelled: The work threw a cancellation. Only then does the announced end of a lease count as a
-    ///   loss.
+    /// - Parameter reportsPendingEnd: Whether the announced end of a lease counts as a loss.
     private func finishWork(
-        under tenures: [SharedTenure], wasCancelled: Bool, _ timeout: Duration?
+        under tenures: [SharedTenure], reportsPendingEnd: Bool, _ timeout: Duration?
     ) async -> LeaseLostError? {
         let lostReasons = tenures.map { $0.finishWork() }
         let ending = tenures.compactMap { $0.pendingEndReason.map($0.lostError) }.first
@@ -119,6 +118,6 @@ extension LeaseClient {
         for case (let tenure, let reason?) in zip(tenures, lostReasons) {
             return tenure.lostError(tenure.endReason ?? reason)
         }
-        return wasCancelled && !Task.isCancelled ? ending : nil
+        return reportsPendingEnd && !Task.isCancelled ? ending : nil
     }
 }

@@ -15,6 +15,13 @@ struct CleanupTimerTests {
         #expect(timer.end(ofWaitSince: time(60_000)) == time(61_000))
     }
 
+    @Test func renewalRestoresTheWholeLimit() {
+        var timer = CleanupTimer()
+        timer.recordTimeout(now: time(0))
+        timer.recordRenewal()
+        #expect(timer.end(ofWaitSince: time(3_000)) == time(4_000))
+    }
+
     @Test func onlyAnAnsweredCommandExtendsTheWaits() {
         var timer = CleanupTimer()
         timer.recordTimeout(now: time(0))

@@ -51,6 +51,7 @@ extension ClientEngine {
         let (name, token) = (tenure.name, tenure.token)
         switch transition {
         case .renewed(let until):
+            cleanupTimer.recordRenewal()
             thread.callbackQueue.notify(.renewed(name: name, token: token, remaining: Duration(until - now)))
         case .atRisk(let until):
             thread.callbackQueue.notify(.atRisk(name: name, token: token, remaining: Duration(until - now)))

@@ -102,8 +102,10 @@ final class ClientThread: Sendable {
     func releaseAfterBody(_ tenure: SharedTenure, timeout: Duration?) async throws(LeaseholdError) -> TenureEndReason {
         markReleased(tenure)
         let call = TypedCall(ReleaseRequest(tenure: tenure), timeout: timeout)
-        let limit = CommandQueue.Command.limitWait(call, releasing: tenure)
-        if isDraining, !Task.isCancelled { enqueue(limit) }
+        // A release that records a success is no cleanup: without it, the job would run again.
+        let recordsSuccess = tenure.withValidity { validity, _ in validity.recordsSuccess }
+        let limit = recordsSuccess ? nil : CommandQueue.Command.limitWait(call, releasing: tenure)
+        if let limit, isDraining, !Task.isCancelled { enqueue(limit) }
         try await wait(onCancel: limit) { .submit(call, $0) }
         return try call.answer.get()
     }

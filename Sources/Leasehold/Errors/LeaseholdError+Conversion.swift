@@ -138,7 +138,7 @@ extension LeaseholdError {
     }
 
     /// Whether the call failed because of the client's settings for TLS or its identity.
-    var isAboutSettings: Bool {
+    package var isAboutSettings: Bool {
         switch self {
         case .notDone(.tlsRequired), .notDone(.tlsNotSpoken), .notDone(.untrustedNode), .notDone(.unauthenticated): true
         default: false

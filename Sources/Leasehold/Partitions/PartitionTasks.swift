@@ -195,8 +195,10 @@ final class PartitionTasks: Sendable {
         var isFinal = false
         // Without its thread, the client cannot retry.
         if case .notDone(.system) = error { isFinal = true }
+        // The refusal of one node, or of a certificate that is being replaced, says nothing about the worker.
+        let isRetryable = error.isAboutSettings && !client.thread.isMisconfiguration(error)
         update { state, _ in
-            isFinal = isFinal || state.worker.handleFailedRequest(code: error.code, acquiring: role)
+            isFinal = isFinal || !isRetryable && state.worker.handleFailedRequest(code: error.code, acquiring: role)
             if isFinal { state.fail(error) }
         }
         if isFinal { return .zero }

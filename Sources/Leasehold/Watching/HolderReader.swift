@@ -75,7 +75,8 @@ struct HolderReader {
                 // These errors arrive after the timeout, so that no delay is needed.
                 case .notDone(.unreachable), .notDone(.unavailable), .notDone(.clientLimitReached), .unknown: continue
                 // The client's dials delay these errors.
-                case .notDone(.tlsRequired), .notDone(.tlsNotSpoken), .notDone(.untrustedNode):
+                case .notDone(.tlsRequired), .notDone(.tlsNotSpoken), .notDone(.untrustedNode),
+                    .notDone(.unauthenticated):
                     if client.thread.isMisconfiguration(error) { throw error }
                 case .refused, .notDone: throw error
                 }

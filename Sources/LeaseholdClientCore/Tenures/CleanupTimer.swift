@@ -27,6 +27,9 @@ package struct CleanupTimer: Sendable {
     /// Records that a wait has ended without an answer.
     package mutating func recordTimeout(now: MonotonicTime) { shortUntil = now + Self.timeoutValidity }
 
+    /// Records that the cluster has renewed a lease, and so answers again.
+    package mutating func recordRenewal() { shortUntil = .zero }
+
     /// Records the result of any request. Only commands count: a node without a leader still answers some reads.
     package mutating func recordResult(_ result: RequestResult, now: MonotonicTime) {
         switch result {

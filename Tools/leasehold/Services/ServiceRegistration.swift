@@ -110,7 +110,9 @@ final class ServiceRegistration: LeaseClient.EventHandler {
         case .acquireFailed(_, .refused(.ended), _) where wasRegistered: break
         case .acquireFailed(_, let error, _) where !isEnding:
             let failure = CommandError(error)
-            guard wasRegistered, failure.code.isTransient else { return fail(failure) }
+            // Certificates that have worked before may be in the middle of their replacement.
+            let isRetryable = failure.code.isTransient || error.isAboutSettings
+            guard wasRegistered, isRetryable else { return fail(failure) }
             Runner.warn("\(printable(failure.message)); retrying")
         case .releaseFailed where wasRegistered && isEnding: warnOfFailedRelease()
         default: break

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -272,6 +273,7 @@ func TestSwitchOfProtocolsBlocksNothing(t *testing.T) {
 		f.on("watch", fakeReply{status: 101})
 		_, err := client.Position(t.Context(), "")
 		expectError(t, err, ErrUnreachable)
+		expect(t, "advice on the port", strings.Contains(fmt.Sprint(err), "7601 by default"), true)
 	})
 }
 
@@ -317,4 +319,20 @@ func TestRegisterIgnoresTheCapacity(t *testing.T) {
 		work := func(context.Context, *Registration) error { return nil }
 		expectError(t, client.Register(t.Context(), "x", Options{Capacity: Unlimited}, work), nil)
 	})
+}
+
+func TestDurationsWithoutAUnitAreRefused(t *testing.T) {
+	check := func(d time.Duration) []error {
+		_, ttlErr := Options{TTL: d}.withDefaults()
+		_, waitErr := Options{Wait: d}.withDefaults()
+		_, timeoutErr := Config{RequestTimeout: d}.withDefaults(func(string) string { return "" })
+		return []error{ttlErr, waitErr, timeoutErr}
+	}
+	for i, code := range []Code{ErrTTLOutOfRange, ErrUsage, ErrUsage} {
+		expectError(t, check(0)[i], nil)
+		expectError(t, check(time.Millisecond)[i], nil)
+		expectError(t, check(time.Millisecond - 1)[i], code)
+		message := fmt.Sprint(check(30)[i])
+		expect(t, message, strings.Contains(message, "30ns") && strings.Contains(message, "time.Second"), true)
+	}
 }

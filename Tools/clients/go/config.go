@@ -36,7 +36,7 @@ type Config struct {
 	BearerTokenFile string
 	// Holder is the label under which others see this client. The default is "host:pid".
 	Holder string
-	// RequestTimeout limits each request with all its retries. The default is 10 s.
+	// RequestTimeout limits each request with all its retries. It is at least 1 ms. The default is 10 s.
 	RequestTimeout time.Duration
 	// Logger receives warnings, on a goroutine of the client. The default is [slog.Default].
 	Logger *slog.Logger
@@ -71,7 +71,7 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	case !utf8.ValidString(c.Holder):
 		return c, newError(ErrHolderInvalid, "the label of the holder is not UTF-8")
 	}
-	return c, nil
+	return c, checkUnit("RequestTimeout", c.RequestTimeout, ErrUsage)
 }
 
 func splitList(list string) []string {

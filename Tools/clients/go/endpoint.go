@@ -134,7 +134,8 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 	var failure *Error
 	// After the status 101, the body is the connection itself, and no context ends a read.
 	if resp.Header.Get("Leasehold-Api") != "1" || resp.StatusCode == http.StatusSwitchingProtocols {
-		failure = newError(ErrUnreachable, "a proxy or another program answers at %s (status %d)", e.url, resp.StatusCode)
+		failure = newError(ErrUnreachable, "a proxy or another program answers at %s (status %d); "+
+			"the HTTP port of a node is 7601 by default", e.url, resp.StatusCode)
 	} else if encoding := resp.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
 		failure = newError(ErrUnreachable, "a proxy at %s compresses responses, which the client does not accept", e.url)
 	}

@@ -120,7 +120,7 @@ class OutcomeTests(WorldTest):
                 proxy = self.world.proxy(status, body)
                 self.assertIsNone(self.acquire_at(proxy, self.world.healthy, proxy))
                 self.world.set_all(proxy)
-                self.assertIn("proxy", self.call("GET", "cluster", timeout=1).error.message)
+                self.assertRegex(self.call("GET", "cluster", timeout=1).error.message, "proxy.*7601")
                 self.world.run(13)
                 self.assertEqual(self.world.losses, [])
                 self.world.run(2)

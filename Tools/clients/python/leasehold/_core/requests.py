@@ -324,6 +324,7 @@ class RequestTable:
         endpoint = self.endpoints[attempt.endpoint]
         if response.fields.get("leasehold-api") != "1":
             message = f"a proxy or another program answers at {endpoint} (status {response.status}), not a node"
+            message += "; the HTTP port of a node is 7601 by default"
             return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
         if response.fields.get("content-encoding", "identity").lower() != "identity":
             message = f"a proxy at {endpoint} compresses responses, although the client does not accept that"

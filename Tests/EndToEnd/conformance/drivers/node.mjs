@@ -124,9 +124,13 @@ function workOf({ target }) {
   return work;
 }
 
+function valueOptions(command, signal) {
+  return { ttlMs: command.ttl_ms, value: command.value ?? undefined, signal };
+}
+
 function leaseOptions(command, signal) {
   const waitMs = command.wait_ms === "forever" ? Infinity : command.wait_ms;
-  return { ttlMs: command.ttl_ms, waitMs, capacity: command.capacity, value: command.value ?? undefined, signal };
+  return { ...valueOptions(command, signal), waitMs, capacity: command.capacity };
 }
 
 const operations = {
@@ -137,13 +141,13 @@ const operations = {
     return client.withLeases(names, options, (leases) => new Work(command, leases).run());
   },
   lead: (command, signal) =>
-    client.lead(command.name, leaseOptions(command, signal), (lease) => new Work(command, [lease]).run()),
+    client.lead(command.name, valueOptions(command, signal), (lease) => new Work(command, [lease]).run()),
   partitions: (command, signal) =>
     client.partitions(command.name, { count: command.count, ttlMs: command.ttl_ms, signal }, (lease) =>
       new Work(command, [lease]).run(),
     ),
   register: (command, signal) =>
-    client.register(command.name, leaseOptions(command, signal), async (registration) => {
+    client.register(command.name, valueOptions(command, signal), async (registration) => {
       const work = new Work(command, [registration]);
       calls.get(command.id).works.add(work);
       registration.signal.addEventListener("abort", () => work.end());

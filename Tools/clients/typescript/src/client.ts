@@ -11,7 +11,7 @@ import { readRecord, writeRecord } from "./records.js";
 import { register } from "./registration.js";
 import { hold, holdOne, isInsideWork, lead } from "./scope.js";
 import { CLEANUP_WAIT_MS, Session } from "./session.js";
-import { checkInteger, checkName, checkNumber, checkPrefix, resolveSettings } from "./settings.js";
+import { checkInteger, checkName, checkNumber, checkOptions, checkPrefix, resolveSettings } from "./settings.js";
 import { ChildController, doNothing } from "./signals.js";
 import type {
   CallOptions,
@@ -36,12 +36,14 @@ import { encodeContent, encodeValue, formatDuration } from "./wire.js";
 
 const DAY_MS = 86_400_000;
 const MAX_NAMES = 100;
+const VALUE_KEYS = ["ttlMs", "value", "signal"] as const;
+const LEASE_KEYS = ["waitMs", "capacity", "lockDelayMs", ...VALUE_KEYS] as const;
 
 /**
  * A client of one Leasehold cluster. Create one, and share it. It keeps the process alive only while a call runs.
  *
- * A call rejects with a `LeaseholdError`, with a `TypeError` or `RangeError` for a wrong argument, with the reason of
- * its `signal`, or with the error of its work.
+ * A call rejects with a `LeaseholdError`, with a `TypeError` or `RangeError` for a wrong argument or an unknown
+ * option, with the reason of its `signal`, or with the error of its work.
  */
 export class Client {
   readonly #session: Session;
@@ -55,12 +57,13 @@ export class Client {
    * @throws `TypeError` or `RangeError` for a wrong setting; `tls_required` if a bearer token would travel unencrypted.
    */
   constructor(options: ClientOptions = {}) {
+    checkOptions(options, ["endpoints", "tls", "bearerTokenFile", "timeoutMs", "holder", "onWarning"]);
     const settings = resolveSettings(options, process.env);
     const endpoints = settings.endpoints.map((url) => new HTTPEndpoint(url, settings));
     this.#session = new Session(new SystemClock(), endpoints, {
       timeoutMs: checkNumber("timeoutMs", options.timeoutMs ?? 10_000, 1, DAY_MS),
       holder: options.holder ?? `${hostname()}:${process.pid}`,
-      onWarning: options.onWarning,
+      onWarning: options.onWarning ?? ((message) => console.warn(`leasehold: ${message}`)),
     });
   }
 
@@ -71,6 +74,7 @@ export class Client {
    */
   async withLease<T>(name: string, ...rest: WorkArguments<LeaseOptions, (lease: Lease) => T>): Promise<Awaited<T>> {
     const [options, work] = splitArguments(rest);
+    checkOptions(options, LEASE_KEYS);
     return await this.#call(options, (signal) =>
       holdOne(this.#session, checkName(name), acquireOptions(options), signal, work),
     );
@@ -85,6 +89,7 @@ export class Client {
     ...rest: WorkArguments<LeaseOptions, (leases: { [Index in keyof Names]: Lease }) => T>
   ): Promise<Awaited<T>> {
     const [options, work] = splitArguments(rest);
+    checkOptions(options, LEASE_KEYS);
     if (!Array.isArray(names) || names.length === 0) throw new TypeError("names must be an array with a name");
     if (names.length > MAX_NAMES)
       throw new LeaseholdError("too_many_names", `a call holds at most ${MAX_NAMES} leases`);
@@ -102,6 +107,7 @@ export class Client {
     ...rest: WorkArguments<ValueOptions, (lease: Lease) => T>
   ): Promise<Awaited<T> | undefined> {
     const [options, work] = splitArguments(rest);
+    checkOptions(options, VALUE_KEYS);
     const { ttlMs, value } = options;
     return await this.#call(options, (signal) =>
       lead(this.#session, checkName(name), acquireOptions({ ttlMs, value }), signal, work),
@@ -121,6 +127,7 @@ export class Client {
     work: (lease: Lease, partition: number) => unknown,
   ): Promise<void> {
     splitArguments([options, work]);
+    checkOptions(options, ["count", "ttlMs", "signal"]);
     checkName(`${checkName(group)}/members`);
     const count = checkInteger("count", options.count, 1, 4096);
     const { ttlMs } = acquireOptions(options);
@@ -138,6 +145,7 @@ export class Client {
     ...rest: WorkArguments<ValueOptions, (registration: Registration) => T>
   ): Promise<Awaited<T> | undefined> {
     const [options, work] = splitArguments(rest);
+    checkOptions(options, VALUE_KEYS);
     return await this.#call(options, (signal) =>
       register(this.#session, checkName(service), acquireOptions(options), signal, work),
     );
@@ -145,11 +153,13 @@ export class Client {
 
   /** Reads the members of a service, the longest registered first. */
   async members(service: string, options: CallOptions = {}): Promise<LeaseHolder[]> {
+    checkOptions(options, ["signal"]);
     return this.#call(options, (signal) => getMembers(this.#session.requests, checkName(service), signal));
   }
 
   /** Reads who holds a lease. */
   async get(name: string, options: CallOptions = {}): Promise<LeaseStatus> {
+    checkOptions(options, ["signal"]);
     return this.#call(options, (signal) => getLease(this.#session.requests, checkName(name), signal));
   }
 
@@ -164,9 +174,10 @@ export class Client {
    * @throws `unreachable` only if no node accepts the watch within the timeout of a request.
    */
   async *watch(prefix = "", options: WatchOptions = {}): AsyncGenerator<WatchEvent, void, undefined> {
+    checkOptions(options, ["after", "signal"]);
     const { after, signal } = options;
     try {
-      const progress = this.#iterate(options, (stop) => follow(this.#session, checkPrefix(prefix), after, stop));
+      const progress = this.#iterate({ signal }, (stop) => follow(this.#session, checkPrefix(prefix), after, stop));
       for await (const { event } of progress) if (event) yield event;
     } catch (error) {
       if (!signal?.aborted && !this.#stop.signal.aborted) throw error;
@@ -175,6 +186,7 @@ export class Client {
 
   /** Returns the present position in the changes of a prefix. To miss nothing, call it, `list`, and `watch` after it. */
   async position(prefix = "", options: CallOptions = {}): Promise<string> {
+    checkOptions(options, ["signal"]);
     return this.#call(options, async (signal) => {
       for await (const { position } of follow(this.#session, checkPrefix(prefix), undefined, signal)) return position;
       throw signal.reason;
@@ -183,6 +195,7 @@ export class Client {
 
   /** Reads the record of a lease. Returns undefined if there is none. */
   async getRecord(name: string, options: CallOptions = {}): Promise<LeaseRecord | undefined> {
+    checkOptions(options, ["signal"]);
     return this.#call(options, (signal) => readRecord(this.#session.requests, checkName(name), { signal }));
   }
 
@@ -196,6 +209,7 @@ export class Client {
    * @throws `version_mismatch`; `HeldError`; `outcome_unknown`, also if the call is cancelled after it was sent.
    */
   async putRecord(name: string, content: Data, options: PutRecordOptions = {}): Promise<bigint> {
+    checkOptions(options, ["version", "ttlMs", "signal"]);
     const { version, ttlMs } = options;
     const write = {
       name: checkName(name),
@@ -208,6 +222,7 @@ export class Client {
 
   /** Deletes the record of a lease that nobody holds. It fails as `putRecord` does. */
   async deleteRecord(name: string, options: DeleteRecordOptions): Promise<void> {
+    checkOptions(options, ["version", "signal"]);
     const write = { name: checkName(name), version: checkVersion(options.version) };
     await this.#call(options, (signal) => writeRecord(this.#session.requests, write, { signal }));
   }
@@ -247,6 +262,7 @@ export class Client {
 
   /** Does the same for an iteration. `close` does not wait for it, because its consumer may never continue. */
   async *#iterate<T>(options: CallOptions, run: (signal: AbortSignal) => AsyncIterable<T>): AsyncGenerator<T, void> {
+    checkOptions(options, ["signal"]);
     const child = new ChildController(options.signal, this.#stop.signal);
     try {
       yield* run(child.signal);

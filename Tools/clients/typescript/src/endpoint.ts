@@ -150,7 +150,9 @@ function receive(incoming: http.IncomingMessage, message: Message): Attempt["res
     const { statusCode: status = 0, headers } = incoming;
     incoming.on("error", message.isStream && status === 200 ? doNothing : reject);
     if (headers["leasehold-api"] !== "1") {
-      throw new Error(`a proxy or another program answers with status ${status}, not a node`);
+      throw new Error(
+        `a proxy or another program answers with status ${status}, not a node; the HTTP port of a node is 7601 by default`,
+      );
     }
     if ((headers["content-encoding"] ?? "identity") !== "identity") throw new Error("a proxy compresses the responses");
     if (message.isStream && status === 200)

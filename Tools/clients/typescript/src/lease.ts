@@ -2,6 +2,7 @@ import { Lane } from "./lane.js";
 import { codeOf, endReason, silenceFor } from "./policy.js";
 import { readRecord, writeRecord } from "./records.js";
 import type { Requests } from "./requests.js";
+import { checkOptions } from "./settings.js";
 import type { Tenure } from "./tenure.js";
 import type { CallOptions, Data, Lease, LeaseRecord } from "./types.js";
 import { encodeContent, encodeValue, makeRecord, parseBody } from "./wire.js";
@@ -71,6 +72,7 @@ export class HeldLease implements Lease {
   };
 
   async #inTurn<T>(options: CallOptions | undefined, send: (request: CallOptions) => Promise<T>): Promise<T> {
+    checkOptions(options ?? {}, ["signal"]);
     const { clock, timeoutMs } = this.#requests;
     const { cluster, ttlMs } = this.#tenure.claim;
     const [deadline, signal] = [clock.now() + timeoutMs, options?.signal];

@@ -60,6 +60,13 @@ function isLoopback(host: string): boolean {
   return host === "localhost" || host === "[::1]" || /^127(\.\d+){3}$/.test(host);
 }
 
+/** Refuses unknown keys, which JavaScript would ignore: `{ wait: 30 }` must not mean "do not wait". */
+export function checkOptions<Options extends object>(options: Options, keys: readonly (keyof Options)[]): void {
+  if (typeof options !== "object" || options === null) throw new TypeError("the options must be an object");
+  const unknown = Object.keys(options).find((key) => !keys.includes(key as keyof Options));
+  if (unknown !== undefined) throw new TypeError(`unknown option '${unknown}'; the options are ${keys.join(", ")}`);
+}
+
 export function checkNumber(name: string, value: number, min: number, max: number): number {
   if (typeof value !== "number") throw new TypeError(`${name} must be a number`);
   if (!(value >= min && value <= max)) throw new RangeError(`${name} must be from ${min} to ${max}, not ${value}`);

@@ -25,8 +25,8 @@ export class Tenure {
   constructor(clock: Clock, claim: Claim, token: bigint, validUntil: number, onLoss: (loss: LeaseLostError) => void) {
     this.claim = claim;
     this.token = token;
-    this.validUntil = validUntil;
     this.#clock = clock;
+    this.validUntil = this.#limit(validUntil);
     this.#onLoss = onLoss;
     this.#cancelTimer = this.#startTimer();
   }
@@ -43,7 +43,7 @@ export class Tenure {
 
   extend(validUntil: number): void {
     if (!this.isHeld() || validUntil <= this.validUntil) return;
-    this.validUntil = validUntil;
+    this.validUntil = this.#limit(validUntil);
     this.#cancelTimer();
     this.#cancelTimer = this.#startTimer();
   }
@@ -60,6 +60,11 @@ export class Tenure {
     this.isHeld();
     this.#isFinished = true;
     this.#cancelTimer();
+  }
+
+  /** The validity ends at most one TTL from now, whatever a node reports. */
+  #limit(validUntil: number): number {
+    return Math.min(validUntil, this.#clock.now() + this.claim.ttlMs);
   }
 
   #startTimer(): Cancel {

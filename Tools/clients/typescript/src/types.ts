@@ -21,7 +21,10 @@ export interface ClientOptions {
   timeoutMs?: number | undefined;
   /** The label that others see as the holder, 1 to 255 bytes. Default: `HOST:PID`. */
   holder?: string | undefined;
-  /** Receives losses, and failures that the client retries. Its errors are ignored. Default: no logging. */
+  /**
+   * Receives losses, and failures that the client retries. Its errors are ignored. Default: `console.warn`, with the
+   * prefix `leasehold:`.
+   */
   onWarning?: ((message: string) => void) | undefined;
 }
 

@@ -141,3 +141,19 @@ test("waiters that arrive one by one share their polls", async () => {
 test("names are sorted by their bytes", () => {
   assert.deepEqual(inByteOrder(["😀", "～", "a", "B", "a"]), ["B", "a", "～", "😀"]);
 });
+
+test("validity is at most one TTL, whatever a node reports", async () => {
+  const { clock, session } = fakeSession(({ path }) =>
+    path === "renew" ? { claims: [grant("a", 99_000)] } : grant("a", 99_000),
+  );
+  const remaining = [];
+  const call = holdOne(session, "a", options, never, async (lease) => {
+    remaining.push(lease.remainingMs);
+    await pause(clock, 1500);
+    remaining.push(lease.remainingMs);
+    await assert.rejects(lease.save("1", { ttlMs: 1 }), /unknown option 'ttlMs'/);
+  });
+  await clock.advance(1500);
+  await call;
+  assert.deepEqual(remaining, [3000, 2500]);
+});

@@ -5,6 +5,7 @@ import type { AcquireOptions } from "./acquire.js";
 import { SystemClock } from "./clock.js";
 import { HTTPEndpoint } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
+import { logWarning } from "./log.js";
 import { PartitionWorker } from "./partition-worker.js";
 import { getLease, getMembers, listLeases, listRecords } from "./reads.js";
 import { readRecord, writeRecord } from "./records.js";
@@ -63,7 +64,7 @@ export class Client {
     this.#session = new Session(new SystemClock(), endpoints, {
       timeoutMs: checkNumber("timeoutMs", options.timeoutMs ?? 10_000, 1, DAY_MS),
       holder: options.holder ?? `${hostname()}:${process.pid}`,
-      onWarning: options.onWarning ?? ((message) => console.warn(`leasehold: ${message}`)),
+      onWarning: options.onWarning ?? logWarning,
     });
   }
 

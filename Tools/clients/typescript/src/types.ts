@@ -22,8 +22,8 @@ export interface ClientOptions {
   /** The label that others see as the holder, 1 to 255 bytes. Default: `HOST:PID`. */
   holder?: string | undefined;
   /**
-   * Receives losses, and failures that the client retries. Its errors are ignored. Default: `console.warn`, with the
-   * prefix `leasehold:`.
+   * Receives losses, and failures that the client retries. Its errors are ignored. Default: a line on standard
+   * error, with the prefix `leasehold:`.
    */
   onWarning?: ((message: string) => void) | undefined;
 }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import fs from "node:fs";
 import { createServer } from "node:http";
+import { syncBuiltinESMExports } from "node:module";
 import { test } from "node:test";
 import { Client } from "../dist/index.js";
 
@@ -20,12 +22,13 @@ test("an unknown option is refused with the valid ones", async () => {
   }
 });
 
-test("by default, a standby at a wrong port warns on the console", { timeout: 30_000 }, async (t) => {
+test("by default, a standby at a wrong port warns on standard error", { timeout: 30_000 }, async (t) => {
   const server = createServer((_, response) => response.end()).listen(0, "127.0.0.1");
   await once(server, "listening");
   const client = new Client({ endpoints: `127.0.0.1:${server.address().port}`, timeoutMs: 500 });
   t.after(() => client.close().then(() => server.close()));
-  const warning = new Promise((resolve) => t.mock.method(console, "warn", resolve));
+  const warning = new Promise((resolve) => t.mock.method(fs, "write", (_, line) => resolve(line)));
+  syncBuiltinESMExports();
   void client.lead("a", assert.fail);
   assert.match(await warning, /^leasehold: .*another program.*7601/);
 });

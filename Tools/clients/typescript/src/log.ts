@@ -1,0 +1,21 @@
+import { write } from "node:fs";
+
+/** Further lines are dropped until standard error accepts the earlier ones. */
+const MAX_QUEUED_LINES = 100;
+
+/** The first line is being written. */
+const lines: string[] = [];
+
+/** Writes a warning to standard error. Unlike `console.warn`, it does not block the event loop at a full pipe. */
+export function logWarning(message: string): void {
+  if (lines.length < MAX_QUEUED_LINES && lines.push(`leasehold: ${message}\n`) === 1) writeNext();
+}
+
+function writeNext(): void {
+  const line = lines[0];
+  if (line === undefined) return;
+  write(2, line, () => {
+    lines.shift();
+    writeNext();
+  });
+}

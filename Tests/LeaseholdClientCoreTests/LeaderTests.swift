@@ -50,27 +50,34 @@ struct LeaderTests {
         let leader = harness.lead()
         #expect(harness.dials.count == 1, "there is no lease yet")
         _ = try harness.holding()
+        /// Runs with a leader that answers, until there are so many dials or the longest delay has passed.
+        func run(untilDials count: Int) {
+            for _ in 0..<1_501 where harness.dials.count < count {
+                harness.runAnsweringPings(.milliseconds(20))
+                for request in harness.takeRequests() { harness.extend(request, tokens: [10], for: .seconds(15)) }
+            }
+        }
+        run(untilDials: 2)
         #expect(harness.dials.count == (keepsSpare ? 2 : 1))
         guard keepsSpare else { return }
         // A node that cannot be reached is replaced, without haste.
         harness.core.dialFailed(try #require(harness.dials.last).id, now: harness.now)
-        harness.runAnsweringPings(.milliseconds(1_900))
-        #expect(harness.dials.count == 2)
-        harness.runAnsweringPings(.milliseconds(200))
-        #expect(Set(harness.dials.map(\.address)).count == 3)
+        let failedAt = harness.now
+        run(untilDials: 3)
+        #expect(harness.dials.count == 3 && harness.now - failedAt >= .milliseconds(1_950))
         let address = try #require(harness.dials.last).address
         let node = UInt64(ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1
         let accepted = harness.accept(address)
         let spare = try #require(accepted)
         harness.welcome(spare, node: node, leader: harness.leader)
-        harness.runAnsweringPings(.seconds(1))
+        run(untilDials: 4)
         #expect(harness.dials.count == 3)
         // The node becomes the leader. The next renewal needs no new connection.
         harness.core.closed(leader, now: harness.now)
         harness.turn()
         for ping in harness.takePings() where ping.0 == spare { harness.pong(ping, leader: node, term: 2) }
         _ = harness.takeRequests()
-        harness.run(.seconds(3))
+        harness.run(.seconds(6))
         #expect(harness.takeRequests().first?.connection == spare)
     }
 

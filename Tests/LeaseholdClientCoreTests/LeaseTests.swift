@@ -30,7 +30,7 @@ struct LeaseTests {
     @Test func trap67_validityCountsFromTheSendTimeOfTheRenewal() throws {
         var (harness, lease, _) = try holding()
         let granted = harness.now
-        harness.run(.seconds(6))
+        harness.run(.milliseconds(5_500))
         let renewal = try #require(harness.requests.last)
         // The answer takes 2 s.
         harness.now = harness.now + .seconds(2)

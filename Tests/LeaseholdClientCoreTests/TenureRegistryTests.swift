@@ -276,7 +276,7 @@ struct TenureRegistryTests {
     @Test func trap60_tenureSeenAsExpiredIsNotRenewed() throws {
         let client = Client()
         let tenure = try client.acquire(10, checkInterval: .seconds(60)).tenure
-        client.harness.run(.seconds(6))
+        client.harness.run(.milliseconds(5_500))
         let requests = client.harness.takeRequests()
         let renewal = try #require(requests.last)
         // The clock of the work is ahead.

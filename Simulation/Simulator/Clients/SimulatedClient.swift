@@ -212,6 +212,7 @@ package final class SimulatedClient: SimulatedProcess {
         if seeds.chance(1, in: 2) { configuration.maxConcurrentRequests = Self.minConcurrentRequests }
         // Like clients with TLS.
         configuration.keepsSpareConnection = seeds.chance(1, in: 2)
+        configuration.prefersLeader = seeds.chance(1, in: 3)
         core = ClientCore(configuration: configuration, instance: instance, seed: seed, now: now)
         tenureManager = TenureRegistry()
         tenureOutcomes = TenureOutcomes()

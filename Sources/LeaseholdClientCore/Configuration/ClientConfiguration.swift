@@ -14,9 +14,10 @@ package struct ClientConfiguration: Sendable {
     package var requestTimeout: Nanoseconds = .seconds(10)
     /// How long one attempt of a request may take. For renewals, at most a quarter of the TTL applies.
     package var attemptTimeout: Nanoseconds = .seconds(1)
-    /// How long a dial and its handshake may take.
+    /// How long a dial and its handshake may take. It doubles after each timeout, up to four times this value.
     package var dialTimeout: Nanoseconds = .seconds(1)
-    /// While no leader is known, the next endpoint is dialed when one has not answered for this time.
+    /// While no leader is known, the next endpoint is dialed when one has not answered for this time. It doubles
+    /// after each timeout of a dial.
     package var hedgeDelay: Nanoseconds = .milliseconds(100)
     /// The delay between attempts of a request.
     package var retryBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(500))
@@ -35,7 +36,10 @@ package struct ClientConfiguration: Sendable {
     package var retryBurst = 100
     /// Connects without waiting for the first request, and stays connected.
     package var connectsEagerly = false
-    /// Keeps a connection to a second node while there are leases. After a failure of the leader, the first renewal
+    /// Always connects to the leader. Otherwise only a busy client does, and the others stay at any node, which forwards
+    /// their requests.
+    package var prefersLeader = false
+    /// Keeps a connection to a second node while there are leases. After a failure of its node, the first renewal
     /// then needs no new connection, which takes long with TLS.
     package var keepsSpareConnection = false
     /// Completes requests before their timeout if all endpoints refuse the client's settings. Only requests that cannot

@@ -49,6 +49,8 @@ extension ClientCore {
         }
         refusals.recordEnd(at: index, of: connections.endpoints.count, refusal, now: context.now)
         if !wasOpen { failPinnedRequests(to: index) }
+        // The node may have been the one that sends the notices of grants.
+        if wasOpen, requests.queuedCount > 0 { leases.confirmQueuedClaims(&context) }
         if configuration.failsWhenRefused, refusals.unanimous != nil { failUnsentRequests() }
     }
 
@@ -104,21 +106,42 @@ extension ClientCore {
     /// Whether the client keeps a connection to a second node.
     var needsSpareConnection: Bool { configuration.keepsSpareConnection && leases.count > 0 }
 
-    /// Closes connections that have timed out, and connects to the leader. While the leader is unknown or unreachable,
-    /// one node after the other is dialed and asked for it.
+    /// Closes connections that have timed out, and opens those that the client needs.
     mutating func maintainConnections() {
         guard hasWork else { return }
         for index in connections.endpoints.indices {
             let endpoint = connections.endpoints[index]
-            guard let timeout = endpoint.timeout(dialTimeout: configuration.dialTimeout), context.now >= timeout
-            else { continue }
+            guard let timeout = endpoint.timeout, context.now >= timeout else { continue }
             context.marks.hit(endpoint.ping == nil ? .dialTimedOut : .pingTimedOut)
+            if endpoint.ping == nil { connections.recordDialTimeout(shortestTTL: leases.shortestTTL) }
             // An idle client may notice this late, and must not delay the next dial for it.
             disconnect(index, at: timeout)
         }
         for index in requests.indices where requests[index].phase == .ready && requests[index].pinnedEndpoint >= 0 {
             connections.dial(requests[index].pinnedEndpoint, &context)
         }
+        if watches.needsLeader && connections.leader == nil || cluster.isSearchingForReplacement(now: context.now) {
+            connections.demand.demandNow(context.now)
+        }
+        if connections.wantsLeader(now: context.now) { connectToLeader() }
+    }
+
+    /// Connects a client that needs no connection to the leader to any node. It runs after the requests were sent, so
+    /// those that are still ready have found no node.
+    mutating func maintainQuietConnections() {
+        guard hasWork, !connections.wantsLeader(now: context.now) else { return }
+        guard connections.isConnected else {
+            if connections.mayDialAnother { connections.dialNext(&context) }
+            return
+        }
+        if requests.hasReadyRequests, !connections.hasRoute(now: context.now) {
+            connections.pingConnectedNodes(shortestTTL: leases.shortestTTL, &context)
+        }
+        if needsSpareConnection { connections.dialSpare(shortestTTL: leases.shortestTTL, &context) }
+    }
+
+    /// While the leader is unknown or unreachable, one node after the other is dialed and asked for it.
+    private mutating func connectToLeader() {
         guard !connections.isForwarding(now: context.now) else {
             return connections.probeDirectPath(shortestTTL: leases.shortestTTL, &context)
         }
@@ -127,11 +150,11 @@ extension ClientCore {
         if endpoint.isIdle {
             guard context.now >= endpoint.nextDialAt else { return searchForLeader() }
             connections.dial(leader, &context)
-        } else if let since = endpoint.connectingSince, context.now - since >= configuration.hedgeDelay {
+        } else if let since = endpoint.connectingSince, context.now - since >= connections.hedgeDelay {
             context.marks.hit(.hedgeDialed)
             searchForLeader()
-        } else if needsSpareConnection {
-            connections.dialSpare(&context)
+        } else if needsSpareConnection, endpoint.openConnection != nil {
+            connections.dialSpare(shortestTTL: leases.shortestTTL, &context)
         }
     }
 
@@ -140,12 +163,7 @@ extension ClientCore {
             connections.recordReconnection(index, &context)
             disconnect(index, at: context.now)
         }
-        for index in connections.endpoints.indices {
-            let endpoint = connections.endpoints[index]
-            guard endpoint.openConnection != nil, endpoint.ping == nil, context.now >= endpoint.nextPingAt
-            else { continue }
-            connections.ping(index, shortestTTL: leases.shortestTTL, &context)
-        }
+        connections.pingConnectedNodes(shortestTTL: leases.shortestTTL, &context)
         connections.dialNext(&context)
     }
 

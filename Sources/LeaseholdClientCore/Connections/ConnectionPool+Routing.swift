@@ -32,12 +32,12 @@ extension ConnectionPool {
     /// Whether requests currently go through a follower. The client does not search for another leader meanwhile.
     func isForwarding(now: MonotonicTime) -> Bool { directLeader(now: now) == nil && forwarder(now: now) != nil }
 
-    /// Whether the connection to the leader has failed or takes too long, so that requests do not wait for it.
-    func isDirectPathDown(now: MonotonicTime) -> Bool {
-        guard let index = leader ?? reportedLeader else { return true }
-        guard endpoints[index].dialFailures == 0, endpoints[index].directPath.failures == 0 else { return true }
-        if let since = endpoints[index].connectingSince { return now - since >= configuration.hedgeDelay }
-        return !endpoints[index].isIdle
+    /// Whether requests wait for a connection to the leader, which has not failed and has not taken too long.
+    func awaitsDirectPath(now: MonotonicTime) -> Bool {
+        guard configuration.prefersLeader, let index = leader ?? reportedLeader else { return false }
+        guard endpoints[index].dialFailures == 0, endpoints[index].directPath.failures == 0 else { return false }
+        if let since = endpoints[index].connectingSince { return now - since < hedgeDelay }
+        return endpoints[index].isIdle
     }
 
     /// Whether the address may belong to a load balancer, so that the next connection may reach another node. True for
@@ -46,11 +46,13 @@ extension ConnectionPool {
         !endpoints[index].isDiscovered && (configuration.endpoints.count == 1 || endpoints[index].hasChangedNodes)
     }
 
-    /// Whether a dial that began recently may still succeed.
-    func isConnecting(now: MonotonicTime) -> Bool {
-        endpoints.contains { endpoint in
-            endpoint.connectingSince.map { now - $0 < configuration.hedgeDelay } ?? false
+    /// Until when no other node is dialed, because a recent dial may still succeed. Nil if there is no such dial.
+    func hedgeEnd(now: MonotonicTime) -> MonotonicTime? {
+        var end = now
+        for endpoint in endpoints {
+            if let since = endpoint.connectingSince { end = Swift.max(end, since + hedgeDelay) }
         }
+        return end > now ? end : nil
     }
 
     /// When the direct path to the leader is tried again.
@@ -66,21 +68,23 @@ extension ConnectionPool {
         // What was due in this turn has been done. A deadline in the past would keep the client from sleeping.
         let soonest = now + .milliseconds(1)
         var deadline = MonotonicTime.never
+        for endpoint in endpoints { deadline = Swift.min(deadline, endpoint.timeout ?? .never) }
+        guard wantsLeader(now: now) else {
+            let quiet = nextQuietDeadline(hasReadyRequests: hasReadyRequests, needsSpare: needsSpare, now: now)
+            return Swift.min(deadline, Swift.max(quiet, soonest))
+        }
         let isForwarding = isForwarding(now: now)
         if isForwarding, let index = leader ?? reportedLeader {
-            deadline = Swift.max(nextDirectPathProbe(index), soonest)
-        }
-        if needsSpare, !isForwarding, let spare = nextSpareDial {
-            deadline = Swift.min(deadline, Swift.max(spare.at, soonest))
+            deadline = Swift.min(deadline, Swift.max(nextDirectPathProbe(index), soonest))
         }
         let isSearching = leader.map { endpoints[$0].openConnection == nil } ?? true
-        let isConnecting = isConnecting(now: now)
+        if needsSpare, !isForwarding, !isSearching, let spare = nextSpareDial {
+            deadline = Swift.min(deadline, Swift.max(spare.at, soonest))
+        }
+        let isConnecting = hedgeEnd(now: now) != nil
         for endpoint in endpoints {
-            if let timeout = endpoint.timeout(dialTimeout: configuration.dialTimeout) {
-                deadline = Swift.min(deadline, timeout)
-            }
-            if isSearching, let since = endpoint.connectingSince, since + configuration.hedgeDelay > now {
-                deadline = Swift.min(deadline, since + configuration.hedgeDelay)
+            if isSearching, let since = endpoint.connectingSince, since + hedgeDelay > now {
+                deadline = Swift.min(deadline, since + hedgeDelay)
             }
             if isForwarding { continue }
             if isSearching {

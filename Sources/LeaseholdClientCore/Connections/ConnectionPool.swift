@@ -6,10 +6,10 @@ import LeaseholdWire
 /// An endpoint is identified by its index, which stays valid. Nodes report the leader; of two reports the one with the
 /// higher term is right. A node that names itself is believed until it refuses a request.
 ///
-/// A client that does not reach the leader sends its requests to a follower, which forwards them. It prefers the direct
-/// path, and goes back to it when it works again (``DirectPath``). The answer to a forwarded request is treated like
-/// any other: the validity of a lease counts from this client's sending, and an attempt whose answer is lost stays
-/// unknown.
+/// A client without a connection to the leader sends its requests to a follower, which forwards them. It dials the leader
+/// only for a reason (``LeaderDemand``), and pauses after failures (``DirectPath``). The answer to a forwarded request is
+/// treated like any other: the validity of a lease counts from this client's sending, and an attempt whose answer is lost
+/// stays unknown.
 ///
 /// One address may lead to another node with each connection, for example behind a load balancer. If the connected node
 /// can neither serve nor forward requests, another connection may reach one that can.
@@ -18,11 +18,16 @@ struct ConnectionPool: Sendable {
     private static let pauseAfterTimeout = Nanoseconds.seconds(1)
     /// How long a connected node may be useless before the client reconnects to its address.
     private static let reconnectDelay = Nanoseconds.seconds(1)
-    /// The shortest time between two dials of spare connections. Nobody waits for them.
-    private static let spareDialInterval = Nanoseconds.seconds(2)
-    private static let maxRecordedChanges = 64
     /// That time grows with each reconnection in a row, up to this factor.
     private static let maxReconnectDelayFactor = 15
+    /// The shortest time between two dials of spare connections. Nobody waits for them.
+    private static let spareDialInterval = Nanoseconds.seconds(2)
+    /// A spare connection is dialed at a random time within two TTLs, and within this time. When a node fails, its clients
+    /// all need one.
+    private static let maxSpareDialSpread = Nanoseconds.seconds(30)
+    /// The dial timeout grows up to this factor. Nodes end a handshake after 5 s.
+    private static let maxDialTimeoutFactor: Int64 = 4
+    private static let maxRecordedChanges = 64
 
     let configuration: ClientConfiguration
     let instance: ClientInstance
@@ -47,7 +52,14 @@ struct ConnectionPool: Sendable {
     /// Where the search for a node to dial continues.
     private var searchCursor = 0
     /// No spare connection is dialed before this.
-    private var nextSpareDialAt = MonotonicTime.zero
+    private var spareDialsPausedUntil = MonotonicTime.zero
+    /// When the next spare connection is dialed. Nil while none is planned.
+    private var spareDialAt: MonotonicTime?
+    /// How long the next dial may take.
+    private var dialTimeout: Nanoseconds
+    /// How long a dial may take before the next endpoint is dialed too.
+    private(set) var hedgeDelay: Nanoseconds
+    var demand: LeaderDemand
 
     init(_ configuration: ClientConfiguration, instance: ClientInstance, _ random: inout RandomSource) {
         (self.configuration, self.instance) = (configuration, instance)
@@ -55,6 +67,8 @@ struct ConnectionPool: Sendable {
             Endpoint(address: $0, isDiscovered: false)
         }
         if !endpoints.isEmpty { searchCursor = random.integer(in: 0...endpoints.count - 1) }
+        (dialTimeout, hedgeDelay) = (configuration.dialTimeout, configuration.hedgeDelay)
+        demand = LeaderDemand(prefersLeader: configuration.prefersLeader, &random)
     }
 
     /// Returns the endpoint at an address, and adds it if there is room.
@@ -82,9 +96,21 @@ struct ConnectionPool: Sendable {
     /// Dials an endpoint, unless it is connected or being dialed.
     mutating func dial(_ index: Int, _ context: inout ClientContext) {
         guard endpoints[index].isIdle else { return }
+        context.counts.dials += 1
+        endpoints[index].dialTimeout = dialTimeout
         endpoints[index].dialGeneration &+= 1
         endpoints[index].state = .dialing(since: context.now)
         context.effects.append(.dial(dialID(index), address: endpoints[index].address))
+    }
+
+    /// Gives later dials twice the time, and hedges them later. A node with a queue of handshakes would otherwise never
+    /// finish one before its client has left.
+    /// - Parameter shortestTTL: The dial timeout grows to a quarter of it at most, and the hedge delay to a tenth.
+    mutating func recordDialTimeout(shortestTTL: Nanoseconds?) {
+        let ttl = shortestTTL ?? configuration.callerTTL ?? .max
+        let longest = Swift.min(configuration.dialTimeout * Self.maxDialTimeoutFactor, ttl / 4)
+        dialTimeout = Swift.max(configuration.dialTimeout, Swift.min(dialTimeout * 2, longest))
+        hedgeDelay = Swift.max(configuration.hedgeDelay, Swift.min(hedgeDelay * 2, configuration.dialTimeout, ttl / 10))
     }
 
     private func dialID(_ index: Int) -> EndpointID {
@@ -118,6 +144,7 @@ struct ConnectionPool: Sendable {
     mutating func open(_ index: Int, _ connection: ConnectionID, _ welcome: ServerHello, now: MonotonicTime) {
         endpoints[index].state = .open(connection)
         recordChange(.opened, of: index)
+        (dialTimeout, hedgeDelay) = (configuration.dialTimeout, configuration.hedgeDelay)
         if let node = endpoints[index].node, node != welcome.node { endpoints[index].hasChangedNodes = true }
         endpoints[index].node = welcome.node
         endpoints[index].principal = welcome.principal
@@ -156,6 +183,7 @@ struct ConnectionPool: Sendable {
     ) {
         let wasOpen = endpoints[index].openConnection != nil
         recordChange(wasOpen ? .closed : .failed, of: index)
+        spareDialAt = nil
         endpoints[index].state = .idle
         (endpoints[index].knowsLeader, endpoints[index].reconnectAt) = (false, .never)
         if !wasOpen {
@@ -259,6 +287,16 @@ struct ConnectionPool: Sendable {
             correlation: correlation, sentAt: context.now, expiresAt: context.now + timeout)
     }
 
+    /// Asks the connected nodes for the leader, as far as that is due.
+    mutating func pingConnectedNodes(shortestTTL: @autoclosure () -> Nanoseconds?, _ context: inout ClientContext) {
+        for index in endpoints.indices
+        where endpoints[index].openConnection != nil && endpoints[index].ping == nil
+            && context.now >= endpoints[index].nextPingAt
+        {
+            ping(index, shortestTTL: shortestTTL(), &context)
+        }
+    }
+
     /// Handles the answer to a ping. Returns false if no such ping is pending.
     mutating func handlePong(_ correlation: CorrelationID, from index: Int) -> Bool {
         guard endpoints[index].ping?.correlation == correlation.rawValue else { return false }
@@ -323,6 +361,7 @@ struct ConnectionPool: Sendable {
         guard let node = hint.node else {
             endpoints[index].isLeader = false
             if leader == index { leader = nil }
+            demand.recordUselessNode(now: context.now)
             return .leaderUnknown
         }
         // A term that is older than one with a known leader is over. A node that was paused may not know that yet.
@@ -381,7 +420,7 @@ struct ConnectionPool: Sendable {
 
     /// Dials the next endpoint while no leader is known, unless a dial that began recently may still succeed.
     mutating func dialNext(_ context: inout ClientContext) {
-        guard !endpoints.isEmpty, !isConnecting(now: context.now) else { return }
+        guard !endpoints.isEmpty, hedgeEnd(now: context.now) == nil else { return }
         var next: Int?
         for step in endpoints.indices {
             let index = (searchCursor + step) % endpoints.count
@@ -399,27 +438,37 @@ struct ConnectionPool: Sendable {
 
     /// The node to dial for a spare connection, and when. Nil if there is such a connection, or no other node is known.
     var nextSpareDial: (endpoint: Int, at: MonotonicTime)? {
-        guard let leader, endpoints[leader].openConnection != nil else { return nil }
-        // Clients begin at different endpoints, which spreads them over the followers.
-        let first = Int(instance.rawValue % UInt64(endpoints.count))
+        guard let current = endpoints.firstIndex(where: { $0.openConnection != nil }) else { return nil }
         var next: Int?
         for step in endpoints.indices {
-            let index = (first + step) % endpoints.count
+            let index = (searchCursor + step) % endpoints.count
             // A node can have several addresses.
-            guard index != leader, endpoints[index].node != endpoints[leader].node else { continue }
+            guard endpoints[index].node != endpoints[current].node else { continue }
             guard endpoints[index].isIdle else { return nil }
-            if let next, endpoints[next].dialFailures <= endpoints[index].dialFailures { continue }
+            // The end of a connection alone does not count. Otherwise a node would get no clients after its restart.
+            if let next, Swift.max(endpoints[next].dialFailures, 1) <= Swift.max(endpoints[index].dialFailures, 1) {
+                continue
+            }
             next = index
         }
-        return next.map { ($0, Swift.max(endpoints[$0].nextDialAt, nextSpareDialAt)) }
+        return next.map { ($0, Swift.max(endpoints[$0].nextDialAt, spareDialAt ?? .zero)) }
     }
 
-    /// Connects to a second node, if that is due.
-    mutating func dialSpare(_ context: inout ClientContext) {
-        guard let next = nextSpareDial, context.now >= next.at else { return }
+    /// Plans a connection to a second node, and dials it when that is due.
+    mutating func dialSpare(shortestTTL: @autoclosure () -> Nanoseconds?, _ context: inout ClientContext) {
+        guard let next = nextSpareDial else { return spareDialAt = nil }
+        guard spareDialAt != nil else {
+            let spread = Swift.min(shortestTTL() ?? .max, Self.maxSpareDialSpread / 2) * 2
+            spareDialAt = Swift.max(context.now + context.random.duration(in: .zero...spread), spareDialsPausedUntil)
+            // This spreads the clients over the nodes.
+            searchCursor = context.random.integer(in: 0...endpoints.count - 1)
+            return
+        }
+        guard context.now >= next.at else { return }
         context.marks.hit(.spareDialed)
-        nextSpareDialAt = context.now + Self.spareDialInterval
+        (spareDialAt, spareDialsPausedUntil) = (nil, context.now + Self.spareDialInterval)
         dial(next.endpoint, &context)
+        endpoints[next.endpoint].dialTimeout = configuration.dialTimeout * Self.maxDialTimeoutFactor
     }
 
     // MARK: Direct path and forwarding
@@ -445,6 +494,7 @@ struct ConnectionPool: Sendable {
     /// Stops using a follower for a while after it failed to forward a request.
     mutating func pauseForwarding(_ index: Int, isTimeout: Bool = false, _ context: inout ClientContext) {
         endpoints[index].forwardingFailures += 1
+        if !isTimeout { demand.recordUselessNode(now: context.now) }
         let delay = configuration.leaderSearchBackoff.delay(
             afterFailures: endpoints[index].forwardingFailures, &context.random)
         let shortest: Nanoseconds = isTimeout ? Self.pauseAfterTimeout : .milliseconds(1)
@@ -466,7 +516,8 @@ struct ConnectionPool: Sendable {
     }
 
     /// Records that a node served or forwarded a request.
-    mutating func recordUsefulAnswer(from index: Int) {
+    mutating func recordUsefulAnswer(from index: Int, isFromLeader: Bool) {
+        demand.recordAnswer(isFromLeader: isFromLeader)
         (endpoints[index].reconnectAt, endpoints[index].reconnectCount) = (.never, 0)
         endpoints[index].forwardingFailures = 0
     }

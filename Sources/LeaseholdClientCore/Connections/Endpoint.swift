@@ -39,6 +39,8 @@ struct Endpoint: Sendable {
     var dialGeneration: UInt32 = 0
     /// Failed dials and lost connections since the last answer.
     var dialFailures = 0
+    /// How long the current dial may take, and then its hello.
+    var dialTimeout = Nanoseconds.zero
     /// The endpoint is not dialed before this.
     var nextDialAt = MonotonicTime.zero
     var ping: PendingPing?
@@ -115,8 +117,6 @@ struct Endpoint: Sendable {
         }
     }
 
-    /// Returns when the dial, the handshake or the ping times out, if one is pending.
-    func timeout(dialTimeout: Nanoseconds) -> MonotonicTime? {
-        connectingSince.map { $0 + dialTimeout } ?? ping?.expiresAt
-    }
+    /// When the dial, the handshake or the ping times out, if one is pending.
+    var timeout: MonotonicTime? { connectingSince.map { $0 + dialTimeout } ?? ping?.expiresAt }
 }

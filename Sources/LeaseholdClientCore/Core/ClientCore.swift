@@ -70,6 +70,7 @@ package struct ClientCore: Sendable {
             if context.now < requests.nextDeadline, context.now < leases.nextDeadline { break }
         }
         sendRequests()
+        maintainQuietConnections()
         if let endpoint = watches.maintain(&connections, &context) { disconnect(endpoint, at: context.now) }
         connections.finishSends()
         deadline = Swift.max(nextDeadline, context.now + Nanoseconds(1))

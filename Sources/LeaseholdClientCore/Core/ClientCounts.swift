@@ -1,5 +1,7 @@
 /// Counters of a client since its start, for metrics and tests.
 package struct ClientCounts: Hashable, Sendable {
+    /// Connections that were begun, whether they were established or not.
+    package var dials = 0
     package var attempts = 0
     /// Attempts that a follower forwarded to the leader.
     package var forwarded = 0

@@ -60,7 +60,9 @@ extension ClientCore {
             if attempt.isForwarded, refusal.code == .notReady { handleForwardingFailure(of: endpoint) }
             handleRefusal(refusal, of: index, isNewest: isNewest)
             return
-        default: connections.recordUsefulAnswer(from: endpoint)
+        default:
+            let isFromLeader = !requests[index].allowsStale && requests[index].pinnedEndpoint < 0
+            connections.recordUsefulAnswer(from: endpoint, isFromLeader: isFromLeader)
         }
         switch header.kind {
         case .outcome:

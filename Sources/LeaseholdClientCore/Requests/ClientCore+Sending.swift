@@ -21,6 +21,7 @@ extension ClientCore {
 
     /// Sends an attempt of a request. Returns false if the request has to wait.
     private mutating func send(_ index: Int) -> Bool {
+        recordDemand(of: index)
         guard let (endpoint, isForwarded) = route(index), requests.canNumber(index) else { return false }
         let kind = requests[index].kind
         let principal = connections.endpoints[endpoint].principal
@@ -49,6 +50,12 @@ extension ClientCore {
         return true
     }
 
+    private mutating func recordDemand(of index: Int) {
+        guard requests[index].pinnedEndpoint < 0 else { return }
+        let deadline = Swift.min(requests[index].deadline, requests[index].earliestExpiry)
+        connections.demand.recordWait(until: deadline, needsLeader: !requests[index].allowsStale, now: context.now)
+    }
+
     /// Chooses the endpoint for the next attempt: the leader, or a follower that forwards the request to it. Stale
     /// reads go to any node, and so do urgent requests while no leader is known.
     private func route(_ index: Int) -> (endpoint: Int, isForwarded: Bool)? {
@@ -62,7 +69,7 @@ extension ClientCore {
             return (leader, false)
         }
         let isForwardable = requests[index].operation.isForwardable && !isStale
-        if isForwardable, connections.isDirectPathDown(now: now), let forwarder = connections.forwarder(now: now) {
+        if isForwardable, !connections.awaitsDirectPath(now: now), let forwarder = connections.forwarder(now: now) {
             return (forwarder, true)
         }
         let isRenewal = requests[index].kind == .keepAlive
@@ -94,6 +101,7 @@ extension ClientCore {
         FrameWriter.finish(at: start, in: &context.outgoing)
         connections.queueSend(from: start, to: endpoint, &context)
         context.counts.attempts += 1
+        connections.demand.recordAttempt(bytes: requests[index].body.count, now: context.now)
         if isForwarded {
             context.marks.hit(.requestForwarded)
             context.counts.forwarded += 1

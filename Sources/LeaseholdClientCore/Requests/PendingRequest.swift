@@ -102,6 +102,8 @@ struct PendingRequest: Sendable {
 
     /// The leases that a renewal is for, in the order of its items.
     var renewedLeases: [LeaseHandle] = []
+    /// When the first of them expires.
+    var earliestExpiry = MonotonicTime.never
 
     /// True when no attempt already sent can still take effect unnoticed.
     var areAttemptsResolved: Bool {

@@ -335,6 +335,7 @@ struct RequestTable: Sendable {
         _ lease: LeaseHandle, ttl: Nanoseconds, expiresAt: MonotonicTime, to index: Int, now: MonotonicTime
     ) {
         slots[index].renewedLeases.append(lease)
+        slots[index].earliestExpiry = Swift.min(slots[index].earliestExpiry, expiresAt)
         slots[index].attemptTimeout = Swift.min(slots[index].attemptTimeout, ttl / 4)
         slots[index].deadline = Swift.max(slots[index].deadline, expiresAt)
         enter(.ready, index, until: Swift.min(slots[index].phaseEndsAt, now + ttl / 4))

@@ -97,7 +97,7 @@ struct WatchTable: Sendable {
                 serverLost(now: context.now)
             }
         case .dialing(let since), .handshaking(_, let since):
-            guard context.now - since >= configuration.dialTimeout else { return nil }
+            guard context.now - since >= endpoint.dialTimeout else { return nil }
             context.marks.hit(.dialTimedOut)
             return server.endpoint
         case .open:
@@ -124,7 +124,8 @@ struct WatchTable: Sendable {
         guard let server else { return Swift.max(nextSearchAt, soonest) }
         switch connections.endpoints[server.endpoint].state {
         case .idle: return Swift.max(connections.endpoints[server.endpoint].nextDialAt, soonest)
-        case .dialing(let since), .handshaking(_, let since): return since + configuration.dialTimeout
+        case .dialing(let since), .handshaking(_, let since):
+            return since + connections.endpoints[server.endpoint].dialTimeout
         case .open:
             var deadline = Swift.min(silenceDeadline(server, connections), answerDeadline)
             for watch in watches {

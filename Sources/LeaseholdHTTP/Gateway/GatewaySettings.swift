@@ -37,6 +37,7 @@ package struct GatewaySettings: Sendable {
         var client = ClientConfiguration(endpoints: endpoints)
         client.requestTimeout = requestTimeout
         client.trustsWatchPositions = false
+        client.prefersLeader = true
         client.callerTTL = HTTPLimits.survivingTTL
         // One request for each connection, and the probe for the leader.
         client.maxConcurrentRequests = maxConnections + HTTPLimits.refusedConnections + 1

@@ -58,6 +58,7 @@ struct ClientHarness {
         _ adjust: (inout ClientConfiguration) -> Void = { _ in }
     ) {
         var configuration = ClientConfiguration(endpoints: endpoints)
+        configuration.prefersLeader = true
         adjust(&configuration)
         now = MonotonicTime(1_000_000_000_000)
         core = ClientCore(configuration: configuration, instance: ClientInstance(0xC1), seed: seed, now: now)

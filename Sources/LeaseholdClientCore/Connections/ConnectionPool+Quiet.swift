@@ -1,0 +1,37 @@
+import LeaseholdBase
+
+/// The connections of a client that does not want one to the leader (``LeaderDemand``). Any node will do.
+///
+/// Such a client sends nothing of its own during an election. Its node announces the new leader.
+extension ConnectionPool {
+    /// Whether the client wants a connection to the leader.
+    func wantsLeader(now: MonotonicTime) -> Bool { now >= demand.beginsAt }
+
+    /// Whether a connection is open.
+    var isConnected: Bool { endpoints.contains { $0.openConnection != nil } }
+
+    /// Whether a request for the leader can be sent.
+    func hasRoute(now: MonotonicTime) -> Bool { directLeader(now: now) != nil || forwarder(now: now) != nil }
+
+    /// Whether a client without a connection may dial another node. A second dial is worth its handshake only while a
+    /// request waits.
+    var mayDialAnother: Bool { demand.isWaiting || !endpoints.contains { $0.connectingSince != nil } }
+
+    /// When the connections of such a client next need attention, apart from their timeouts.
+    func nextQuietDeadline(hasReadyRequests: Bool, needsSpare: Bool, now: MonotonicTime) -> MonotonicTime {
+        var deadline = demand.beginsAt
+        guard isConnected else {
+            guard mayDialAnother else { return deadline }
+            if let end = hedgeEnd(now: now) { return Swift.min(deadline, end) }
+            for endpoint in endpoints where endpoint.isIdle { deadline = Swift.min(deadline, endpoint.nextDialAt) }
+            return deadline
+        }
+        if needsSpare, let spare = nextSpareDial { deadline = Swift.min(deadline, spare.at) }
+        guard hasReadyRequests, !hasRoute(now: now) else { return deadline }
+        for endpoint in endpoints where endpoint.openConnection != nil {
+            if endpoint.ping == nil { deadline = Swift.min(deadline, endpoint.nextPingAt) }
+            if endpoint.forwardingPausedUntil > now { deadline = Swift.min(deadline, endpoint.forwardingPausedUntil) }
+        }
+        return deadline
+    }
+}

@@ -1,0 +1,82 @@
+import LeaseholdBase
+
+/// Decides from when a client wants a connection to the leader itself.
+///
+/// Most clients send a renewal every few seconds. If all of them followed the leader, each election would end in
+/// thousands of handshakes, which can cause the next election. So a client stays at the node that it has reached, and
+/// that node forwards. The client looks for the leader only in these cases:
+///
+/// - It is busy, so that the further hop costs more than a connection.
+/// - A request has used up to a third of its time without an answer. The node may be cut off from the others.
+/// - Its watches need the leader, or it looks for a cluster that replaces its own.
+/// - Its first node is of no use, and it has nothing to lose by trying the others.
+///
+/// Each client waits for another random part of these times, so that clients do not move together (trap 57).
+struct LeaderDemand: Sendable {
+    /// The longest time for which a request waits for the connected nodes. It covers an election.
+    static let maxPatience = Nanoseconds.seconds(3)
+    /// A client that has become busy moves within this time.
+    static let moveSpread = Nanoseconds.seconds(1)
+    /// A client is busy with more than one request in this time. A request counts once more for each KiB.
+    private static let quietInterval = Nanoseconds.milliseconds(100)
+    /// So many requests at once do not make a client busy.
+    static let quietBurst: Int64 = 32
+
+    private let prefersLeader: Bool
+    /// The random part, in thousandths.
+    private let share: Int64
+    /// When the requests so far would have been sent at the quiet rate (a leaky bucket).
+    private var drainedAt = MonotonicTime.zero
+    /// When a busy client moves.
+    private var moveAt = MonotonicTime.never
+    /// When a client without answers begins to search.
+    private var searchAt = MonotonicTime.never
+    /// Whether only an answer of the leader ends that wait. A node that is cut off still answers stale reads.
+    private var awaitsLeader = false
+    /// Whether a leader has ever answered.
+    private var wasServed = false
+
+    init(prefersLeader: Bool, _ random: inout RandomSource) {
+        self.prefersLeader = prefersLeader
+        share = Int64(random.integer(in: 0...1_000))
+    }
+
+    /// From when the client wants a connection to the leader.
+    var beginsAt: MonotonicTime { prefersLeader ? .zero : Swift.min(moveAt, searchAt) }
+
+    /// Whether a request has not been answered yet.
+    var isWaiting: Bool { searchAt != .never }
+
+    /// Records that a request is ready to be sent.
+    /// - Parameters:
+    ///   - deadline: When the request fails, or the first lease that it renews expires.
+    ///   - needsLeader: False if any node can answer.
+    mutating func recordWait(until deadline: MonotonicTime, needsLeader: Bool, now: MonotonicTime) {
+        let patience = Swift.min(Swift.max(deadline - now, .zero) / 3, Self.maxPatience)
+        searchAt = Swift.min(searchAt, now + patience / 2 + patience / 2_000 * share)
+        if needsLeader { awaitsLeader = true }
+    }
+
+    /// Records that only a connection to the leader helps.
+    mutating func demandNow(_ now: MonotonicTime) { (searchAt, awaitsLeader) = (Swift.min(searchAt, now), true) }
+
+    /// Records that a connected node can neither serve nor forward requests.
+    mutating func recordUselessNode(now: MonotonicTime) { if !wasServed { demandNow(now) } }
+
+    /// Records that a request was sent.
+    mutating func recordAttempt(bytes: Int, now: MonotonicTime) {
+        let burst = Self.quietInterval * Self.quietBurst
+        let cost = Self.quietInterval * Int64(1 + bytes >> 10)
+        // The limit lets a client become quiet soon after a flood.
+        drainedAt = Swift.min(Swift.max(drainedAt, now) + cost, now + burst * 2)
+        let isBusy = drainedAt - now > burst
+        moveAt = isBusy ? Swift.min(moveAt, now + Self.moveSpread / 1_000 * share) : .never
+    }
+
+    /// Records that a node has served or forwarded a request.
+    mutating func recordAnswer(isFromLeader: Bool) {
+        guard isFromLeader || !awaitsLeader else { return }
+        (searchAt, awaitsLeader) = (.never, false)
+        if isFromLeader { wasServed = true }
+    }
+}

@@ -1,0 +1,178 @@
+import LeaseModel
+import LeaseholdBase
+import LeaseholdClientCore
+import LeaseholdWire
+import Testing
+
+/// A client that sends little stays at its node, so that an election causes no handshakes.
+struct QuietClientTests {
+    /// A client with one lease, connected to a follower.
+    struct Scene {
+        var harness: ClientHarness
+        let follower: ConnectionID
+        let node: UInt64
+        let lease: LeaseHandle
+        /// The two other nodes. The first one leads.
+        var others: [UInt64] { [1, 2, 3].filter { $0 != node } }
+
+        init(seed: UInt64 = 1, ttl: Nanoseconds = .seconds(15), keepsSpare: Bool = false) throws {
+            var harness = ClientHarness(seed: seed) {
+                ($0.prefersLeader, $0.connectsEagerly, $0.keepsSpareConnection) = (false, true, keepsSpare)
+            }
+            harness.turn()
+            let address = try #require(harness.dials.first).address
+            node = UInt64(try #require(ClientHarness.addresses.firstIndex(of: address))) + 1
+            let accepted = harness.accept(address)
+            follower = try #require(accepted)
+            harness.welcome(follower, node: node, leader: node == 1 ? 2 : 1)
+            let held = try harness.holding(ttl: ttl)
+            lease = try #require(held)
+            self.harness = harness
+        }
+
+        /// Runs for a time in which each renewal gets an answer at once.
+        mutating func run(_ time: Nanoseconds, answer: (inout ClientHarness, SentRequest) -> Void = extend) {
+            let end = harness.now + time
+            while harness.now < end {
+                while !harness.requests.isEmpty {
+                    let request = harness.requests.removeFirst()
+                    answer(&harness, request)
+                }
+                harness.run(until: min(end, harness.core.deadline))
+            }
+        }
+
+        /// Runs until the next renewal, and returns it.
+        mutating func awaitRenewal() throws -> SentRequest {
+            for _ in 0..<100 where harness.requests.isEmpty { harness.run(until: harness.core.deadline) }
+            let sent = harness.takeRequests()
+            return try #require(sent.first)
+        }
+
+        static func extend(_ harness: inout ClientHarness, _ request: SentRequest) {
+            harness.extend(request, tokens: [10], for: .seconds(15))
+        }
+
+        static func knowNoLeader(_ harness: inout ClientHarness, _ request: SentRequest) {
+            harness.notLeader(request, nil, term: 2)
+        }
+    }
+
+    @Test func clientsSpreadOverAllNodesAndStayThere() throws {
+        var nodes: Set<UInt64> = []
+        for seed in 1...20 as ClosedRange<UInt64> {
+            var scene = try Scene(seed: seed)
+            scene.run(.seconds(60))
+            #expect(scene.harness.dials.count == 1 && scene.harness.takePings().isEmpty)
+            #expect(scene.harness.core.counts.forwarded > 10 && scene.harness.losses(of: scene.lease).isEmpty)
+            nodes.insert(scene.node)
+        }
+        #expect(nodes == [1, 2, 3])
+    }
+
+    @Test(arguments: 1...10 as ClosedRange<UInt64>) func electionCausesNoDialAndNoPing(seed: UInt64) throws {
+        var scene = try Scene(seed: seed)
+        Scene.knowNoLeader(&scene.harness, try scene.awaitRenewal())
+        scene.run(.milliseconds(1_400), answer: Scene.knowNoLeader)
+        var notice: [UInt8] = []
+        LeaderNotice(leader: ClientHarness.hint(scene.others[1], 2)).encodeFrame(into: &notice)
+        scene.harness.receive(scene.follower, notice)
+        scene.run(.seconds(30))
+        #expect(scene.harness.dials.count == 1 && scene.harness.takePings().isEmpty)
+        #expect(scene.harness.losses(of: scene.lease).isEmpty)
+    }
+
+    /// The node may know no leader, name one that it cannot reach, or say nothing.
+    @Test(arguments: [1, 15] as [Int64], 0..<3) func uselessNodeIsLeftInTime(ttl: Int64, failure: Int) throws {
+        var scene = try Scene(ttl: .seconds(ttl))
+        let leader = scene.others[0]
+        scene.run(.seconds(ttl) / 10 * 7) { harness, request in
+            if failure < 2 { harness.notLeader(request, failure == 0 ? nil : leader) }
+        }
+        #expect(scene.harness.dials.count > 1)
+    }
+
+    @Test func staleAnswersDoNotKeepAClientAtANodeWithoutALeader() throws {
+        var scene = try Scene()
+        Scene.knowNoLeader(&scene.harness, try scene.awaitRenewal())
+        for _ in 0..<8 {
+            _ = try scene.harness.core.followClaims(
+                [ClaimID(1)], renewedAt: scene.harness.now, timeout: .seconds(5), now: scene.harness.now)
+            scene.harness.turn()
+            for request in scene.harness.takeRequests() {
+                var bytes: [UInt8] = []
+                FollowedClaims.changed.encodeFrame(scene.harness.makeHeader(request, .followedClaims), into: &bytes)
+                scene.harness.receive(request.connection, bytes)
+            }
+            scene.run(.milliseconds(400), answer: Scene.knowNoLeader)
+        }
+        #expect(scene.harness.dials.count > 1)
+    }
+
+    @Test func newClientLeavesANodeWithoutALeaderAtOnce() throws {
+        var harness = ClientHarness { $0.prefersLeader = false }
+        _ = try harness.acquire()
+        let accepted = harness.accept(try #require(harness.dials.first).address)
+        harness.welcome(try #require(accepted), node: 9, leader: nil)
+        #expect(harness.dials.count == 2)
+    }
+
+    @Test func busyClientsMoveToTheLeaderAtDifferentTimes() throws {
+        var times: Set<Int> = []
+        for seed in 1...10 as ClosedRange<UInt64> {
+            var scene = try Scene(seed: seed)
+            var count = 0
+            while scene.harness.dials.count == 1, count < 1_000 {
+                _ = try scene.harness.acquire("jobs/b", keep: false)
+                let sent = scene.harness.takeRequests()
+                #expect(sent.count == 1, "no request waits for the new connection")
+                for request in sent { scene.harness.answer(request, .refused(.nameInvalid)) }
+                scene.harness.run(.milliseconds(10))
+                count += 1
+            }
+            #expect((32...140).contains(count))
+            #expect(scene.harness.dials.last?.address == ClientHarness.hint(scene.others[0]).clientAddress)
+            times.insert(count)
+        }
+        #expect(times.count > 5)
+    }
+
+    @Test func spareConnectionsAreDialedOverTwoTTLs() throws {
+        var seconds: Set<Int> = []
+        for seed in 1...20 as ClosedRange<UInt64> {
+            var scene = try Scene(seed: seed, keepsSpare: true)
+            var waited = 0
+            while scene.harness.dials.count == 1, waited <= 30 {
+                scene.run(.seconds(1))
+                waited += 1
+            }
+            #expect(waited <= 30 && scene.harness.dials[1].address != scene.harness.dials[0].address)
+            seconds.insert(waited)
+        }
+        #expect(seconds.count > 10)
+    }
+
+    @Test func secondDialWaitsWhileNoRequestDoes() throws {
+        var scene = try Scene()
+        scene.harness.core.closed(scene.follower, now: scene.harness.now)
+        scene.harness.turn()
+        scene.run(.milliseconds(900))
+        #expect(scene.harness.dials.count == 2)
+    }
+
+    /// A node with a queue of handshakes needs longer than the first timeout.
+    @Test(arguments: [(nil, [1_000, 2_000, 4_000, 4_000]), (6, [1_000, 1_500, 1_500, 1_500])] as [(Int64?, [Int64])])
+    func dialTimeoutGrowsUpToAQuarterOfTheTTL(ttl: Int64?, expected: [Int64]) throws {
+        var harness = ClientHarness(endpoints: ["n1:7401"]) {
+            ($0.connectsEagerly, $0.callerTTL) = (true, ttl.map(Nanoseconds.seconds))
+        }
+        harness.turn()
+        for (round, milliseconds) in expected.enumerated() {
+            for _ in 0..<10 where harness.dials.count == round { harness.run(until: harness.core.deadline) }
+            harness.run(.milliseconds(milliseconds - 1))
+            #expect(harness.abandoned.count == round)
+            harness.run(.milliseconds(1))
+            #expect(harness.abandoned.count == round + 1)
+        }
+    }
+}

@@ -39,6 +39,15 @@ extension RaftNode {
         confirmLeadership(into: &effects)
     }
 
+    /// Tells each peer the current commit index as soon as its log reaches it, instead of with the next heartbeat. Only a
+    /// leader does anything. It costs one message for each peer that gets no further entries.
+    public mutating func announceCommitIndex() {
+        let commitIndex = commitIndex
+        _ = role.updateLeaderState { leader in
+            for peer in leader.peers.indices { leader.peers[peer].unannouncedCommit = commitIndex }
+        }
+    }
+
     /// Sends each peer the entries that it may get now. Starts a heartbeat round if one is due.
     mutating func sendAppendEntries(into effects: inout [RaftEffect]) {
         let (context, log, now) = (sendContext, log, now)

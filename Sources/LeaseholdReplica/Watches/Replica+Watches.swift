@@ -89,8 +89,10 @@ extension Replica {
         for index in turn.applyOutput.events.indices
         where turn.applyOutput.events[index].token.rawValue != turn.applyOutput.events[index].claimID.rawValue {
             let event = turn.applyOutput.events[index]
-            guard event.kind == .granted,
-                let connection = sessions.connection(of: event.client),
+            guard event.kind == .granted else { continue }
+            // The client may wait at a follower, which would learn of the grant only with the next heartbeat.
+            raft.announceCommitIndex()
+            guard let connection = sessions.connection(of: event.client),
                 let session = sessions[connection], raft.isLeader || session.usesForwarding
             else { continue }
             // A client chooses its instance, and may have chosen that of another principal.

@@ -20,6 +20,8 @@ struct Progress: Sendable {
     }
 
     let id: NodeID
+    /// A commit index that the peer should learn at once.
+    var unannouncedCommit: LogIndex?
     /// The last index up to which the peer's log is durable and matches this one. Never decreases.
     private(set) var matchIndex = LogIndex.zero
     /// The next index to send. Always greater than ``matchIndex``.

@@ -25,7 +25,10 @@ extension LeaderState {
                     to: peer, context, isRound: isRound, log: log, marking: &marks, into: &effects)
             }
             let didSend = sendEntries(to: peer, context, from: log, marking: &marks, into: &effects)
-            if isRound, !didSend {
+            // A heartbeat carries no greater commit index than the peer's match index.
+            let announcesCommit = peers[peer].unannouncedCommit.map { $0 <= peers[peer].matchIndex } ?? false
+            if announcesCommit { peers[peer].unannouncedCommit = nil }
+            if isRound || announcesCommit, !didSend {
                 // Compacted entries have no known term, so a peer that needs them is compared at the start of the log.
                 let last = max(peers[peer].nextIndex.previous, log.compactedPosition.index)
                 sendAppendEntries(

@@ -70,6 +70,24 @@ struct ReplicationTraps {
         #expect(commit(to: 3) == [.zero])
     }
 
+    @Test func trap13_announcedCommitIndexWaitsForTheMatchIndex() throws {
+        var leader = ScriptedNode(1, try recovery(membership([1, 2, 3])))
+        leader.elect(by: [2])
+        leader.accept(2, term: 2, from: 2)
+        leader.forgetEffects()
+        leader.raft.announceCommitIndex()
+        leader.endTurn()
+        func commit(to peer: UInt64) -> [LogIndex] {
+            leader.sent(to: peer).compactMap {
+                if case .appendEntries(_, _, let commit, _, 0) = $0 { commit } else { nil }
+            }
+        }
+        #expect(commit(to: 2) == [LogIndex(2)] && commit(to: 3).isEmpty)
+        leader.accept(2, term: 2, from: 3)
+        leader.endTurn()
+        #expect(commit(to: 2) == [LogIndex(2)] && commit(to: 3) == [LogIndex(2)])
+    }
+
     /// Random responses in random order, checked against sorting.
     @Test func trap14_commitIndexFollowsTheQuorumInAnyResponseOrder() throws {
         var random = RandomSource(seed: 14)
